@@ -30,7 +30,7 @@ class _Rows(ctypes.Structure):
 
     @classmethod
     def of(cls, rows: RowSet) -> _Rows:
-        return cls(_place(rows._rows), _place(rows._slots), len(rows._slots) - 1, rows.words)
+        return cls(_place(rows.rows), _place(rows._slots), len(rows._slots) - 1, rows.words)
 
 
 class _Steps(ctypes.Structure):
@@ -62,8 +62,7 @@ def _digest(source: Path) -> int:
 
 def _place(array: Any) -> int:
     """Return where an array lies in memory."""
-    place: int = array.__array_interface__["data"][0]
-    return place
+    return int(array.ctypes.data)
 
 
 def _call(function: Any, *arguments: Any) -> Any:

@@ -281,7 +281,7 @@ class TableSearch(BoundedSearch):
         self.found_by.add(found_by)
         if self.tables.late:
             self.onward.add(np.arange(first, self.parents.count))
-        if not self.is_shortest:
+        if not self.is_shortest and len(parents):
             self.waiting.append(np.arange(first, self.parents.count)[::-1])
         self.statistics.states = self.model.now = self.states.count
         if len(depths):

@@ -26,10 +26,15 @@ def equal(rows: Any, others: Any) -> Any:
 
 
 class Growing:
-    """An array that grows as it is filled."""
+    """An array that grows as it is filled.
 
-    def __init__(self, dtype: Any) -> None:
-        self._room = np.zeros(1 << 8, dtype)
+    Args:
+        dtype: what it has.
+        width: how many values an item has; 0 if it is one value.
+    """
+
+    def __init__(self, dtype: Any, width: int = 0) -> None:
+        self._room = np.zeros((1 << 8, width) if width else 1 << 8, dtype)
         self.count = 0
 
     @property
@@ -39,13 +44,27 @@ class Growing:
 
     def growth(self, more: int) -> int:
         """Return how much memory it would take to add this many items, in bytes; 0 if there is room."""
-        return 2 * self.nbytes if self.count + more > len(self._room) else 0
+        return self._size(more) * self._room[:1].nbytes - self.nbytes
 
     def make_room(self, more: int) -> None:
         """See that there is room for this many items more."""
-        if self.count + more > len(self._room):
-            grown = max(self.count + more, 2 * len(self._room)) - len(self._room)
-            self._room = np.concatenate([self._room, np.zeros(grown, self._room.dtype)])
+        size = self._size(more), *self._room.shape[1:]
+        if size[0] > len(self._room):
+            try:
+                self._room.resize(size)  # the system gives a large array more pages, and need not copy it
+            except ValueError:  # somebody still looks at it
+                self._room = np.concatenate(
+                    [self._room, np.zeros((size[0] - len(self._room), *size[1:]), self._room.dtype)]
+                )
+
+    def _size(self, more: int) -> int:
+        """Return how many items there must be room for to add some."""
+        count, size = self.count + more, len(self._room)
+        return size if count <= size else max(count, size * 5 // 4)
+
+    def fill(self, items: Any) -> None:
+        """Take over the memory of an array that is full."""
+        self._room, self.count = items, len(items)
 
     def add(self, items: Any) -> None:
         """Append some items."""
@@ -72,8 +91,8 @@ class RowSet:
     """
 
     def __init__(self, words: int) -> None:
-        self.count, self.words = 0, words
-        self._rows = np.zeros((1 << 8, words), np.int64)
+        self.words = words
+        self._rows = Growing(np.int64, words)
         self._slots = np.zeros(1 << 9, np.int32)
         """The number of the row in each slot, and 1; 0 if it is free."""
 
@@ -81,14 +100,19 @@ class RowSet:
     def of(cls, rows: Any) -> RowSet:
         """Return the set of some rows that are all different; it takes over their memory."""
         found = cls(rows.shape[1])
-        found._rows, found.count = np.ascontiguousarray(rows), len(rows)
+        found._rows.fill(np.ascontiguousarray(rows))
         found._fill_slots(found._slots_for(found.count))
         return found
 
     @property
+    def count(self) -> int:
+        """How many rows there are."""
+        return self._rows.count
+
+    @property
     def rows(self) -> Any:
         """All rows."""
-        return self._rows[: self.count]
+        return self._rows.items
 
     @property
     def nbytes(self) -> int:
@@ -96,19 +120,15 @@ class RowSet:
         return int(self._rows.nbytes + self._slots.nbytes)
 
     def growth(self, more: int) -> int:
-        """Return how much memory it would take to add this many rows, in bytes; 0 if there is room.
-
-        An array that grows is there twice for a moment.
-        """
-        count = self.count + more
-        rows = 2 * self._rows.nbytes if count > len(self._rows) else 0
-        return int(rows + (2 * self._slots.nbytes if count > FULLEST * len(self._slots) else 0))
+        """Return how much memory it would take to add this many rows, in bytes; 0 if there is room."""
+        slots = self._slots_for(self.count + more)
+        return self._rows.growth(more) + (slots * self._slots.itemsize if slots > len(self._slots) else 0)
 
     def add(self, rows: Any) -> Any:
         """Add those rows that are new; return their positions among the given ones."""
         self.make_room(len(rows))
         added = kernel.add(self, rows)
-        self.count += len(added)
+        self._rows.count += len(added)
         return added
 
     def find(self, rows: Any) -> Any:
@@ -117,11 +137,13 @@ class RowSet:
 
     def rewrite(self, rewritten: Callable[[Any], Any]) -> None:
         """Replace all rows by the same in another layout, given the function that writes rows in it."""
-        old, self.words = self._rows, rewritten(self._rows[:0]).shape[1]
-        if self.words != old.shape[1]:
-            self._rows = np.zeros((len(old), self.words), np.int64)
+        old, self.words = self._rows, rewritten(self.rows[:0]).shape[1]
+        if self.words != old.items.shape[1]:
+            self._rows = Growing(np.int64, self.words)
+            self._rows.make_room(old.count)
+        self._rows.count = old.count
         for first in range(0, self.count, AT_ONCE):  # all at once would take several times the memory
-            self._rows[first : first + AT_ONCE] = rewritten(old[first : first + AT_ONCE])
+            self.rows[first : first + AT_ONCE] = rewritten(old.items[first : first + AT_ONCE])
         self._fill_slots(len(self._slots))
 
     def make_room(self, more: int) -> None:
@@ -129,13 +151,10 @@ class RowSet:
 
         Raises ``MemoryError`` if there cannot be.
         """
-        count = self.count + more
-        if count > MOST_ROWS:
+        if self.count + more > MOST_ROWS:
             raise MemoryError
-        if count > len(self._rows):
-            more = max(count, 2 * len(self._rows)) - len(self._rows)
-            self._rows = np.concatenate([self._rows, np.zeros((more, self.words), np.int64)])
-        size = self._slots_for(count)
+        self._rows.make_room(more)
+        size = self._slots_for(self.count + more)
         if size > len(self._slots):
             self._fill_slots(size)
 

@@ -92,7 +92,7 @@ def test_a_checkpoint_that_cannot_be_written_is_told(tmp_path, monkeypatch):
     def refuse(*_):
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr("everyway.explorer.tables.checkpoint.np.save", refuse)
+    monkeypatch.setattr("everyway.explorer.tables.checkpoint._write_array", refuse)
     monkeypatch.setattr("everyway.explorer.tables.checkpoint.EVERY", 0.0)
     limits = Limits(max_seconds=0)
     report = check(TwoPhase(2), limits=limits, checkpoints=tmp_path / "kept")
