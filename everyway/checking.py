@@ -37,8 +37,8 @@ if TYPE_CHECKING:
     from everyway.counterexamples.theme import ThemeName
     from everyway.counterexamples.trace import Trace
     from everyway.explorer.danger import Dangers
+    from everyway.explorer.large.ranks import Ranks
     from everyway.explorer.probability import Probability
-    from everyway.explorer.tables.ranks import Ranks
 
 
 @frozen

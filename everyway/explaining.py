@@ -123,6 +123,11 @@ def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
     return prop.is_premise_met(*step) and prop.judge(*step) is not None
 
 
+def _limits(check: Check, seconds: float) -> Limits:
+    """Return the limits of a check that explains another."""
+    return Limits(max_states=MOST_STATES, max_seconds=seconds, max_memory=check.limits.max_memory)
+
+
 def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iterator[Need]:
     """Yield what happens without each fault of the run, without early timeouts, and with the rule that was changed."""
     asked = list(_questions(check, verdict, trace))
@@ -130,9 +135,7 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iter
     for number, (what, without, ask) in enumerate(asked):
         left = max((until - time.monotonic()) / (len(asked) - number), 0.05)
         try:
-            search = explore(
-                evolve(ask(), limits=Limits(max_states=MOST_STATES, max_seconds=left), stop_when_decided=True)
-            )
+            search = explore(evolve(ask(), limits=_limits(check, left), stop_when_decided=True, spill=None))
         except (
             EverywayError
         ):  # a protocol may lack the promise, or what is taken away may be what it is about
@@ -157,7 +160,7 @@ def margins(report: Report, seconds: float) -> dict[str, list[Need]]:
         left = (until - time.monotonic()) / (len(_ONE_MORE) - number)
         if left <= 0:
             break
-        limits = Limits(max_states=MOST_STATES, max_seconds=left)
+        limits = _limits(check, left)
         budget = getattr(system.faults, kind)
         harder = System(
             system.protocol,
@@ -167,7 +170,7 @@ def margins(report: Report, seconds: float) -> dict[str, list[Need]]:
             fairness=system.fairness,
         )
         try:
-            search = explore(evolve(check, system=harder, properties=kept, limits=limits))
+            search = explore(evolve(check, system=harder, properties=kept, limits=limits, spill=None))
         except EverywayError:  # a model need not say what a fault does that it was not checked under
             continue
         without = "with one more" if budget.count else "with one"

@@ -212,7 +212,8 @@ class _Steps:
 
     def __init__(self, search: Any, name: NodeId) -> None:
         self._search, self._actions = search, search.model.actions
-        count = search.states.count
+        count = search.store.count
+        self._parents = search.store.read("parents", slice(0, count))
         by = np.zeros(count, np.int64)  # for each state the move by which it was found
         own, found = np.zeros(0, np.bool_), []
         for before, after, taken in search.steps(search.expanded_numbers(), are_all=True):
@@ -221,7 +222,7 @@ class _Steps:
             is_own = own[taken]
             found.append(np.stack([before[is_own], taken[is_own]]))
             first = np.flatnonzero(after >= 0)[::-1]  # of several steps the first counts: it is written last
-            first = first[search.parents.items[after[first]] == before[first]]
+            first = first[self._parents[after[first]] == before[first]]
             by[after[first]] = taken[first]
         self._by, self._own = by, own
         before, taken = np.concatenate([np.zeros((2, 0), np.int64), *found], axis=1)
@@ -229,8 +230,8 @@ class _Steps:
         self.first = dict(zip(moves.tolist(), before[at].tolist(), strict=True))
         """For each step the first state in which it is taken."""
         self.times = dict(zip(moves.tolist(), times.tolist(), strict=True))
-        is_last = own[by] | (search.parents.items < 0)
-        last = np.where(is_last, np.arange(count), search.parents.items)  # where the node acted last
+        is_last = own[by] | (self._parents < 0)
+        last = np.where(is_last, np.arange(count), self._parents)  # where the node acted last
         for _ in range(count.bit_length()):
             last = last[last]
         pairs, at = np.unique(by[last[before]] * len(own) + taken, return_index=True)
@@ -247,7 +248,7 @@ class _Steps:
     def run(self, move: int, number: int) -> tuple[Node, list[Action]]:
         """Return the node's first state and all that it does up to a step that is taken in some state."""
         run = [self._actions[move]]
-        while (parent := int(self._search.parents.items[number])) >= 0:
+        while (parent := int(self._parents[number])) >= 0:
             if self._own[self._by[number]]:
                 run.append(self._actions[self._by[number]])
             number = parent

@@ -22,6 +22,8 @@ from .tables.symmetry import NotSymmetricError
 from .verdict import Outcome, Verdict
 
 NEVER, UNKNOWN = -1, -2
+BYTES_PER_STEP = 60
+"""What the graph takes at most, with the copies that a search through it makes."""
 _OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 
 
@@ -80,9 +82,9 @@ class Dangers:
             if found is None:
                 return [UNKNOWN] * len(states)
             numbers = self._numbers_of(states)
-        except (EverywayError, NotSymmetricError):
+        except (EverywayError, NotSymmetricError, MemoryError):
             # The search ended before the model was asked about some of these states, and there it is wrong, or tells
-            # nodes apart that it said are alike.
+            # nodes apart that it said are alike. Or the graph does not fit.
             self._found[verdict.property] = None
             return [UNKNOWN] * len(states)
         return [UNKNOWN if number < 0 else int(found[number]) for number in numbers]
@@ -114,6 +116,7 @@ class Dangers:
 
     def _built(self) -> _Graph | None:
         assert self._search is not None
+        self._search.memory.claim(BYTES_PER_STEP * self._search.statistics.transitions)
         until = time.monotonic() + self._seconds
         expanded = self._search.expanded_numbers()
         is_expanded = np.zeros(self._search.statistics.states, np.bool_)

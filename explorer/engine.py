@@ -26,8 +26,8 @@ from .time_limit import ProgressCallback, TimeLimit
 from .verdict import Verdict
 
 if TYPE_CHECKING:
+    from .large.ranks import Ranks
     from .tables.checkpoint import Checkpoints
-    from .tables.ranks import Ranks
 
 
 class Explored(Protocol):
@@ -75,7 +75,8 @@ def explore(
         checkpoints: a folder in which the search is kept, every few minutes and when it is stopped.
         resumes: go on from the checkpoint in that folder.
         request: stored with the checkpoint: how the check was asked for.
-        ranks: the processes of an MPI program that search together, each of which must call this.
+        ranks: the processes of an MPI program that search together. Each calls this; all but the first work for
+            that one, and raise ``SystemExit`` when it ends.
 
     Raises:
         UsageError: if checkpoints cannot be had, or states cannot be kept on disk.
@@ -87,32 +88,37 @@ def explore(
         "on_progress": on_progress,
         "stop_when_decided": check.stop_when_decided,
     }
+    uses_tables = isinstance(system, (System, Shared)) and check.engine != "reference"
+    if ranks is not None:
+        if not uses_tables or check.timing is not None or check.search != "bfs":
+            raise UsageError(
+                "several processes share breadth-first searches of protocols without time bounds."
+            )
+        if not ranks.is_first:
+            from .large.team import Member
+
+            Member(ranks, check).serve()
+            raise SystemExit(0)
     if check.timing is not None:
         if checkpoints is not None:
             raise UsageError("checkpoints are for checks without time bounds.")
         from .timed.search import TimedSearch
 
         return TimedSearch(system, check.timing, properties, **common).run()
-    uses_tables = isinstance(system, (System, Shared)) and check.engine != "reference"
     if checkpoints is not None and not uses_tables:
         raise UsageError("checkpoints are for protocols on the table engine.")
     common["search"] = check.search
     if not uses_tables:
         return Exploration(system, properties, **common).run()
-    if ranks is not None and (
-        check.spill is not None or check.limits.max_depth is not None or check.search == "dfs"
-    ):
-        raise UsageError("a search on several processes has no --spill, no --max-depth and no --search dfs.")
     if checkpoints is None:
         return _searched(check, None, resumes=False, common=common, ranks=ranks)
     from .tables.checkpoint import Checkpoints
 
-    is_written_elsewhere = ranks is not None and not ranks.is_first
-    keeper = Checkpoints(Path(checkpoints), request=request or {}, is_read_only=is_written_elsewhere)
+    keeper = Checkpoints(Path(checkpoints), request=request or {})
     keeper.note_sources(system, properties)
     try:
         if not resumes:
-            _agreed(ranks, keeper.prepare)
+            keeper.prepare()
         return _searched(check, keeper, resumes=resumes, common=common, ranks=ranks)
     finally:
         keeper.close()
@@ -130,15 +136,18 @@ def _searched(
     from .tables.search import TableSearch
     from .tables.symmetry import NotSymmetricError, interchangeable
 
-    kind: Callable[..., TableSearch] = TableSearch
-    if check.spill is not None:
-        from .tables.spill import SpillingSearch, writable
+    kind: Callable[..., TableSearch] = partial(TableSearch, check.system, check.properties)
+    if ranks is not None:
+        from .large.team import TeamSearch
 
-        kind = partial(SpillingSearch, folder=writable(check.spill))
-    elif ranks is not None:
-        from .tables.ranks import RankedSearch
+        kind = partial(TeamSearch, ranks, check)
+    elif check.spill is not None:
+        from .large.disk import Disk
+        from .large.store import LargeStore
 
-        kind = partial(RankedSearch, ranks=ranks)
+        kind = partial(
+            kind, store=partial(LargeStore, disk=Disk(check.spill, keeper.folder if keeper else None))
+        )
     symmetry, reason = check.symmetry, ""
     if symmetry and any(prop.kind is PropertyKind.TEMPORAL for prop in check.properties):
         # Fairness is about single nodes, and a loop through names that were swapped need not come round.
@@ -149,30 +158,20 @@ def _searched(
     while True:
         begun = time.monotonic()
         try:
-            searching = kind(check.system, check.properties, checkpoints=keeper, symmetry=symmetry, **common)
+            searching = kind(checkpoints=keeper, symmetry=symmetry, **common)
             searching.statistics.asymmetry, searching.time_limit.spent = reason, spent
             if keeper is not None and resumes:
-                _agreed(ranks, partial(keeper.restore, searching))
+                keeper.restore(searching)
                 resumes = False  # what was found with symmetry is of no use without
             elif keeper is not None:
                 keeper.save(searching)  # so that there is something to go on with from the first moment on
-            searching = searching.run()
+            searching.run()
             searching.verdicts()  # only now are the properties known not to tell nodes apart
         except NotSymmetricError as error:
             if not symmetry:
                 raise
-            if ranks is not None:
-                ranks.dismiss(error)  # the others begin anew, too
             symmetry, reason, spent = False, str(error), time.monotonic() - begun
             continue
         searching.statistics.sample = searching.symmetry.sample if searching.symmetry is not None else ""
         searching.statistics.checkpoint_error = keeper.problem if keeper is not None else ""
         return searching
-
-
-def _agreed(ranks: Ranks | None, work: Callable[[], object]) -> None:
-    """Do something on each process that takes part."""
-    if ranks is None:
-        work()
-    else:
-        ranks.agreed(work)

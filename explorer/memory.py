@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import ctypes
 import gc
 import os
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import cache
+from functools import cache, cached_property
 from typing import Any
 
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
+TRIFLE = 1 << 20
+"""So many bytes may be taken between two looks at how much is in use; small checks never look."""
 GC_THRESHOLD = 100_000
 """Threshold of the youngest garbage collection generation during a search."""
 
@@ -24,9 +27,8 @@ def free() -> int:
 
 
 def in_use() -> int:
-    """Return the memory used by this process, in bytes; not what it would get back from files (known on Linux)."""
-    used = _process(os.getpid()).memory_info()
-    return int(used.rss - getattr(used, "shared", 0))
+    """Return the memory used by this process, in bytes."""
+    return int(_process(os.getpid()).memory_info().rss)
 
 
 @cache
@@ -49,9 +51,49 @@ def peak() -> int:
     return most if sys.platform == "darwin" else most << 10
 
 
-def budget(wanted: int | None) -> int:
-    """Return the memory limit of this process during a search, in bytes; by default most of the available memory."""
-    return wanted if wanted is not None else in_use() + int(DEFAULT_SHARE * free())
+def give_back() -> None:
+    """Return memory that was freed to the system; glibc would keep much of it, and it would count as used."""
+    if sys.platform == "linux" and hasattr(library := ctypes.CDLL(None), "malloc_trim"):
+        library.malloc_trim(0)
+
+
+class Allowance:
+    """How much memory this process may take during a search.
+
+    Args:
+        wanted: the limit, in bytes; by default most of what is available.
+        among: how many processes share what is available.
+    """
+
+    def __init__(self, wanted: int | None = None, among: int = 1) -> None:
+        self._wanted, self._among, self._claimed = wanted, among, 0
+
+    @cached_property
+    def limit(self) -> int:
+        """The limit, in bytes."""
+        return in_use() + int(DEFAULT_SHARE * free() / self._among) if self._wanted is None else self._wanted
+
+    @property
+    def left(self) -> int:
+        """What is left of it, in bytes; below 0 if it is exceeded."""
+        return self.limit - in_use()
+
+    def allows(self, more: int) -> bool:
+        """Return whether the process may take so many bytes more."""
+        self._claimed += more
+        if self._wanted is None and self._claimed < TRIFLE:
+            return True
+        self._claimed = 0
+        return more <= self.left
+
+    def claim(self, more: int) -> None:
+        """Raise ``MemoryError`` if it may not."""
+        if not self.allows(more):
+            raise MemoryError
+
+
+class DiskFullError(MemoryError):
+    """There is no room for more states on the disk."""
 
 
 @contextmanager

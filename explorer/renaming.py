@@ -15,6 +15,8 @@ from typing import Any
 
 import attrs
 
+MOST_WRITTEN = 10_000
+"""Number of serialised values that are remembered."""
 _ATOMS = (bool, int, float, type(None), bytes)
 _ADDRESS = re.compile(" at 0x[0-9a-fA-F]+")
 
@@ -69,10 +71,11 @@ class Aliases:
             return value
         found = self._whole.get((id(value), id(names)))
         if found is None:
-            found = self._whole[id(value), id(names)] = self.of(self._under(names, value), owner=owner)
+            found = self._whole[id(value), id(names)] = self.of(self.under(names, value), owner=owner)
         return found
 
-    def _under(self, names: Mapping[str, str], value: Any) -> Any:
+    def under(self, names: Mapping[str, str], value: Any) -> Any:
+        """Return a value under other names, as an object of its own."""
         kind = type(value)
         if kind is str:
             return names.get(value, value)
@@ -80,12 +83,30 @@ class Aliases:
             return value
         found = self._renamed.get((id(value), id(names)))
         if found is None:
-            after = renamed(value, names, partial(self._under, names))
+            after = renamed(value, names, partial(self.under, names))
             found = self._renamed[id(value), id(names)] = after, value, names
         return found[0]
 
 
-def written(value: Any, names: Mapping[str, str]) -> bytes:
+class Writer:
+    """Does what ``written`` does under some names, but only once for an object that many values are made of."""
+
+    def __init__(self, names: Mapping[str, str]) -> None:
+        self.names = names
+        self._known: dict[int, tuple[bytes, Any]] = {}
+        """By the identity of a value, which is kept beside the result so that no other gets it."""
+
+    def __call__(self, value: Any) -> bytes:
+        """Serialise a value."""
+        found = self._known.get(id(value))
+        if found is None:
+            if len(self._known) > MOST_WRITTEN:
+                self._known.clear()
+            found = self._known[id(value)] = written(value, self.names, self), value
+        return found[0]
+
+
+def written(value: Any, names: Mapping[str, str], part: Callable[[Any], bytes] | None = None) -> bytes:
     """Serialise a value with names replaced; equal values give equal bytes in every process.
 
     So may functions of the same name, and others that only their address tells apart. That is no mistake: some states
@@ -101,13 +122,14 @@ def written(value: Any, names: Mapping[str, str]) -> bytes:
         return f"i{int(value)};".encode() if is_whole else f"f{value!r};".encode()
     if value is None or isinstance(value, bytes):
         return f"a{value!r};".encode()
+    part = part or partial(written, names=names)
     if isinstance(value, tuple):
-        return b"(" + b"".join(written(item, names) for item in value) + b")"
+        return b"(" + b"".join(map(part, value)) + b")"
     if isinstance(value, frozenset):
-        return b"{" + b"".join(sorted(written(item, names) for item in value)) + b"}"
+        return b"{" + b"".join(sorted(map(part, value))) + b"}"
     kind = type(value)
     if attrs.has(kind):
-        parts = b"".join(written(getattr(value, name), names) for name, _ in _fields_of(value))
+        parts = b"".join([part(getattr(value, name)) for name, _ in _fields_of(value)])
         return f"<{kind.__qualname__} ".encode() + parts + b">"
     return f"o{kind.__qualname__} {_ADDRESS.sub('', repr(value))};".encode()
 

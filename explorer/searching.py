@@ -10,7 +10,7 @@ from everyway.invariants.property import Property
 from everyway.language.errors import ModelError
 
 from .limits import Limits
-from .memory import budget, in_use
+from .memory import Allowance
 from .statistics import Statistics, describe_limit
 from .time_limit import Ended, ProgressCallback, TimeLimit
 from .verdict import Path
@@ -62,12 +62,12 @@ class BoundedSearch:
         """What decided the properties that are decided."""
         self.time_limit = TimeLimit(self.limits.max_seconds, on_progress, self.statistics)
         self._stop_when_decided = stop_when_decided
-        self._started = self._memory_checked = time.monotonic()
-        self._memory = budget(self.limits.max_memory)
+        self.started = self._memory_checked = time.monotonic()
+        self.memory = Allowance(self.limits.max_memory)
 
     def run(self) -> Self:
         """Run the search. Ctrl-C stops it and keeps the results so far."""
-        self.time_limit.seconds_before = time.monotonic() - self._started
+        self.time_limit.seconds_before = time.monotonic() - self.started
         with self.time_limit.begun():
             try:
                 self._search()
@@ -78,7 +78,7 @@ class BoundedSearch:
             except MemoryError:
                 self.stopped_by = "max_memory"
         self._finish()
-        self.statistics.seconds = time.monotonic() - self._started
+        self.statistics.seconds = time.monotonic() - self.started
         return self
 
     def _search(self) -> None:
@@ -100,7 +100,7 @@ class BoundedSearch:
         now = time.monotonic()
         if not self.stopped_by and now - self._memory_checked > MEMORY_CHECKED_EVERY:
             self._memory_checked = now
-            self.stopped_by = "max_memory" if in_use() > self._memory else ""
+            self.stopped_by = "max_memory" if self.memory.left < 0 else ""
         return bool(self.stopped_by)
 
     @property

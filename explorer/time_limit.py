@@ -146,6 +146,18 @@ class TimeLimit:
                     return
             yield item
 
+    @contextmanager
+    def shielded(self) -> Iterator[None]:
+        """Do something that must not be interrupted, although what it is part of may be."""
+        thread = threading.get_ident()
+        with self._ending:
+            depth = self._busy.pop(thread, 0)
+        try:
+            yield
+        finally:
+            if depth:
+                self._busy[thread] = depth
+
     def check(self) -> None:
         """Raise ``Ended`` if time is up."""
         if self._is_over:

@@ -296,25 +296,28 @@ class Link:
         """Send a message."""
         if envelope.call:
             return evolve(self, calls=self.calls.put(envelope))
-        return evolve(self, messages=self.messages.put(envelope))
+        return self._with(self.messages.put(envelope))
 
     def take(self, envelope: Envelope) -> Link:
         """Deliver a message."""
         if envelope.call:
             return evolve(self, calls=self.calls.take(envelope))
-        return evolve(self, messages=self.messages.take(envelope))
+        return self._with(self.messages.take(envelope))
+
+    def _with(self, messages: Messages) -> Link:
+        return self if messages is self.messages else Link(messages, self.calls)
 
     def lost(self, envelope: Envelope) -> tuple[Link, ...]:
         """Return what may be left after the network loses a message."""
         if envelope.call:
             return (evolve(self, calls=self.calls.without(envelope)),)
-        return tuple(evolve(self, messages=rest) for rest in self.messages.lost(envelope))
+        return tuple(map(self._with, self.messages.lost(envelope)))
 
     def repeated(self, envelope: Envelope) -> tuple[Link, ...]:
         """Return what there may be after the network duplicates a message; no network duplicates calls."""
         if envelope.call:
             return ()
-        return tuple(evolve(self, messages=more) for more in self.messages.repeated(envelope))
+        return tuple(map(self._with, self.messages.repeated(envelope)))
 
     def deliverable(self) -> tuple[Envelope, ...]:
         """Return the messages that can be delivered next."""

@@ -106,7 +106,8 @@ class SeenStates:
         """Return for each state the atoms that it shows, as words of 64 bits."""
         tables, model, abstraction = self.search.tables, self.search.model, self.abstraction
         words = max(1, -(-len(abstraction.atoms) // 64))
-        found = np.zeros((self.search.states.count, words), np.uint64)
+        rows = self.search.store.read("rows", slice(0, self.search.store.count))
+        found = np.zeros((len(rows), words), np.uint64)
         of_message = cache(abstraction.message)
 
         def add(part: int, shows: Callable[[Any], int]) -> None:
@@ -116,7 +117,7 @@ class SeenStates:
                     [[bits >> 64 * word & (1 << 64) - 1 for word in range(words)] for bits in shown],
                     np.uint64,
                 )
-                np.bitwise_or(found, table[model.column(self.search.states.rows, part)], out=found)
+                np.bitwise_or(found, table[model.layout.column(rows, part)], out=found)
 
         for part in tables.nodes:
             add(part, lambda value: abstraction.node(value.state))

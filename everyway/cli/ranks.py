@@ -15,7 +15,7 @@ import typer
 from everyway.language import EverywayError, UsageError
 
 if TYPE_CHECKING:
-    from everyway.explorer.tables.ranks import Ranks
+    from everyway.explorer.large.ranks import Ranks
 
 EXIT_CODES = (0, 1, 2, 3, 130)
 """Those of a check that ended by itself."""
@@ -67,10 +67,10 @@ def ranks_of_search(*, climbs: bool) -> Ranks | None:
 
     Raises ``UsageError`` if the command ``climbs``, as that is no single search.
     """
-    from everyway.explorer.tables.ranks import Ranks
+    from everyway.explorer.large.ranks import Ranks
 
-    ranks = Ranks.started()
-    if ranks is None:
+    ranks = Ranks()
+    if ranks.count == 1:
         return None
     if not ranks.is_first:  # what all would say is said once
         nowhere = os.open(os.devnull, os.O_WRONLY)

@@ -12,14 +12,14 @@ from contextlib import suppress
 from typing import Any
 
 import attrs
-import numpy as np
 from attrs import evolve, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import seldom_collected
-from everyway.explorer.tables.beam import BeamSearch
 from everyway.explorer.tables.deciding import over_time, trapped
+from everyway.explorer.tables.order import Beam
+from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.time_limit import Ended, ProgressCallback
 from everyway.explorer.verdict import Outcome, Path, Visit
 from everyway.invariants.property import Property, PropertyKind
@@ -62,8 +62,10 @@ class Result:
     """The names of those that hold in all states."""
 
 
-class _Search(BeamSearch):
+class _Search(TableSearch):
     """A search that begins with a fault budget of its own, whatever that of the system is."""
+
+    order: Beam
 
     def __init__(self, budget: tuple[int, ...] | None, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
@@ -102,7 +104,7 @@ class Bench:
         Args:
             faults: what may fail.
             skipped: the names of the promises that are not asked.
-            width: how many states of each level are expanded at most; see ``BeamSearch``.
+            width: how many states of each level are expanded at most; see ``Beam``.
             limits: when to stop although states are left.
             on_progress: called several times a second.
 
@@ -111,19 +113,19 @@ class Bench:
         asked = [prop for prop in self.properties if prop.name not in skipped]
         search = _Search(
             budget_of(faults) if isinstance(self._system, System) else None,
-            width,
             self._system,
             asked,
+            width=width,
             limits=limits,
             on_progress=on_progress,
             stop_when_decided=True,
             known=self._known,
         )
         search.run()
-        self._known = search.tables, search.promises
+        self._known = search.worker
         broken: dict[str, Fall] = {}
         held: set[str] = set()
-        with search.time_limit.extended(), suppress(Ended):
+        with search.time_limit.extended(), suppress(Ended, MemoryError):
             for prop in asked:
                 fall = _fall(search, prop)
                 if fall is not None:
@@ -163,7 +165,7 @@ def _under_every_fault(system: System) -> System:
     )
 
 
-def _fall(search: BeamSearch, prop: Property) -> Fall | None:
+def _fall(search: _Search, prop: Property) -> Fall | None:
     """Return how a promise is broken, if it is."""
     if prop.kind is PropertyKind.POSSIBLE:
         return Fall(None) if search.is_complete and prop not in search.found else None
@@ -172,16 +174,16 @@ def _fall(search: BeamSearch, prop: Property) -> Fall | None:
         is_broken = verdict.outcome is Outcome.VIOLATED
         return Fall(verdict.path, verdict.loop, is_shortest=False) if is_broken else None
     if prop.kind is PropertyKind.RECOVERABLE:
-        numbers = trapped(search, prop)
-        if not len(numbers):
+        is_trapped = trapped(search, prop)
+        if not is_trapped.any():
             return None
-        path = search.path_to(int(numbers[np.argmin(search.depths.items[numbers])]))
+        path = search.path_to(search.order.nearest(is_trapped))
         return Fall(path, is_shortest=search.is_complete)
     if prop not in search.found:
         return None
     number, is_step = search.found[prop]
     path = search.path_to(number, prop if is_step else None)
-    return Fall(path, is_shortest=search.first_cut is None or len(path) <= search.first_cut + 2)
+    return Fall(path, is_shortest=search.order.first_cut is None or len(path) <= search.order.first_cut + 2)
 
 
 def as_in(system: Any, path: Path) -> Path:

@@ -13,9 +13,12 @@ import hashlib
 import json
 import os
 import shutil
+import signal
 import time
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -30,10 +33,14 @@ from everyway.language.errors import UsageError
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
-from .search import COLUMNS, COUNTS, TableSearch
+from .kernel import Array
+from .model import Layout, Rewriting
+from .search import TableSearch
+from .states import Column, Successors, stretches
 from .symmetry import NotSymmetricError
+from .worker import Tally
 
-FORMAT = "everyway-checkpoint/4"
+FORMAT = "everyway-checkpoint/5"
 FOLDERS = ("a", "b")
 """Where the newest two are, in turn."""
 CONTENTS = "contents.json"
@@ -43,8 +50,7 @@ EVERY = 120.0
 """Seconds between two checkpoints."""
 SHARE = 20
 """Writing them takes at most a twentieth of the time."""
-WRITTEN_AT_ONCE = 1 << 17
-"""Number of states written at once."""
+COLUMNS: tuple[Column, ...] = ("rows", "parents", "found_by", "onward")
 
 
 class DamagedError(Exception):
@@ -84,23 +90,51 @@ class Kept:
         """Whether the search had visited anything yet."""
         return bool(self.contents["values"]["states"])
 
-    def arrays(self) -> dict[str, Any]:
-        """Read the arrays.
+    def array(self, name: str) -> Array:
+        """Return one of its arrays; it is read where it is looked at, and takes no memory once it is let go."""
+        found: Array = np.load(self.folder / f"{name}.npy", mmap_mode="r", allow_pickle=False)
+        return found
 
-        Raises ``DamagedError`` if they are not what was written.
-        """
-        arrays = {}
-        for key, written in self.contents["arrays"].items():
-            path = self.folder / f"{key}.npy"
+    def verify(self) -> None:
+        """Raise ``DamagedError`` if the arrays are not what was written."""
+        for name, written in self.contents["arrays"].items():
+            path = self.folder / f"{name}.npy"
             try:
                 if digest(path) != written:
                     raise DamagedError(f"{self.folder.name}/{path.name} is not what was written")
-                arrays[key] = np.load(path, mmap_mode="r", allow_pickle=False)
+                self.array(name)
             except (OSError, ValueError) as error:
                 raise DamagedError(f"{self.folder.name}/{path.name} cannot be read") from error
-        if not _fit(arrays, self.contents["values"]):
+        if not self._fits():
             raise DamagedError(f"the arrays in {self.folder.name} do not fit together")
-        return arrays
+
+    def _fits(self) -> bool:
+        """Return whether the arrays hold no number of a state or a value that there is not: the kernel trusts them."""
+        count, sizes = self.contents["values"]["states"], self.contents["values"]["sizes"]
+        columns, layout = [name for name in COLUMNS if name in self.contents["arrays"]], self.layout
+
+        def are_states(rows: Array) -> bool:
+            return all(layout.column(rows, part).max(initial=0) < size for part, size in enumerate(sizes))
+
+        return (
+            len(layout.word) <= len(sizes)  # parts may be newer than the layout
+            and layout.is_sound
+            and all(len(self.array(name)) == count for name in columns)
+            and self.array("rounds").shape[1] == layout.words
+            and are_states(self.array("rounds"))
+            and all(
+                are_states(np.asarray(self.array("rows")[some]))
+                and (self.array("parents")[some] < np.arange(some.start, some.stop)).all()
+                and ("onward" not in columns or self.array("onward")[some].max() < count)
+                for some in stretches(count)
+            )
+        )
+
+    @property
+    def layout(self) -> Layout:
+        """The layout of its rows."""
+        word, shift, mask = np.array(self.array("layout"), np.int64)
+        return Layout(word, shift, mask, self.array("rows").shape[1])
 
 
 def kept_in(folder: Path) -> tuple[list[Kept], list[str]]:
@@ -135,13 +169,11 @@ class Checkpoints:
         folder: the folder; it is made if there is none.
         every: how many seconds to search between two checkpoints.
         request: how the check was asked for, in the words of whoever did; given back by ``requested``.
-        is_read_only: whether another process writes there: of several that search together only the first does.
     """
 
     folder: Path
     every: float = EVERY
     request: Mapping[str, Any] = field(factory=dict)
-    is_read_only: bool = False
     _due: float = field(init=False, default=0.0)
     _number: int = field(init=False, default=0)
     """How many checkpoints there were."""
@@ -167,8 +199,6 @@ class Checkpoints:
 
         Raises ``UsageError`` if it cannot be written to, or keeps another search.
         """
-        if self.is_read_only:
-            return
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
             if any(path.name not in (*FOLDERS, LOCK) for path in self.folder.iterdir()):
@@ -201,11 +231,10 @@ class Checkpoints:
 
     def save(self, search: TableSearch) -> None:
         """Save a search. If it cannot be written, the checkpoint before remains, and ``problem`` says why."""
-        if self.is_read_only:
-            return
         begun = time.monotonic()
         try:
-            self._write(search)
+            with _alarm_put_off():
+                self._write(search)
         except (OSError, MemoryError) as error:
             self._failure = f"no checkpoint could be written to {self.folder}: {_reason(error)}"
             shutil.rmtree(self._next, ignore_errors=True)  # a part of it would only take up room
@@ -225,9 +254,9 @@ class Checkpoints:
         target.mkdir()
         arrays, values = _described(search)
         digests = {}
-        for key, array in arrays.items():
+        for key, (count, read) in arrays.items():
             with open(target / f"{key}.npy", "wb") as file:
-                _write_array(file, array)
+                _write_array(file, count, read)
                 file.flush()
                 os.fsync(file.fileno())
             digests[key] = digest(target / f"{key}.npy")
@@ -256,15 +285,20 @@ class Checkpoints:
         found, damage = kept_in(self.folder)
         if not found:
             raise _nothing_in(self.folder, damage)
-        if self._lock is None and not self.is_read_only:
+        if self._lock is None:
             self._lock = take(self.folder)
         for kept in found:
             self._see_that_it_goes_on(kept.contents, search)
             try:
-                is_the_same = not kept.has_begun or _put_back(search, kept.arrays(), kept.contents["values"])
+                is_the_same = not kept.has_begun or _put_back(search, kept)
             except DamagedError as error:
                 damage.append(str(error))
                 continue
+            except MemoryError:
+                raise UsageError(
+                    f"there is no room for the {kept.contents['values']['states']:,} states in {self.folder}. Allow "
+                    f"more --memory, or name a folder with room for them by --spill."
+                ) from None
             if not is_the_same:
                 raise UsageError(
                     f"the model answers otherwise than when the checkpoint in {self.folder} was written, although its "
@@ -282,6 +316,10 @@ class Checkpoints:
 
     def _see_that_it_goes_on(self, contents: Mapping[str, Any], search: TableSearch) -> None:
         """See that a checkpoint is of this search, and its model the same as then."""
+        if contents["format"] != FORMAT:
+            raise UsageError(
+                f"another version of everyway wrote the checkpoint in {self.folder}; check anew."
+            )
         if search.symmetry is not None and not contents["system"]["alike"]:
             raise NotSymmetricError(contents["asymmetry"] or "the search that was kept went without")
         if contents["system"] != identity(search):
@@ -340,80 +378,89 @@ def identity(search: TableSearch) -> dict[str, Any]:
     }
 
 
-def _described(search: TableSearch) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return what to keep of a search between two blocks: arrays, and values that JSON can hold."""
-    model, statistics = search.model, search.statistics
-    arrays = {
+@contextmanager
+def _alarm_put_off() -> Iterator[None]:
+    """Stop the alarm that ends the program soon after Ctrl-C: a large checkpoint takes longer."""
+    left = signal.alarm(0) if hasattr(signal, "alarm") else 0
+    try:
+        yield
+    finally:
+        if left:
+            signal.alarm(left)
+
+
+def _described(search: TableSearch) -> tuple[dict[str, tuple[int, Callable[[slice], Array]]], dict[str, Any]]:
+    """Return what to keep of a search: arrays, by their length and what reads them; and values that JSON can hold."""
+    model, store, tally = search.model, search.store, search.tally
+    small = {
         "journal": np.array(model.journal, np.int64).reshape(-1, 3),
-        "layout": np.stack([model.word, model.shift, model.mask]).astype(np.int64),
-        "states": search.states.rows,
-        **{name: getattr(search, name).items for name in (*COLUMNS, "closed")},
-        "rounds": search.expander.rounds.rows,
-        "waiting": np.concatenate([np.zeros(0, np.int64), *search.waiting]),
-        "counts": search.counts,
+        "layout": np.stack(model.layout[:3]),
+        "rounds": search.worker.expander.rounds.rows,
+        "moves": tally.moves,
+        **search.order.arrays(),
     }
+    arrays: dict[str, Any] = {name: (len(array), array.__getitem__) for name, array in small.items()}
+    for name in COLUMNS:
+        if name != "onward" or search.tables.late:
+            arrays[name] = store.count, partial(store.read, name)
     values = {
         "sizes": [len(part.values) for part in model.parts],
-        "states": search.states.count,
-        "expanded": search.expanded,
+        "states": store.count,
         "judged": search.judged,
-        "size": search._size,
-        "seconds": time.monotonic() - search._started,
-        "statistics": {name: getattr(statistics, name) for name in COUNTS},
-        "premises": dict(search.premises),
-        "found": [list(search.found.get(prop, ())) for prop in search.properties],
+        "cut": search.statistics.cut,
+        "seconds": time.monotonic() - search.started,
+        "ends": tally.ends,
+        "premises": list(tally.premises.items()),
+        "found": list(tally.found.items()),
     }
     return arrays, values
 
 
-def _write_array(file: BinaryIO, array: Any) -> None:
-    """Write an array as ``np.save`` does, but a part after the other: some are read from elsewhere, or are large."""
-    shape, kind = array.shape, np.lib.format.dtype_to_descr(array.dtype)
-    np.lib.format.write_array_header_1_0(file, {"descr": kind, "fortran_order": False, "shape": shape})
-    for first in range(0, len(array), WRITTEN_AT_ONCE):
-        file.write(array[first : first + WRITTEN_AT_ONCE].tobytes())
+def _write_array(file: BinaryIO, count: int, read: Callable[[slice], Array]) -> None:
+    """Write an array as ``np.save`` does, but a part after the other."""
+    empty = read(slice(0, 0))
+    header = {"descr": empty.dtype.str, "fortran_order": False, "shape": (count, *empty.shape[1:])}
+    np.lib.format.write_array_header_1_0(file, header)
+    for some in stretches(count):
+        file.write(read(some).tobytes())
 
 
-def _put_back(search: TableSearch, arrays: Mapping[str, Any], values: Mapping[str, Any]) -> bool:
+def _put_back(search: TableSearch, kept: Kept) -> bool:
     """Go back to what was kept; return whether the protocol gives the same answers as then."""
-    search._begin()
-    model, statistics = search.model, search.statistics
+    kept.verify()
+    search.begin()
+    model, values = search.model, kept.contents["values"]
     try:
-        model.replay(arrays["journal"][len(model.journal) :].tolist())
+        model.replay(kept.array("journal")[len(model.journal) :].tolist())
     except LookupError:  # a question about a value that did not come up this time
         return False
     if [len(part.values) for part in model.parts] != values["sizes"]:
         return False
-    model.word, model.shift, model.mask = arrays["layout"]
-    rewritten = model.lay_out()
-    search.take_back(arrays, rewritten)
-    search.closed.add(arrays["closed"])
-    search.expander.rounds.learn(rewritten(arrays["rounds"]))
-    search.waiting = [] if search.is_shortest else [np.array(arrays["waiting"])]
-    search.counts = np.array(arrays["counts"])
-    search.expanded, search.judged, search._size = values["expanded"], values["judged"], values["size"]
-    model.now = values["states"]
-    for name, count in values["statistics"].items():
-        setattr(statistics, name, count)
-    search.premises = Counter(values["premises"])
-    search.found = {
-        prop: (where[0], where[1])
-        for prop, where in zip(search.properties, values["found"], strict=True)
-        if where
-    }
-    search._started -= values["seconds"]
+    search.lay_out(model.wider())
+    rewritten = Rewriting(kept.layout, model.layout)
+    _put_states_back(search, kept, rewritten)
+    search.worker.expander.rounds.learn_again(rewritten(kept.array("rounds")))
+    search.order.restore({name: kept.array(name) for name in search.order.arrays()})
+    found = {position: (number, is_step) for position, (number, is_step) in values["found"]}
+    search.tally = Tally(
+        np.array(kept.array("moves")), values["ends"], Counter(dict(values["premises"])), found
+    )
+    search.judged, search.statistics.cut = values["judged"], values["cut"]
+    search.started -= values["seconds"]
     return True
 
 
-def _fit(arrays: Mapping[str, Any], values: Mapping[str, Any]) -> bool:
-    """Return whether the arrays are as long as they must be, and hold no number of a state that there is not."""
-    count = values["states"]
-    numbers = (arrays["parents"], arrays["waiting"], arrays["closed"], arrays["onward"])
-    return (
-        arrays["layout"].shape[1] <= len(values["sizes"])  # parts may be newer than the layout
-        and all(len(arrays[name]) == count for name in ("states", "parents", "depths", "found_by"))
-        and all(array.max(initial=0) < max(1, count) for array in numbers)
-    )
+def _put_states_back(search: TableSearch, kept: Kept, rewritten: Rewriting) -> None:
+    """Fill the store, which has the starts; it need not be of the kind that they were in."""
+    store, count = search.store, kept.contents["values"]["states"]
+    for some in stretches(count, first=store.count):
+        rows, parents, found_by = (np.array(kept.array(name)[some]) for name in COLUMNS[:3])
+        store.add(
+            Successors(rewritten(rows), parents.astype(np.int64), found_by, np.zeros(len(rows), np.bool_))
+        )
+        store.flush(are_new=True)
+    for some in stretches(count) if search.tables.late else ():
+        store.note_onward(np.arange(some.start, some.stop), np.array(kept.array("onward")[some]))
 
 
 def _nothing_in(folder: Path, damage: Sequence[str]) -> UsageError:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from everyway.explorer.memory import budget, format_size, in_use
+from everyway.explorer.memory import format_size
 from everyway.explorer.time_limit import UNDECIDED, Ended
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.fair_runs import ClassOf, premises_of
@@ -20,7 +20,9 @@ from everyway.language.fairness import fairness_classes
 if TYPE_CHECKING:
     from everyway.explorer.liveness.graph import StateGraph
 
-from .search import TableSearch
+from .kernel import Mask, Numbers
+from .search import LARGEST_BLOCK, TableSearch
+from .states import MOST_ROWS, NONE, stretches
 from .symmetry import NotSymmetricError
 
 ON_THE_GRAPH = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
@@ -46,6 +48,10 @@ def _on_the_graph(search: TableSearch, prop: Property, graph: list[StateGraph]) 
         return over_time(search, prop, graph)
     except Ended:
         return Verdict(prop, Outcome.UNKNOWN, why=search.limit_description or UNDECIDED)
+    except MemoryError:
+        return Verdict(
+            prop, Outcome.UNKNOWN, why=search.limit_description or "there was no memory left to decide it"
+        )
 
 
 def _verdict(search: TableSearch, prop: Property) -> Verdict:
@@ -84,82 +90,90 @@ def _violation(prop: Property, path: Path, *, is_step: bool) -> Broken | None:
 class Trapped(Set[Hashable]):
     """The states from which a goal cannot be reached any more: a set that makes worlds of them only when asked."""
 
-    def __init__(self, search: TableSearch, numbers: Any) -> None:
-        self._search, self._numbers = search, numbers
+    def __init__(self, search: TableSearch, is_trapped: Mask) -> None:
+        self._search, self._is_trapped = search, is_trapped
 
     @classmethod
     def _from_iterable(cls, states: Iterable[Hashable]) -> frozenset[Hashable]:  # type: ignore[override]
         return frozenset(states)
 
     def __len__(self) -> int:
-        return len(self._numbers)
+        return int(np.count_nonzero(self._is_trapped))
 
     def __iter__(self) -> Iterator[Hashable]:
-        return (self._search.world(number) for number in self._numbers.tolist())
+        return (self._search.world(number) for number in np.flatnonzero(self._is_trapped).tolist())
 
     def __contains__(self, state: object) -> bool:
-        number = self._search.number_of(state)
-        at = int(np.searchsorted(self._numbers, number))
-        return at < len(self._numbers) and int(self._numbers[at]) == number
+        [number] = self._search.numbers_of([state])
+        return number != NONE and bool(self._is_trapped[number])
 
 
-def trapped(search: TableSearch, prop: Property) -> Any:
-    """Return the numbers of the states that a promise is about and from which its goal cannot be reached any more."""
-    numbers = _trapped(search, prop)
+def trapped(search: TableSearch, prop: Property) -> Mask:
+    """Return the states that a promise is about and from which its goal cannot be reached any more."""
+    search.memory.claim(2 * search.store.count)
+    is_trapped = search.order.is_expanded()  # a state that was not expanded may lead anywhere
+    is_trapped[search.marked(prop)] = False
+    while not _sweep(search, prop, is_trapped):
+        pass
     for premise in premises_of(prop):
         concerned = search.marked(premise)
-        search.statistics.premises[prop.name] = int(concerned.sum())
-        numbers = numbers[concerned[numbers]]
-    return numbers
+        search.statistics.premises[prop.name] = int(np.count_nonzero(concerned))
+        is_trapped &= concerned
+    return is_trapped
 
 
 def _recoverability(search: TableSearch, prop: Property) -> Verdict:
-    numbers = trapped(search, prop)
-    if not len(numbers):
+    is_trapped = trapped(search, prop)
+    if not is_trapped.any():
         if search.is_complete:
             return Verdict(prop, Outcome.HOLDS)
         return Verdict(prop, Outcome.UNKNOWN, why=search.limit_description)
-    path = search.path_to(int(numbers[np.argmin(search.depths.items[numbers])]))
+    path = search.path_to(search.order.nearest(is_trapped))
     return Verdict(
         prop,
         Outcome.VIOLATED,
         path,
         _lasting_violation(search, prop, path[-1].state),
         search.finds_shortest,
-        why=f"{len(numbers):,} of {search.states.count:,} states are trapped",
-        trapped=Trapped(search, numbers),
+        why=f"{np.count_nonzero(is_trapped):,} of {search.store.count:,} states are trapped",
+        trapped=Trapped(search, is_trapped),
     )
 
 
-def _trapped(search: TableSearch, prop: Property) -> Any:
-    """Return the numbers of the states from which no goal can be reached, in ascending order.
+def _sweep(search: TableSearch, prop: Property, is_trapped: Mask) -> bool:
+    """Free the states that lead to one that is not trapped; return whether these were all.
 
-    Most steps lead to states with greater numbers, so going backwards once decides nearly all; only steps between
-    states that are then undecided are kept, and followed until nothing changes.
+    Most steps lead to states with greater numbers, so going backwards once frees nearly all. The steps between the
+    others are kept, and followed until nothing changes. Where there is no memory for them, it takes more sweeps.
     """
-    expanded = search.expanded_numbers()
-    is_safe = np.ones(search.states.count, np.bool_)
-    is_safe[expanded] = search.marked(prop)[expanded]  # a state that was not expanded may lead anywhere
-    sources, targets = [np.zeros(0, np.int64)], [np.zeros(0, np.int64)]
-    for last in range(len(expanded), 0, -search.at_once):
-        block = expanded[max(0, last - search.at_once) : last]
-        for before, after, taken in search.steps(block[~is_safe[block]]):
-            moves = search.model.moves.items
-            counts = ~moves["is_fault"][taken] & (prop.repairs | ~moves["is_repair"][taken])
-            before, after = before[counts], after[counts]
-            is_safe[before[is_safe[after]]] = True
-            undecided = ~is_safe[before]
-            sources.append(before[undecided])
-            targets.append(after[undecided])
-    source, target = np.concatenate(sources), np.concatenate(targets)
-    while len(source):
-        saved = source[is_safe[target]]
-        if not len(saved):
-            break
-        is_safe[saved] = True
-        left = ~is_safe[source]
-        source, target = source[left], target[left]
-    return np.flatnonzero(~is_safe)
+    count, kept, are_all_kept = np.count_nonzero(is_trapped), [], True
+    backwards = reversed(list(stretches(len(is_trapped), LARGEST_BLOCK)))
+    for _, before, after, taken in search.edges_of(filter(len, _among(is_trapped, backwards))):
+        moves = search.model.moves.read(taken)
+        counts = ~moves["is_fault"] & (prop.repairs | ~moves["is_repair"])
+        steps = _freeing(is_trapped, np.stack([before[counts], after[counts]]))
+        kept.append(steps)
+        are_all_kept = are_all_kept and search.memory.allows(4 * sum(some.nbytes for some in kept))
+        if not are_all_kept:
+            kept.clear()
+        elif not steps.size:
+            kept.pop()
+    if kept:
+        _freeing(is_trapped, np.concatenate(kept, 1))
+    return are_all_kept or bool(np.count_nonzero(is_trapped) == count)
+
+
+def _freeing(is_trapped: Mask, steps: Numbers) -> Numbers:
+    """Free what some steps free, given the states before and after them in two lines; return the other steps."""
+    while len(freed := steps[0].compress(~is_trapped.take(steps[1]))):
+        is_trapped[freed] = False
+        steps = steps.compress(is_trapped.take(steps[0]), 1)
+    return steps
+
+
+def _among(chosen: Mask, blocks: Iterable[slice]) -> Iterator[Numbers]:
+    """Yield the numbers of the states that are chosen, block by block."""
+    return (some.start + np.flatnonzero(chosen[some]) for some in blocks)
 
 
 def _lasting_violation(search: TableSearch, prop: Property, trapped: Any) -> Broken | None:
@@ -218,10 +232,14 @@ def over_time(search: TableSearch, prop: Property, graph: list[StateGraph]) -> V
 
 def _lacking_memory(search: TableSearch) -> str:
     """Return, as text, that a promise over time cannot be decided in the memory that there may be; empty if it can."""
-    statistics, limit = search.statistics, budget(search.limits.max_memory)
-    needed = in_use() + statistics.transitions * BYTES_PER_STEP + statistics.states * BYTES_PER_STATE
-    if needed <= limit:
+    statistics = search.statistics
+    more = statistics.transitions * BYTES_PER_STEP + statistics.states * BYTES_PER_STATE
+    if statistics.states > MOST_ROWS:
+        return f"promises over time are decided on at most {MOST_ROWS:,} states"
+    if search.memory.allows(more):
         return ""
+    limit = search.memory.limit
+    needed = limit - search.memory.left + more
     return (
         f"to decide it, up to {format_size(needed)} of memory would be needed for {statistics.transitions:,} "
         f"transitions; there are {format_size(limit)}"
@@ -233,18 +251,12 @@ def _graph(search: TableSearch, class_of: ClassOf) -> StateGraph:
     from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 
     builder, classes = GraphBuilder(class_of), np.zeros(0, np.int32)
-    is_expanded = np.zeros(search.states.count, np.bool_)
-    is_expanded[search.expanded_numbers()] = True
-    for first in range(0, search.states.count, search.at_once):
-        last = min(first + search.at_once, search.states.count)
-        counts = np.zeros(last - first, np.int64)
-        targets, kinds = [np.zeros(0, np.int32)], [np.zeros(0, np.int32)]
-        for before, after, moves in search.steps(first + np.flatnonzero(is_expanded[first:last])):
-            actions = search.model.actions[len(classes) :]
-            more = [NO_CLASS if action is None else builder.number_of(action) for action in actions]
-            classes = np.concatenate([classes, np.array(more, np.int32)])
-            counts += np.bincount(before - first, minlength=last - first)
-            targets.append(after)
-            kinds.append(classes[moves])
-        builder.add(counts, np.concatenate(targets), np.concatenate(kinds))
+    is_expanded, blocks = search.order.is_expanded(), list(stretches(search.store.count, LARGEST_BLOCK))
+    for some, (_, before, after, moves) in zip(
+        blocks, search.edges_of(_among(is_expanded, blocks)), strict=True
+    ):
+        actions = search.model.actions[len(classes) :]
+        more = [NO_CLASS if action is None else builder.number_of(action) for action in actions]
+        classes = np.concatenate([classes, np.array(more, np.int32)])
+        builder.add(np.bincount(before - some.start, minlength=some.stop - some.start), after, classes[moves])
     return builder.graph(is_expanded, np.arange(search.statistics.starts))

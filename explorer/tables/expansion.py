@@ -6,55 +6,55 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 import numpy as np
-from attrs import define, frozen
+from attrs import define, evolve
 
 from . import kernel
+from .kernel import Mask, Numbers, Rows, Skipped
 from .protocol import NOBODY, ProtocolTables, Source
 from .rounds import RoundTable
 from .states import equal
 
 NOWHERE = -1
-"""The source of a state that keeps no step asleep."""
-
-
-@frozen(eq=False)
-class Slept:
-    """The steps that sleep; see ``Expander._sleeping``."""
-
-    counts: Any
-    """How often each move was made."""
-    busy: Any
-    """In which states one of them changes anything."""
+"""The source of repairs, faults and late timeouts; and the round of a state that is in none."""
+MOST_SLEEPERS = 1 << 11
+"""Number of sources whose steps put others to sleep; the table of who sleeps grows with the square."""
 
 
 @define(eq=False)
 class Steps:
     """Some steps, as columns: the state before each, by its position in the block; the row after it; and its move."""
 
-    at: Any
-    rows: Any
-    moves: Any
-    sources: Any
-    """Which ordinary source each comes from; -1 for repairs, faults and late timeouts."""
-    changed: Any = None
-    """Whether the state after it is another one."""
-    reached: Any = None
-    """The rows by which the states after it are known: with symmetry, those that stand for all alike."""
-    slept: Slept | None = None
+    at: Numbers
+    rows: Rows
+    moves: Numbers
+    sources: Numbers
+    """Which ordinary source each comes from."""
+    skipped: Skipped | None = None
     """Those that are not among these, because what they lead to is known."""
+    changed: Any = None
+    """Whether the state after it is another one, once that is known."""
 
     def __len__(self) -> int:
         return len(self.at)
 
-    def only(self, kept: Any) -> Steps:
+    def only(self, kept: Mask | Numbers) -> Steps:
         """Return those that are kept, by a mask or their positions."""
-        places = np.flatnonzero(kept) if kept.dtype == np.bool_ else kept
+        if kept.dtype == np.bool_:
+            return evolve(self, skipped=None) if kept.all() else self.only(kept.nonzero()[0])
+        at, rows, moves, sources = (column.take(kept, 0) for column in self._columns)
         return Steps(
-            *(
-                None if column is None else column.take(places, 0)
-                for column in (self.at, self.rows, self.moves, self.sources, self.changed, self.reached)
-            )
+            at, rows, moves, sources, None, None if self.changed is None else self.changed.take(kept)
         )
+
+    @property
+    def _columns(self) -> tuple[Numbers, Rows, Numbers, Numbers]:
+        return self.at, self.rows, self.moves, self.sources
+
+    @staticmethod
+    def joined(some: Sequence[Steps]) -> Steps:
+        """Return all of them, behind each other."""
+        at, rows, moves, sources = map(np.concatenate, zip(*(steps._columns for steps in some), strict=True))
+        return Steps(at, rows, moves, sources)
 
 
 class Expander:
@@ -69,13 +69,14 @@ class Expander:
     def __init__(self, tables: ProtocolTables, *, looks_ahead: bool = False) -> None:
         self.tables, self.model, self.looks_ahead = tables, tables.model, looks_ahead
         self.rounds = RoundTable(self)
+        self._lines, self._sleeps = _sleeping(tables.ordinary)
 
-    def steps(self, rows: Any, found_by: Any = None) -> Steps:
+    def steps(self, rows: Rows, found_by: Numbers | None = None) -> Steps:
         """Return all steps out of some states, those of each state behind each other.
 
         Args:
             rows: the states.
-            found_by: for each the look that first led to it, if steps may sleep.
+            found_by: for each the source that first led to it, if steps may be skipped; with 0 none sleeps.
 
         Raises ``OutgrownError`` if rows must be written anew.
         """
@@ -83,95 +84,83 @@ class Expander:
         if not tables.is_arranged:
             tables.arrange(0)
         model.settle()
+        if len(self._lines) <= len(tables.ordinary):
+            self._lines, self._sleeps = _sleeping(tables.ordinary)
         ordinary = self._from(rows, tables.ordinary, found_by)
-        found, slept = [ordinary], ordinary.slept
-        if tables.late:
-            # A step that changes something or writes a variable keeps all late timeouts waiting, unless a crash cut it
-            # short; or unless the system only goes round.
-            is_quiet = np.ones(len(rows), np.bool_)
-            is_quiet[ordinary.at[self._is_news(rows, ordinary)]] = False
-            if slept is not None:
-                is_quiet &= ~slept.busy
-            if self.tables.cells:
-                # Where variables are only written with what is there, the search sees an end, and no round.
-                changes = np.zeros(len(rows), np.bool_)
-                changes[ordinary.at[self._changes(rows, ordinary)]] = True
-                self.rounds.learn(rows[~is_quiet & ~changes])
-            late = self._late(rows, is_quiet)
-            found.append(late)
-            if tables.premature and not is_quiet.all():
-                found.append(self._hasty(rows, np.flatnonzero(~is_quiet), late))
-            late.sources = np.full(len(late), NOWHERE)
+        others = self._timeouts_beside(rows, ordinary) if tables.late else []
         if tables.others:
-            others = self._from(rows, tables.others)
-            others.sources[:] = NOWHERE
-            found.append(others)
-        found = [steps for steps in found if len(steps)] or found[:1]
-        joined = found[0]
-        if len(found) > 1:
-            joined = Steps(
-                np.concatenate([steps.at for steps in found]),
-                np.concatenate([steps.rows for steps in found]),
-                np.concatenate([steps.moves for steps in found]),
-                np.concatenate([steps.sources for steps in found]),
-            )
-            # Numbers of 16 bits are sorted by their digits, which takes a fraction of the time.
-            place = joined.at.astype(np.uint16) if len(rows) <= 1 << 16 else joined.at
-            joined = joined.only(np.argsort(place, kind="stable"))
-        self._see(joined)
-        joined.changed = ~equal(joined.rows, rows.take(joined.at, 0))
-        joined.reached, joined.slept = joined.rows, slept
-        return joined
+            others.append(self._from(rows, tables.others))
+        steps = ordinary
+        if any(others):
+            steps = Steps.joined([ordinary, *others])
+            steps.sources[len(ordinary) :] = NOWHERE
+            steps = steps.only(np.argsort(steps.at, kind="stable"))
+        for observing in tables.observing:
+            observing.see(steps)
+        steps.changed, steps.skipped = ~equal(steps.rows, rows.take(steps.at, 0)), ordinary.skipped
+        return steps
 
-    def _from(self, rows: Any, sources: Sequence[Source], found_by: Any = None) -> Steps:
-        """Return the steps that some sources offer; those that sleep only as numbers."""
+    def _from(self, rows: Rows, sources: Sequence[Source], found_by: Numbers | None = None) -> Steps:
+        """Return the steps that some sources offer."""
         looks = np.array([source.look for source in sources], np.int64)
-        by, sleeps = (None, None) if found_by is None else self._sleeping(sources, found_by)
-        at, after, moves, source, counts, busy = kernel.steps(self.model, rows, looks, by, sleeps)
-        return Steps(at, after, moves, source, slept=None if by is None else Slept(counts, busy))
+        return Steps(
+            *kernel.steps(self.model, rows, looks, found_by, None if found_by is None else self._sleeps)
+        )
 
-    def _see(self, steps: Steps) -> None:
-        """Let the observers see all steps."""
-        model = self.model
-        for observing in self.tables.observing:
-            memory = model.column(steps.rows, observing.part)
-            after = observing.after(memory, steps.moves)
-            model.settle()
-            steps.rows[:, model.word[observing.part]] += (after - memory) << model.shift[observing.part]
+    def found_by(self, steps: Steps) -> Numbers:
+        """Return for each step the number of its source, by which later steps may sleep; 0 if none do."""
+        found: Numbers = self._lines.take(steps.sources) * ~self.model.moves.items["is_cut"].take(steps.moves)
+        return found
 
-    def _changes(self, rows: Any, steps: Steps) -> Any:
+    def changes(self, rows: Rows, steps: Steps) -> Mask:
         """Return which steps change a node, a message or a variable, and are not cut short by a crash."""
         model = self.model
-        matters = np.zeros(len(steps), np.bool_)
-        for word in range(model.words):
-            mask = sum(
-                int(model.mask[k]) << int(model.shift[k])
-                for k, part in enumerate(model.parts)
-                if part.matters and model.word[k] == word
-            )
-            matters |= (steps.rows[:, word] ^ rows[:, word].take(steps.at)) & mask != 0
-        return matters & ~model.moves.items["is_cut"].take(steps.moves)
+        bits = model.layout.bits_of(number for number, part in enumerate(model.parts) if part.matters)
+        found = np.zeros(len(steps), np.bool_)
+        for word, mask in enumerate(bits[0].tolist()):
+            found |= (steps.rows[:, word] ^ rows[:, word].take(steps.at)) & mask != 0
+        found &= ~model.moves.items["is_cut"].take(steps.moves)
+        return found
 
-    def _is_news(self, rows: Any, steps: Steps) -> Any:
+    def _is_news(self, rows: Rows, steps: Steps) -> Mask:
         """Return which steps change something or write a variable, be it the value that was there."""
         moves = self.model.moves.items
-        return self._changes(rows, steps) | (moves["writes"] & ~moves["is_cut"]).take(steps.moves)
+        found: Mask = self.changes(rows, steps) | (moves["writes"] & ~moves["is_cut"]).take(steps.moves)
+        return found
 
-    def own_steps(self, rows: Any) -> Steps:
+    def own_steps(self, rows: Rows) -> Steps:
         """Return the steps that change something or write a variable without timeouts, faults and repairs."""
         steps = self._from(rows, self.tables.ordinary)
         return steps.only(self._is_news(rows, steps))
 
     # Late timeouts.
 
-    def timeouts(self, rows: Any, sources: Sequence[Source]) -> Steps:
+    def _timeouts_beside(self, rows: Rows, ordinary: Steps) -> list[Steps]:
+        """Return the late timeouts that are due in some states, and those that may fire too soon.
+
+        A step that changes something or writes a variable keeps all late timeouts waiting, unless a crash cut it short;
+        or unless the system only goes round.
+        """
+        is_quiet = np.ones(len(rows), np.bool_) if ordinary.skipped is None else ~ordinary.skipped.busy
+        is_quiet[ordinary.at[self._is_news(rows, ordinary)]] = False
+        if self.tables.cells:
+            # Where variables are only written with what is there, the search sees an end, and no round.
+            is_idle = ~is_quiet
+            is_idle[ordinary.at[self.changes(rows, ordinary)]] = False
+            self.rounds.learn(rows[is_idle])
+        late = self._late(rows, is_quiet)
+        if not self.tables.premature or is_quiet.all():
+            return [late]
+        return [late, self._hasty(rows, np.flatnonzero(~is_quiet), late)]
+
+    def timeouts(self, rows: Rows, sources: Sequence[Source]) -> Steps:
         """Return what happens if timeouts fire, whether they are due or not; ``sources`` are the nodes."""
         steps = self._from(rows, sources)
-        steps.changed = self._changes(rows, steps)
+        steps.changed = self.changes(rows, steps)
         steps.sources = np.array([source.actor for source in sources])[steps.sources]
         return steps
 
-    def _late(self, rows: Any, is_quiet: Any) -> Steps:
+    def _late(self, rows: Rows, is_quiet: Mask) -> Steps:
         """Return the late timeouts that are due: in states in which nothing else can happen, and in rounds.
 
         One waits for those nodes that it awaits and that are about to act themselves. Where none of the others would
@@ -180,7 +169,8 @@ class Expander:
         rounds = np.full(len(rows), NOWHERE)
         if self.looks_ahead and not is_quiet.all():
             self.rounds.look_ahead(rows[~is_quiet])
-        rounds[~is_quiet] = self.rounds.of(rows[~is_quiet])
+        if len(self.rounds):
+            rounds[~is_quiet] = self.rounds.of(rows[~is_quiet])
         at = np.flatnonzero(is_quiet | (rounds >= 0))
         steps = self.timeouts(rows[at], self.tables.late)
         acting = np.zeros((len(at), len(self.tables.names)), np.bool_)
@@ -196,52 +186,56 @@ class Expander:
         due = steps.only(~self.waits(steps, acting) | ~is_anybody_first.take(steps.at))
         return Steps(at.take(due.at), due.rows, due.moves, due.sources)
 
-    def waits(self, steps: Steps, acting: Any) -> Any:
+    def waits(self, steps: Steps, acting: Mask) -> Mask:
         """Return which timeouts await a node that is about to time out itself, given those for each state."""
         awaited = _as_matrix([awaited for awaited, _, _ in self.tables.awaited], acting.shape[1])
-        return (awaited[self.model.moves.items["awaits"][steps.moves]] & acting[steps.at]).any(axis=1)
+        found: Mask = (awaited[self.model.moves.items["awaits"][steps.moves]] & acting[steps.at]).any(axis=1)
+        return found
 
-    def hears(self, steps: Steps, rounds: Any) -> Any:
+    def hears(self, steps: Steps, rounds: Numbers) -> Mask:
         """Return which timeouts are of nodes that hear from those that they await, given the round of each."""
         awaits, everyone = self.model.moves.items["awaits"][steps.moves], len(self.tables.names)
         listened = _as_matrix([listened for _, listened, _ in self.tables.awaited], everyone)[awaits]
-        found = (listened & self.rounds.heard[rounds, steps.sources]).any(axis=1)
+        found: Mask = (listened & self.rounds.heard[rounds, steps.sources]).any(axis=1)
         if self.tables.cells:
             touched = _as_matrix([touched for _, _, touched in self.tables.awaited], len(self.tables.cells))
-            writers = (self.rounds.written[rounds] & touched[awaits, None]).any(axis=2)
+            writers: Any = (self.rounds.written[rounds] & touched[awaits, None]).any(axis=2)
             writers[np.arange(len(steps)), steps.sources] = False  # a node does not wait for itself
             found |= (listened & writers).any(axis=1)
         return found
 
-    def _hasty(self, rows: Any, busy: Any, late: Steps) -> Steps:
+    def _hasty(self, rows: Rows, busy: Numbers, late: Steps) -> Steps:
         """Return the timeouts that may fire too soon, of nodes for which none is due."""
         is_due = np.zeros((len(rows), len(self.tables.names)), np.bool_)
         is_due[late.at, late.sources] = True
         steps = self.timeouts(rows[busy], self.tables.premature)
         steps = steps.only(~is_due[busy.take(steps.at), steps.sources])
-        return Steps(busy.take(steps.at), steps.rows, steps.moves, np.full(len(steps), NOWHERE))
-
-    def found_by(self, steps: Steps) -> Any:
-        """Return for each step the look that it comes from, by which later steps may sleep; 0 if none do."""
-        looks = np.array([source.look for source in self.tables.ordinary] + [0], np.int32)
-        return np.where(self.model.moves.items["is_cut"][steps.moves], 0, looks[steps.sources])
-
-    def _sleeping(self, sources: Sequence[Source], found_by: Any) -> tuple[Any, Any]:
-        """Return which steps sleep: for each state a line of a table, and there whether those of each source do.
-
-        Where steps of two nodes commute, the second after the first leads where the first after the second has led
-        (sleep sets: Godefroid, "Partial-order methods for the verification of concurrent systems", 1996, chapter 5).
-        """
-        actor = np.array([source.actor for source in sources] + [NOBODY])
-        sender = np.array([source.sender for source in sources])
-        place = np.full(self.model.looks.count, len(sources))
-        place[[source.look for source in sources]] = numbers = np.arange(len(sources))
-        by = actor[:, None]
-        sleeps = (numbers < np.arange(len(sources) + 1)[:, None]) & (actor[:-1] >= 0) & (by >= 0)
-        return place[found_by], sleeps & (actor[:-1] != by) & (sender != by)
+        return Steps(busy.take(steps.at), steps.rows, steps.moves, steps.sources)
 
 
-def _as_matrix(sets: Sequence[Iterable[int]], width: int) -> Any:
+def _sleeping(sources: Sequence[Source]) -> tuple[Numbers, Mask]:
+    """Return a number for each source, and for each of these which sources sleep in the states that it finds first.
+
+    The numbers stay the same when more sources come. 0, also that of ``NOWHERE``, keeps none asleep.
+
+    Where steps of two nodes commute, the second after the first leads where the first after the second has led (sleep
+    sets: Godefroid, "Partial-order methods for the verification of concurrent systems", 1996, chapter 5).
+    """
+    actor = np.array([source.actor for source in sources], np.int64)
+    sender = np.array([source.sender for source in sources], np.int64)
+    oldest = np.argsort([source.look for source in sources])
+    oldest = oldest[actor[oldest] != NOBODY][:MOST_SLEEPERS]
+    numbers = np.zeros(len(sources) + 1, np.uint16)
+    numbers[oldest] = 1 + np.arange(len(oldest))
+    by = actor[oldest, None]
+    sleeps = np.zeros((1 + len(oldest), len(sources)), np.bool_)
+    sleeps[1:] = (
+        (np.arange(len(sources)) < oldest[:, None]) & (actor != NOBODY) & (actor != by) & (sender != by)
+    )
+    return numbers, sleeps
+
+
+def _as_matrix(sets: Sequence[Iterable[int]], width: int) -> Mask:
     """Return sets of numbers as rows of truth values."""
     matrix = np.zeros((len(sets), width), np.bool_)
     for row, numbers in enumerate(sets):

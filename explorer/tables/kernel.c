@@ -1,109 +1,114 @@
-/* The two inner loops of the table engine: sets of rows, and the steps out of states.
+/* The loops of the table engine that run for every state: sets of rows, steps, symmetry, and what properties see.
 
    kernel.py calls them and says what goes in and out; model.py describes looks, moves and answers. It is a plain
    library without Python's headers, compiled when everyway is installed. */
 
 #include <stdint.h>
-#include <string.h>
 
-#define AHEAD 32 /* Rows whose places in memory are fetched together, as waiting for each would take most of the time. */
+#define INLINE static inline __attribute__((always_inline))
+
+/* Call a function whose last argument is the number of words in a row. Most rows have one or two, and for these the
+   compiler makes copies without loops over words. */
+#define BY_WIDTH(words, function, ...) \
+  ((words) == 1 ? function(__VA_ARGS__, 1) : (words) == 2 ? function(__VA_ARGS__, 2) : function(__VA_ARGS__, words))
 
 /* The source that this was compiled from, so that kernel.py does not load an old one. */
-uint32_t everyway_source(void) { return SOURCE; }
+int64_t everyway_source(void) { return SOURCE; }
 
-static inline int is_equal(const int64_t *one, const int64_t *other, int64_t words) {
-  for (int64_t word = 0; word < words; word++)
-    if (one[word] != other[word]) return 0;
-  return 1;
+INLINE int is_equal(const int64_t *one, const int64_t *other, int64_t words) {
+  int64_t difference = 0;
+  for (int64_t word = 0; word < words; word++) difference |= one[word] ^ other[word];
+  return !difference;
 }
 
-/* A set of rows. */
+INLINE void copy(int64_t *to, const int64_t *row, int64_t words) {
+  for (int64_t word = 0; word < words; word++) to[word] = row[word];
+}
 
+/* Sets of rows. */
+
+#define AHEAD 16 /* A slot is fetched this many rows before it is needed: waiting for it would take most of the time. */
+
+/* A slot is 0 if it is free. Else its lower bits, those of `last`, are the number of a row plus 1. The others are bits
+   of the row's hash, so that few rows are fetched only to see that they differ. */
 typedef struct {
   int64_t *rows;
-  int32_t *slots; /* The number of the row in each slot, and 1; 0 if it is free. */
-  int64_t last;   /* The last slot; their number is a power of two. */
-  int64_t words;
-} Rows;
+  uint32_t *slots;
+  int64_t last; /* The last slot; their number is a power of two. */
+  int64_t words, count;
+} RowSet;
 
-static inline uint64_t hash_of(const int64_t *row, int64_t words) {
-  uint64_t mixed = (uint64_t)row[0] * 0x9E3779B97F4A7C15u;
-  for (int64_t word = 1; word < words; word++) mixed = (mixed ^ mixed >> 32 ^ (uint64_t)row[word]) * 0x9E3779B97F4A7C15u;
-  return (mixed ^ mixed >> 29) * 0xBF58476D1CE4E5B9u;
-}
-
-static inline int64_t home_of(const Rows *set, const int64_t *row) {
-  return (int64_t)(hash_of(row, set->words) >> 24) & set->last;
+INLINE uint64_t hash_of(const int64_t *row, int64_t words) {
+  uint64_t mixed = 0;
+  for (int64_t word = 0; word < words; word++) {
+    mixed = (mixed ^ (uint64_t)row[word]) * 0x9E3779B97F4A7C15u;
+    mixed ^= mixed >> 32;
+  }
+  return mixed * 0xBF58476D1CE4E5B9u;
 }
 
 /* Return the slot of a row, or the free one where it would be put. */
-static inline int64_t slot_of(const Rows *set, const int64_t *row, int64_t slot) {
-  while (set->slots[slot] && !is_equal(set->rows + (set->slots[slot] - 1) * set->words, row, set->words))
-    slot = (slot + 1) & set->last;
-  return slot;
+INLINE uint32_t *slot_of(RowSet set, const int64_t *row, int64_t words) {
+  uint64_t hash = hash_of(row, words);
+  for (uint64_t at = hash >> 32;; at++) {
+    uint32_t *slot = set.slots + (at & set.last);
+    if (!*slot) return slot;
+    if ((*slot ^ (uint32_t)hash) <= set.last && is_equal(set.rows + ((*slot & set.last) - 1) * words, row, words))
+      return slot;
+  }
 }
 
-/* Find where to begin looking for some rows, and fetch what lies there. */
-static inline int64_t fetch(const Rows *set, const int64_t *rows, int64_t count, int64_t *slots) {
-  if (count > AHEAD) count = AHEAD;
-  for (int64_t k = 0; k < count; k++) {
-    slots[k] = home_of(set, rows + k * set->words);
-    __builtin_prefetch(set->slots + slots[k], 1);
+INLINE void fetch(RowSet set, const int64_t *rows, int64_t at, int64_t count, int64_t words) {
+  if (at < count) __builtin_prefetch(set.slots + (hash_of(rows + at * words, words) >> 32 & set.last));
+}
+
+INLINE void find(RowSet set, const int64_t *rows, int64_t count, int64_t *numbers, int64_t words) {
+  for (int64_t at = 0; at < count; at++) {
+    fetch(set, rows, at + AHEAD, count, words);
+    numbers[at] = (*slot_of(set, rows + at * words, words) & set.last) - 1;
   }
-  for (int64_t k = 0; k < count; k++)
-    if (set->slots[slots[k]]) __builtin_prefetch(set->rows + (set->slots[slots[k]] - 1) * set->words);
-  return count;
 }
 
 /* Write the number of each row; -1 for those that are not there. */
-void everyway_find(const Rows *set, const int64_t *rows, int64_t count, int64_t *found) {
-  int64_t slots[AHEAD];
-  for (int64_t at = 0, some; at < count; at += some) {
-    some = fetch(set, rows + at * set->words, count - at, slots);
-    for (int64_t k = at; k < at + some; k++)
-      found[k] = set->slots[slot_of(set, rows + k * set->words, slots[k - at])] - 1;
-  }
+void everyway_find(const RowSet *set, const int64_t *rows, int64_t count, int64_t *numbers) {
+  BY_WIDTH(set->words, find, *set, rows, count, numbers);
 }
 
-/* Add those rows that are new behind the `held` ones, where there is room; write their positions, return how many. */
-int64_t everyway_add(Rows *set, int64_t held, const int64_t *rows, int64_t count, int64_t *fresh) {
-  int64_t slots[AHEAD], added = 0;
-  for (int64_t at = 0, some; at < count; at += some) {
-    some = fetch(set, rows + at * set->words, count - at, slots);
-    for (int64_t k = at; k < at + some; k++) {
-      const int64_t *row = rows + k * set->words;
-      int64_t slot = slot_of(set, row, slots[k - at]);
-      if (set->slots[slot]) continue;
-      memcpy(set->rows + (held + added) * set->words, row, set->words * sizeof *row);
-      fresh[added++] = k;
-      set->slots[slot] = (int32_t)(held + added);
+INLINE int64_t add(RowSet set, const int64_t *rows, int64_t count, int64_t *numbers, int64_t *fresh, int64_t words) {
+  int64_t added = 0;
+  for (int64_t at = 0; at < count; at++) {
+    fetch(set, rows, at + AHEAD, count, words);
+    const int64_t *row = rows + at * words;
+    uint32_t *slot = slot_of(set, row, words);
+    if (!*slot) {
+      copy(set.rows + (set.count + added) * words, row, words);
+      fresh[added++] = at;
+      *slot = (hash_of(row, words) & ~set.last) | (set.count + added);
     }
+    numbers[at] = (*slot & set.last) - 1;
   }
   return added;
 }
 
-/* Put the rows that are held, all different, into slots, which are free. */
-void everyway_fill(Rows *set, int64_t held) {
-  int64_t slots[AHEAD];
-  for (int64_t at = 0, some; at < held; at += some) {
-    some = held - at < AHEAD ? held - at : AHEAD;
-    for (int64_t k = 0; k < some; k++) {
-      slots[k] = home_of(set, set->rows + (at + k) * set->words);
-      __builtin_prefetch(set->slots + slots[k], 1);
-    }
-    for (int64_t k = 0; k < some; k++) {
-      while (set->slots[slots[k]]) slots[k] = (slots[k] + 1) & set->last;
-      set->slots[slots[k]] = (int32_t)(at + k + 1);
-    }
+/* Add those rows that are new, for which there must be room. Write the number of each row and the positions of the new
+   ones; return how many these are. */
+int64_t everyway_add(const RowSet *set, const int64_t *rows, int64_t count, int64_t *numbers, int64_t *fresh) {
+  return BY_WIDTH(set->words, add, *set, rows, count, numbers, fresh);
+}
+
+INLINE void fill(RowSet set, int64_t words) {
+  for (int64_t at = 0; at < set.count; at++) {
+    fetch(set, set.rows, at + 2 * AHEAD, set.count, words);
+    uint64_t hash = hash_of(set.rows + at * words, words), slot = hash >> 32;
+    while (set.slots[slot & set.last]) slot++;
+    set.slots[slot & set.last] = (hash & ~set.last) | (at + 1);
   }
 }
 
-/* Write the share of each row, one of so many, by the highest bits of its hash: they do not tell its slot. */
-void everyway_shares(const int64_t *rows, int64_t count, int64_t words, int64_t among, uint16_t *shares) {
-  for (int64_t k = 0; k < count; k++) shares[k] = (uint16_t)((hash_of(rows + k * words, words) >> 32) * among >> 32);
-}
+/* Put all rows into the slots, which are free. */
+void everyway_fill(const RowSet *set) { BY_WIDTH(set->words, fill, *set); }
 
-/* Steps. Looks and moves are the records of model.py. */
+/* The tables of model.py. */
 
 typedef struct {
   int32_t part, word, shift;
@@ -112,8 +117,15 @@ typedef struct {
 
 typedef struct {
   int32_t run, then, put, puts, awaits;
-  _Bool is_fault, is_repair, is_cut, writes, changes, may_sleep;
+  _Bool is_fault, is_repair, is_cut, writes, may_sleep;
 } Move;
+
+/* Questions that the model has not answered yet; the same one may be there many times. */
+typedef struct {
+  int64_t room, count;
+  int64_t *questions; /* The look, and in the lower half the value. */
+  _Bool *rows;        /* For which rows any is lacking. */
+} Lacking;
 
 typedef struct {
   const Look *looks;
@@ -121,138 +133,208 @@ typedef struct {
   const int32_t *puts, *answers;
   const int64_t *deltas;
   int64_t words;
-  Rows pairs; /* The looks at sparse parts, with the values there, and their answers. */
+  const RowSet *pairs; /* The questions about sparse parts, and their answers. */
   const int32_t *of_pairs;
+  Lacking *lacking;
+} Tables;
+
+#define UNKNOWN INT32_MIN /* Answers are stored with this bit flipped, so that fresh memory says "unknown". */
+
+static int32_t rare_answer(const Tables *tables, const Look *look, int64_t value, int64_t at) {
+  int64_t question = (int64_t)(look - tables->looks) << 32 | value, found = -1;
+  if (look->first < 0) find(*tables->pairs, &question, 1, &found, 1);
+  if (found >= 0) return tables->of_pairs[found] ^ UNKNOWN;
+  Lacking *lacking = tables->lacking;
+  if (lacking->count < lacking->room) lacking->questions[lacking->count++] = question;
+  lacking->rows[at] = 1;
+  return 0;
+}
+
+/* Return the answer to a look at a row. If there is none yet, note that for the position `at`, and return 0. */
+INLINE int32_t answer(const Tables *tables, const Look *look, const int64_t *row, int64_t at, int64_t words) {
+  int64_t value = row[words == 1 ? 0 : look->word] >> look->shift & look->mask;
+  int32_t stored = __builtin_expect(look->first >= 0, 1) ? tables->answers[look->first + value] : 0;
+  return __builtin_expect(stored != 0, 1) ? stored ^ UNKNOWN : rare_answer(tables, look, value, at);
+}
+
+/* Steps. */
+
+typedef struct {
   int64_t room, count; /* How many steps there is room for, and how many there are. */
-  int64_t *at, *rows, *move, *source;
-  int64_t room_lacking, lacking; /* Likewise for the answers that the model has not given yet: */
-  int64_t *lacks;                /* the look, and in the lower half the value. */
-  int64_t *slept;                /* How often each move was made by steps that sleep. */
-  _Bool *busy;                   /* In which states one of them changes anything. */
+  int64_t *at, *rows, *moves, *sources;
+  int64_t *skipped; /* How often each move was made by steps that are only counted; null if all are written. */
+  _Bool *busy;      /* In which states one of these changes anything. */
 } Steps;
 
 /* A state, and the source of the steps that are looked for. */
 typedef struct {
   const int64_t *row;
   int64_t at, source;
-  int sleeps;
+  _Bool sleeps;
 } Origin;
 
-/* Return the answer to a look at a part of a row; -1 if there is none yet. */
-static inline int32_t answer(Steps *steps, const Look *look, const int64_t *row) {
-  int64_t value = row[look->word] >> look->shift & look->mask, pair, found;
-  if (look->first >= 0 && steps->answers[look->first + value]) return steps->answers[look->first + value] - 1;
-  pair = (int64_t)(look - steps->looks) << 32 | value;
-  if (look->first < 0) {
-    everyway_find(&steps->pairs, &pair, 1, &found);
-    if (found >= 0) return steps->of_pairs[found];
-  }
-  if (steps->lacking < steps->room_lacking) steps->lacks[steps->lacking++] = pair;
-  return -1;
-}
-
 /* Write the row after a move; return whether all answers for it are known. */
-static inline int make(Steps *steps, const int64_t *before, int32_t number, int64_t *row, int64_t words) {
-  const Move *move = steps->moves + number;
-  const int64_t *delta = steps->deltas + number * words;
-  for (int64_t word = 0; word < words; word++) row[word] = before[word] + delta[word];
-  for (int32_t k = move->put; k < move->put + move->puts; k++) {
-    const Look *look = steps->looks + steps->puts[k];
-    int32_t value = answer(steps, look, row);
-    if (value < 0) return 0;
-    row[look->word] = (row[look->word] & ~(look->mask << look->shift)) | (int64_t)value << look->shift;
+INLINE int make(const Tables *tables, int32_t number, const int64_t *before, int64_t at, int64_t *row, int64_t words) {
+  const Move *move = tables->moves + number;
+  for (int64_t word = 0; word < words; word++) row[word] = before[word] + tables->deltas[number * words + word];
+  for (int32_t k = 0; k < move->puts; k++) {
+    const Look *look = tables->looks + tables->puts[move->put + k];
+    int64_t lacked = tables->lacking->count, value = answer(tables, look, row, at, words);
+    if (tables->lacking->count > lacked) return 0;
+    row[look->word] = (row[look->word] & ~(look->mask << look->shift)) | value << look->shift;
   }
   return 1;
 }
 
-/* Write a step down, if there is room. */
-static inline void write(Steps *steps, const Origin *from, const int64_t *row, int32_t move, int64_t words) {
-  int64_t count = steps->count++;
-  if (count >= steps->room) return;
-  for (int64_t word = 0; word < words; word++) steps->rows[count * words + word] = row[word];
-  steps->at[count] = from->at;
-  steps->move[count] = move;
-  steps->source[count] = from->source;
-}
+static void follow_further(const Tables *tables, Steps *steps, Origin from, const int64_t *before, int32_t look);
 
-/* Take every move of a list, and look further until each is done. `words` is an argument so that the compiler makes a
-   copy of this for rows of one word, which are most. */
-static void follow(Steps *steps, const Origin *from, const int64_t *before, int32_t list, int64_t words) {
-  int64_t row[words];
-  for (int32_t number = list, left = steps->moves[list].run; left--; number++) {
-    const Move *move = steps->moves + number;
-    if (from->sleeps && move->may_sleep && !move->then) {
-      steps->slept[number]++;
-      if (!steps->busy[from->at]) steps->busy[from->at] = move->changes || !is_equal(before, from->row, words);
+/* Take every move of a list, and look further until each is done. `row` is room for one row. */
+INLINE void follow(const Tables *restrict tables, Steps *restrict steps, Origin from, const int64_t *before,
+                   int32_t list, int64_t *restrict row, int64_t words) {
+  for (int32_t number = list, end = list + tables->moves[list].run; number < end; number++) {
+    const Move *move = tables->moves + number;
+    if (!make(tables, number, before, from.at, row, words)) continue;
+    if (move->then) {
+      follow_further(tables, steps, from, row, move->then);
       continue;
     }
-    if (!make(steps, before, number, row, words)) continue;
-    if (move->then) {
-      int32_t next = answer(steps, steps->looks + move->then, row);
-      if (next <= 0) continue;
-      if (left || steps->moves[next].run > 1) {
-        follow(steps, from, row, next, words);
-      } else { /* Nothing else starts from `before` or from this row, so that no call is needed. */
-        before = row;
-        number = next - 1;
-        left = 1;
-      }
-    } else {
-      write(steps, from, row, number, words);
+    /* Every step is written, and overwritten if it is skipped: a branch would be mispredicted all the time. */
+    int64_t at = steps->count < steps->room ? steps->count : steps->room, is_skipped = 0;
+    if (steps->skipped) {
+      int is_same = is_equal(row, from.row, words);
+      is_skipped = (from.sleeps & move->may_sleep) | (is_same & !move->writes);
+      steps->skipped[number] += is_skipped;
+      steps->busy[from.at] |= is_skipped & !is_same;
     }
+    copy(steps->rows + at * words, row, words);
+    steps->at[at] = from.at, steps->moves[at] = number, steps->sources[at] = from.source;
+    steps->count += !is_skipped;
   }
 }
 
-static inline void expand(Steps *steps, const int64_t *rows, int64_t count, const int64_t *looks, int64_t sources,
-                          const int64_t *by, const _Bool *sleeps, int64_t words) {
+static void follow_further(const Tables *tables, Steps *steps, Origin from, const int64_t *before, int32_t look) {
+  int64_t row[tables->words];
+  int32_t list = -look;
+  while (list < 0) list = answer(tables, tables->looks - list, before, from.at, tables->words);
+  if (list) BY_WIDTH(tables->words, follow, tables, steps, from, before, list, row);
+}
+
+INLINE void expand(const Tables *restrict tables, Steps *restrict steps, const int64_t *rows, int64_t count,
+                   const int64_t *looks, int64_t sources, const uint16_t *by, const _Bool *sleeps, int64_t words) {
+  int64_t after[words];
+  struct { int32_t source, list; } offers[sources + 1];
   for (int64_t at = 0; at < count; at++) {
     const int64_t *row = rows + at * words;
+    int64_t offered = 0;
     for (int64_t source = 0; source < sources; source++) {
-      int32_t list = answer(steps, steps->looks + looks[source], row);
-      if (list <= 0) continue;
-      Origin from = {row, at, source, by && sleeps[by[at] * sources + source]};
-      follow(steps, &from, row, list, words);
+      int32_t list = answer(tables, tables->looks + looks[source], row, at, words);
+      while (list < 0) list = answer(tables, tables->looks - list, row, at, words);
+      offers[offered].source = source, offers[offered].list = list;
+      offered += list != 0;
+    }
+    for (int64_t k = 0; k < offered; k++) {
+      Origin from = {row, at, offers[k].source, sleeps && sleeps[by[at] * sources + offers[k].source]};
+      follow(tables, steps, from, row, offers[k].list, after, words);
     }
   }
 }
 
 /* Write all steps that some sources, each given by its look, offer in some states.
 
-   Those that sleep are only counted: `sleeps` has a line for each way to find a state, which is `by` for each of these,
-   and there whether each source sleeps. */
-void everyway_steps(Steps *steps, const int64_t *rows, int64_t count, const int64_t *looks, int64_t sources,
-                    const int64_t *by, const _Bool *sleeps) {
-  if (steps->words == 1) expand(steps, rows, count, looks, sources, by, sleeps, 1);
-  else expand(steps, rows, count, looks, sources, by, sleeps, steps->words);
+   `sleeps` has a line for each way to find a state, which is `by` for each of these, and there whether each source
+   sleeps. It is null if none does. */
+void everyway_steps(const Tables *tables, const int64_t *rows, int64_t count, Steps *steps, const int64_t *looks,
+                    int64_t sources, const uint16_t *by, const _Bool *sleeps) {
+  BY_WIDTH(tables->words, expand, tables, steps, rows, count, looks, sources, by, sleeps);
+}
+
+/* Symmetry. */
+
+/* What becomes of a part when two nodes swap names: the look that tells its new value, and the part that gets it. */
+typedef struct {
+  int64_t look, to;
+} Swap;
+
+INLINE void swap(const Tables *tables, const Swap *swaps, int64_t parts, const int64_t *row, int64_t at, int64_t *after) {
+  for (int64_t word = 0; word < tables->words; word++) after[word] = 0;
+  for (int64_t part = 0; part < parts; part++) {
+    const Look *to = tables->looks + swaps[swaps[part].to].look;
+    after[to->word] |= (int64_t)answer(tables, tables->looks + swaps[part].look, row, at, tables->words) << to->shift;
+  }
+}
+
+/* Sort the nodes of each row by their keys, in place, by swapping neighbours. Write where two with equal keys differ.
+
+   `swaps` has a line for each node and the next one, with looks of 0 if they may not swap. A row that lacks an answer
+   is left half sorted, and so are its keys. */
+void everyway_sort(const Tables *tables, int64_t *rows, int64_t count, int64_t *keys, int64_t nodes, const Swap *swaps,
+                   int64_t parts, _Bool *is_tied) {
+  int64_t words = tables->words, after[words];
+  for (int64_t at = 0; at < count; at++) {
+    int64_t *row = rows + at * words, *key = keys + at * nodes;
+    const _Bool *lacks = tables->lacking->rows + at;
+    for (int64_t sorted = 1; sorted < nodes && !*lacks; sorted++)
+      for (int64_t k = sorted - 1; k >= 0 && swaps[k * parts].look && key[k] > key[k + 1]; k--) {
+        swap(tables, swaps + k * parts, parts, row, at, after);
+        if (*lacks) break;
+        int64_t greater = key[k];
+        key[k] = key[k + 1], key[k + 1] = greater;
+        copy(row, after, words);
+      }
+    if (*lacks) continue;
+    for (int64_t k = 0; k + 1 < nodes; k++)
+      if (swaps[k * parts].look && key[k] == key[k + 1]) {
+        swap(tables, swaps + k * parts, parts, row, at, after);
+        is_tied[at] |= !is_equal(row, after, words);
+      }
+  }
 }
 
 /* What properties see. */
 
-enum { BEFORE, AFTER, MOVE };
-
-/* What is seen of a part of a state, or of the move that leads from one to the next. */
+/* What is seen of a part of some rows. */
 typedef struct {
-  int32_t side, word, shift;
-  int64_t mask;
-  int32_t column, left; /* Where it goes in a key. */
+  const int64_t *rows;
+  int64_t words, word, shift, mask;
+  int64_t column, left; /* Where it goes in a key. */
   const int64_t *codes; /* What is seen of each value, as a number; -1 if that is not known yet. */
 } Sight;
 
-/* Write a key for each state or step, equal for those that look alike; return how many sights lack a code.
-
-   A step is a state in `before`, which one `at` tells, the row after it, and its move. For states, `at` is null. */
-int64_t everyway_keys(const Sight *sights, int64_t seen, const int64_t *before, const int64_t *at, const int64_t *after,
-                      const int64_t *moves, int64_t words, int64_t count, int64_t columns, int64_t *keys,
-                      int64_t room_lacking, int64_t *lacks) {
-  int64_t lacking = 0;
-  for (int64_t k = 0; k < count; k++) {
-    const int64_t *rows[] = {before + (at ? at[k] : k) * words, after + k * words};
-    for (const Sight *sight = sights; sight < sights + seen; sight++) {
-      int64_t value = sight->side == MOVE ? moves[k] : rows[sight->side][sight->word] >> sight->shift & sight->mask;
-      int64_t code = sight->codes[value];
-      if (code >= 0) keys[k * columns + sight->column] |= code << sight->left;
-      else if (lacking < room_lacking) lacks[lacking++] = (int64_t)(sight - sights) << 32 | value;
+/* Write a key for each state or step, equal for those that look alike, and which sights lack a code. */
+void everyway_keys(const Sight *sights, int64_t seen, int64_t *restrict keys, int64_t count, int64_t columns,
+                   _Bool *lacks) {
+  for (int64_t k = 0; k < seen; k++) {
+    Sight sight = sights[k];
+    int64_t all = 0;
+    for (int64_t at = 0; at < count; at++) {
+      int64_t code = sight.codes[sight.rows[at * sight.words + sight.word] >> sight.shift & sight.mask];
+      keys[at * columns + sight.column] |= (uint64_t)code << sight.left;
+      all |= code;
     }
+    lacks[k] = all < 0;
   }
-  return lacking;
+}
+
+/* Searches on several processes. */
+
+/* Write the owner of each row, one of `among`. `hashes` has a hash for each value of each byte of a row. */
+void everyway_owners(const int64_t *rows, int64_t count, int64_t words, const int64_t *hashes, int64_t among,
+                     uint16_t *owners) {
+  for (int64_t at = 0; at < count; at++) {
+    int64_t sum = 0;
+    for (int64_t word = 0; word < words; word++)
+      for (int byte = 0; byte < 8; byte++)
+        sum ^= hashes[(8 * word + byte) * 256 + (rows[at * words + word] >> 8 * byte & 255)];
+    owners[at] = (hash_of(&sum, 1) >> 32) * among >> 32;
+  }
+}
+
+/* Write the positions of some items in the order of their owners, and into `ends`, all 0, where those of each end. */
+void everyway_group(const uint16_t *owners, int64_t count, int64_t among, int64_t *ends, int32_t *positions) {
+  for (int64_t at = 0; at < count; at++) ends[owners[at]]++;
+  for (int64_t owner = 0, begin = 0; owner < among; owner++) {
+    int64_t size = ends[owner];
+    ends[owner] = begin, begin += size;
+  }
+  for (int64_t at = 0; at < count; at++) positions[ends[owners[at]]++] = at;
 }

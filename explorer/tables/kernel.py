@@ -1,7 +1,7 @@
-"""The inner loops of the engine, ``kernel.c``: sets of rows, and the steps out of states.
+"""The loops that run for every state, ``kernel.c``, and the types of the arrays that go in and out.
 
 They are compiled when everyway is installed (``setup.py``). It is a plain library without Python's headers, so any C
-compiler will do.
+compiler will do. Every argument, and every field of a struct that is made here, has 64 bits.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import ctypes
 import zlib
 from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 import numpy as np
 
@@ -18,160 +18,206 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from .model import Model
-    from .promises import Cases
     from .states import RowSet
+
+Array: TypeAlias = np.ndarray[Any, Any]
+Rows: TypeAlias = Array
+"""States, each a line of ``int64`` words; see ``Layout``."""
+Numbers: TypeAlias = Array
+"""Numbers or positions of states, steps, moves or values."""
+Mask: TypeAlias = Array
+"""A truth value for each of some states or steps."""
 
 MOST_LACKING = 1 << 14
 """Number of answers that may be lacking, the same one many times, before the model is asked for them."""
 
 
-class _Rows(ctypes.Structure):
-    _fields_ = [(name, ctypes.c_int64) for name in ("rows", "slots", "last", "words")]
-
-    @classmethod
-    def of(cls, rows: RowSet) -> _Rows:
-        return cls(_place(rows.rows), _place(rows._slots), len(rows._slots) - 1, rows.words)
-
-
-class _Steps(ctypes.Structure):
-    _fields_ = [
-        *((name, ctypes.c_int64) for name in ("looks", "moves", "puts", "answers", "deltas", "words")),
-        ("pairs", _Rows),
-        *((name, ctypes.c_int64) for name in ("of_pairs", "room", "count", "at", "rows", "move", "source")),
-        *((name, ctypes.c_int64) for name in ("room_lacking", "lacking", "lacks", "slept", "busy")),
-    ]
-
-
-def _loaded() -> Any:
+def _loaded() -> ctypes.CDLL:
     """Return the library. Raises ``ImportError`` if it was not built from this version of its source."""
     here = Path(__file__).parent
-    found = [place for suffix in EXTENSION_SUFFIXES if (place := here / f"_kernel{suffix}").exists()]
-    library = ctypes.CDLL(str(found[0])) if found else None
     source = here / "kernel.c"  # not there where a wheel was installed
-    if library is None or (source.exists() and library.everyway_source() != _digest(source)):
-        raise ImportError(
-            f"{source.name} was not compiled yet, or has changed since: run 'pip install -e .' again."
-        )
-    library.everyway_add.restype = library.everyway_keys.restype = ctypes.c_int64
-    return library
-
-
-def _digest(source: Path) -> int:
-    return ctypes.c_int(zlib.crc32(source.read_bytes())).value
-
-
-def _place(array: Any) -> int:
-    """Return where an array lies in memory."""
-    return int(array.ctypes.data)
-
-
-def _call(function: Any, *arguments: Any) -> Any:
-    return function(
-        *(
-            ctypes.byref(one) if isinstance(one, ctypes.Structure) else ctypes.c_int64(one)
-            for one in arguments
-        )
+    for suffix in EXTENSION_SUFFIXES:
+        if (place := here / f"_kernel{suffix}").exists():
+            library = ctypes.CDLL(str(place))
+            library.everyway_source.restype = library.everyway_add.restype = ctypes.c_int64
+            if not source.exists() or library.everyway_source() == zlib.crc32(source.read_bytes()):
+                return library
+    raise ImportError(
+        f"{source.name} was not compiled yet, or has changed since: run 'pip install -e .' again."
     )
 
 
-_library: Any = _loaded()
+_library = _loaded()
+_Start = ctypes.c_char * 0
 
 
-def find(held: RowSet, rows: Any) -> Any:
+def _plain(value: Any) -> int:
+    """Return a number as it is, None as a null pointer, and else the address of a contiguous array or a struct."""
+    if value is None or type(value) is int:
+        return value or 0
+    return ctypes.addressof(_Start.from_buffer(value))
+
+
+def _struct(*fields: Any) -> Any:
+    """Return a struct of numbers and pointers; it keeps alive what they point to."""
+    made: Any = (ctypes.c_int64 * len(fields))(*map(_plain, fields))
+    made.fields = fields
+    return made
+
+
+def _call(function: Any, *arguments: Any) -> Any:
+    return function(*map(ctypes.c_int64, map(_plain, arguments)))
+
+
+# Sets of rows.
+
+
+def _set(held: RowSet) -> Any:
+    return _struct(held.rows, held.slots, len(held.slots) - 1, held.words, held.count)
+
+
+def find(held: RowSet, rows: Rows) -> Numbers:
     """Return the number of each row; -1 for those that are not there."""
-    rows, found = np.ascontiguousarray(rows), np.empty(len(rows), np.int64)
-    _call(_library.everyway_find, _Rows.of(held), _place(rows), len(rows), _place(found))
-    return found
+    numbers = np.empty(len(rows), np.int64)
+    _call(_library.everyway_find, _set(held), np.ascontiguousarray(rows), len(rows), numbers)
+    return numbers
 
 
-def add(held: RowSet, rows: Any) -> Any:
-    """Add those rows that are new, where there is room; return their positions among the given ones."""
-    rows, fresh = np.ascontiguousarray(rows), np.empty(len(rows), np.int64)
-    places = _place(rows), len(rows), _place(fresh)
-    return fresh[: _call(_library.everyway_add, _Rows.of(held), held.count, *places)]
+def add(held: RowSet, rows: Rows) -> tuple[Numbers, Numbers]:
+    """Add those rows that are new, for which there must be room; return all numbers, and the positions of these."""
+    numbers, fresh = np.empty(len(rows), np.int64), np.empty(len(rows), np.int64)
+    added = _call(_library.everyway_add, _set(held), np.ascontiguousarray(rows), len(rows), numbers, fresh)
+    return numbers, fresh[:added]
 
 
 def fill(held: RowSet) -> None:
-    """Put all rows into slots, which are free."""
-    _call(_library.everyway_fill, _Rows.of(held), held.count)
+    """Put all rows into the slots, which are free."""
+    _call(_library.everyway_fill, _set(held))
 
 
-def shares(rows: Any, among: int) -> Any:
-    """Return the share of each row, one of so many (up to 65,536), by its hash."""
-    rows, found = np.ascontiguousarray(rows), np.empty(len(rows), np.uint16)
-    _call(_library.everyway_shares, _place(rows), *rows.shape, among, _place(found))
-    return found
+# What needs the model's answers.
 
 
-def steps(model: Model, rows: Any, looks: Any, by: Any = None, sleeps: Any = None) -> tuple[Any, ...]:
-    """Return all steps that some looks lead to, except those that sleep.
+def _tried(function: Any, model: Model, rows: Rows, *arguments: Any) -> Numbers:
+    """Run a loop over some rows; return the positions of those that lacked answers, for which the model was asked."""
+    questions, lacks = np.empty(MOST_LACKING, np.int64), np.zeros(len(rows), np.bool_)
+    lacking = _struct(MOST_LACKING, 0, questions, lacks)
+    tables = _struct(
+        *(model.looks.items, model.moves.items, model.puts.items, model.answers, model.deltas.items),
+        *(model.layout.words, _set(model.pairs), model.of_pairs.items, lacking),
+    )
+    _call(function, tables, rows, len(rows), *arguments)
+    del tables  # so that they can grow in place
+    if count := lacking[1]:
+        model.ask([divmod(question, 1 << 32) for question in sorted(set(questions[:count].tolist()))])
+    return lacks.nonzero()[0]
+
+
+class Skipped(NamedTuple):
+    """Steps that are only counted, as they lead to a known state: they change nothing, or sleep."""
+
+    moves: Numbers
+    """How often each move was made."""
+    busy: Mask
+    """In which states one of them changes anything."""
+
+
+def steps(
+    model: Model, rows: Rows, looks: Numbers, by: Numbers | None = None, sleeps: Mask | None = None
+) -> tuple[Numbers, Rows, Numbers, Numbers, Skipped | None]:
+    """Return the steps that some looks lead to.
 
     Args:
         model: has the answers, and is asked for those that are lacking.
         rows: the states.
         looks: one for each source.
-        by: for each state a line of ``sleeps``; None if no step sleeps.
-        sleeps: which sources sleep.
+        by: for each state a line of ``sleeps``, as ``uint16``; None if no step may be skipped.
+        sleeps: which sources sleep, if any do.
 
     Returns as columns the position of the state before each step, the row after it, its move, and the position of its
-    source; then how often each move was made by steps that sleep, and in which states one of them changes anything.
+    source; and the steps that are skipped.
 
     Raises ``OutgrownError`` if an answer that is new has no room in a row.
     """
-    rows, room = np.ascontiguousarray(rows), model.fan_out * len(rows) + 64
-    lacks = np.empty(MOST_LACKING, np.int64)
+    rows = np.ascontiguousarray(rows)
+    if by is not None and sleeps is not None and by.max(initial=0) >= len(sleeps):  # it may come from a file
+        raise IndexError("a state was found by a source that there is not")
     while True:
-        found, after = np.empty((3, room), np.int64), np.empty((room, model.words), np.int64)
-        slept, busy = np.zeros(model.moves.count, np.int64), np.zeros(len(rows), np.bool_)
-        tables = (model.looks.items, model.moves.items, model.puts.items, model._answers, model.deltas)
-        made = _Steps(
-            *(*map(_place, tables), model.words, _Rows.of(model._pairs), _place(model._of_pairs.items)),
-            *(room, 0, *map(_place, (found[0], after, found[1], found[2]))),
-            *(MOST_LACKING, 0, *map(_place, (lacks, slept, busy))),
-        )
-        sleeping = (0, 0) if by is None else (_place(by), _place(sleeps))
-        _call(_library.everyway_steps, made, _place(rows), len(rows), _place(looks), len(looks), *sleeping)
-        if made.lacking:
-            model.ask_all(lacks[: made.lacking])
-        elif made.count > room:
-            room, model.fan_out = made.count, 1 + made.count // len(rows)
-        else:
-            at, moves, sources = found[:, : made.count]
-            return at, after[: made.count], moves, sources, slept, busy
+        room = model.fan_out * len(rows) + 64
+        at, moves, sources = np.empty((3, room + 1), np.int64)
+        after = np.empty((room + 1, model.layout.words), np.int64)
+        skipped = None
+        if by is not None:
+            skipped = Skipped(np.zeros(model.moves.count, np.int64), np.zeros(len(rows), np.bool_))
+        made = _struct(room, 0, at, after, moves, sources, *(skipped or (None, None)))
+        lacking = rows[_tried(_library.everyway_steps, model, rows, made, looks, len(looks), by, sleeps)]
+        count = made[1]
+        if count > room:
+            model.fan_out = 1 + count // len(rows)
+        elif not len(lacking):
+            return at[:count], after[:count], moves[:count], sources[:count], skipped
+        nowhere = _struct(0, 0, at, after, moves, sources, None, None)
+        while len(lacking):  # one answer leads to the next question, mostly in few of the states
+            lacking = lacking[
+                _tried(_library.everyway_steps, model, lacking, nowhere, looks, len(looks), None, None)
+            ]
 
 
-SIGHT = np.dtype(
-    [
-        ("side", np.int32),  # the state before, or the one after it, or the move
-        ("word", np.int32),
-        ("shift", np.int32),
-        ("mask", np.int64),
-        ("column", np.int32),  # where it goes in a key
-        ("left", np.int32),
-        ("codes", np.int64),  # where they lie in memory
-    ],
-    align=True,
-)
-"""What a property sees of a part; see ``promises.py``."""
-
-
-def keys(sights: Sequence[Sequence[Any]], columns: int, cases: Cases) -> tuple[Any, Any]:
-    """Return a row for each state or step, equal for those that look alike; and what could not be told.
+def sort(model: Model, rows: Rows, keys: Numbers, swaps: Numbers) -> tuple[Rows, Mask]:
+    """Return rows in which nodes have swapped names until they are sorted, and in which two with equal keys differ.
 
     Args:
-        sights: what is seen, each with the fields of ``SIGHT``, the last one as an array.
-        columns: how many integers a row has.
-        cases: the states or steps.
+        model: has the answers, and is asked for those that are lacking.
+        rows: the states.
+        keys: for each state and node what to sort by.
+        swaps: for each node and part what happens if the node swaps names with the next one: the look that tells the
+            part's new value, and the part that gets it. All 0 if they may not swap.
 
-    What could not be told is a list of sights, each with a value in the lower half.
+    Raises ``OutgrownError`` if an answer that is new has no room in a row.
     """
-    found, lacks = np.zeros((len(cases), columns), np.int64), np.empty(MOST_LACKING, np.int64)
-    seen = np.array([(*sight[:-1], _place(sight[-1])) for sight in sights], SIGHT)
-    given = [cases.before, cases.at, cases.after, cases.moves]
-    held = [None if column is None else np.ascontiguousarray(column) for column in given]
-    lacking = _call(
-        _library.everyway_keys,
-        *(_place(seen), len(seen), *(0 if column is None else _place(column) for column in held)),
-        *(cases.before.shape[1], *found.shape, _place(found), len(lacks), _place(lacks)),
-    )
-    return found, lacks[:lacking]
+    found, is_tied = np.empty_like(rows), np.empty(len(rows), np.bool_)
+    at = left = np.arange(len(rows))
+    while len(left):
+        at, rows, keys, ties = at[left], rows.take(left, 0), keys.take(left, 0), np.zeros(len(left), np.bool_)
+        left = _tried(_library.everyway_sort, model, rows, keys, len(swaps), swaps, swaps.shape[1], ties)
+        found[at], is_tied[at] = rows, ties
+    return found, is_tied
+
+
+# What properties see.
+
+
+class Sight(NamedTuple):
+    """What a property sees of one part of some rows."""
+
+    rows: Rows
+    words: int
+    word: int
+    shift: int
+    mask: int
+    column: int
+    """The word of a key in which it goes."""
+    left: int
+    """Its shift there."""
+    codes: Numbers
+    """What is seen of each value; -1 if that is not known yet."""
+
+
+def keys(sights: Sequence[Sight], count: int, columns: int) -> tuple[Rows, list[int]]:
+    """Return a key for each of so many rows, equal for those that look alike; and which sights lack a code."""
+    found, lacks = np.zeros((count, columns), np.int64), np.zeros(len(sights), np.bool_)
+    seen = np.array([(_plain(sight.rows), *sight[1:-1], _plain(sight.codes)) for sight in sights], np.int64)
+    _call(_library.everyway_keys, seen, len(sights), found, count, columns, lacks)
+    return found, lacks.nonzero()[0].tolist()
+
+
+# Searches on several processes.
+
+
+def by_owner(rows: Rows, hashes: Numbers, among: int) -> list[Numbers]:
+    """Return for each of so many owners the positions of its rows, given a hash for each value of each byte."""
+    owners, positions = np.empty(len(rows), np.uint16), np.empty(len(rows), np.int32)
+    ends = np.zeros(among, np.int64)
+    _call(_library.everyway_owners, np.ascontiguousarray(rows), *rows.shape, hashes, among, owners)
+    _call(_library.everyway_group, owners, len(rows), among, ends, positions)
+    return np.split(positions, ends[:-1])

@@ -8,21 +8,23 @@ each of which changes some parts; then it is done, or there is another look.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from functools import partial
-from typing import Any
+import weakref
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from typing import Any, NamedTuple
 
 import numpy as np
 
+from .kernel import Numbers, Rows
 from .states import Growing, RowSet
 
 BITS = 63
 """Bits of a word that are used for parts; the sign is not."""
-
 MOST_ROOM = 1 << 22
 """For so many pairs of a look and a value of one part there is room at most; with more, most pairs never come up."""
 SPARSE = -1
 """Where the answers to a look at a sparse part begin."""
+FLIPPED = -(1 << 31)
+"""The bit that is flipped in answers that are stored, so that 0 is none: memory that is never written takes no room."""
 
 LOOK = np.dtype(
     [
@@ -34,55 +36,142 @@ LOOK = np.dtype(
     ],
     align=True,
 )
-"""A look at a part."""
+"""A look at a part, as the kernel reads it."""
 MOVE = np.dtype(
     [
-        ("run", np.int32),  # how many moves there are in the list that begins here
-        ("then", np.int32),  # the look that decides how it goes on; 0 if it is done
-        ("put", np.int32),  # where in ``Model.puts`` its looks begin; see ``Model.move``
+        ("run", np.int32),  # how many moves there are in its list
+        ("then", np.int32),
+        ("put", np.int32),  # where in ``Model.puts`` its puts begin
         ("puts", np.int32),  # how many these are
-        ("awaits", np.int32),  # which set of nodes a timeout waits for
+        ("awaits", np.int32),
         ("is_fault", np.bool_),
         ("is_repair", np.bool_),
-        ("is_cut", np.bool_),  # a crash in the middle of a step
+        ("is_cut", np.bool_),
         ("writes", np.bool_),  # whether it writes a variable, be it the value that was there
-        ("changes", np.bool_),  # whether it changes a part without its puts
         ("may_sleep", np.bool_),  # whether it changes the node that acts, or sends nothing
     ],
     align=True,
 )
+"""A ``Move``, as the kernel reads it."""
+
+Question = tuple[int, int]
+"""A look and a value of its part; or below 0 a function that is ``journaled``, and its argument."""
+
+
+class Move(NamedTuple):
+    """A step, or a stage of one."""
+
+    action: Any = None
+    """What it is in terms of the model; None if it goes on with another look."""
+    changes: Sequence[tuple[int, int, int]] = ()
+    """The parts that it changes, from which value and to which."""
+    puts: Sequence[int] = ()
+    """Looks at parts whose value is not known beforehand, such as the channel that a message is put into; the answer of
+    each is the part's new value."""
+    then: int = 0
+    """The look that decides how it goes on; 0 if it is done."""
+    awaits: int = 0
+    """Which set of nodes a timeout waits for."""
+    is_cut: bool = False
+    """Whether it is a crash in the middle of a step."""
+
+
+def look_further(look: int) -> int:
+    """Return the answer that changes nothing, and leaves it to another look what can happen."""
+    return -look
 
 
 class OutgrownError(Exception):
     """A part has more values than its bits can tell apart, or is new: rows must be written anew."""
 
 
-class LackingError(Exception):
-    """Answers are lacking, and the model is not to be asked now.
+class Layout(NamedTuple):
+    """Where each part lies in a row: in which word, how far from its end, and in which bits."""
 
-    Args:
-        questions: for each a look or what is ``journaled``, as in the journal, and what it was asked about.
-    """
+    word: Numbers
+    shift: Numbers
+    mask: Numbers
+    words: int
 
-    def __init__(self, questions: Iterable[tuple[int, int]]) -> None:
-        super().__init__()
-        self.questions = list(questions)
+    @classmethod
+    def of(cls, sizes: Sequence[int], least_words: int = 1) -> Layout:
+        """Return a layout for parts with so many values: the widest first, with spare bits to grow into."""
+        bits = [(size - 1).bit_length() for size in sizes]
+        words = [list[int]() for _ in range(least_words)]
+        free = [BITS] * least_words
+        for part in sorted(range(len(bits)), key=lambda part: -sizes[part]):
+            if max(free) < bits[part]:
+                words.append([])
+                free.append(BITS)
+            at = free.index(max(free))
+            words[at].append(part)
+            free[at] -= bits[part]
+        word, shift = np.zeros((2, len(bits)), np.int64)
+        for at, parts in enumerate(words):
+            for part in (3 * [part for part in parts if bits[part]] + parts)[: free[at]]:
+                bits[part] += 1
+            word[parts], shift[parts] = at, np.cumsum([0] + [bits[part] for part in parts])[:-1]
+        return cls(word, shift, (1 << np.array(bits, np.int64)) - 1, len(words))
+
+    @property
+    def is_sound(self) -> bool:
+        """Whether all parts lie within a row."""
+        places = map(self.place, range(len(self.word)))
+        return all(
+            0 <= word < self.words and 0 <= shift <= BITS and 0 <= mask << shift < 1 << BITS
+            for word, shift, mask in places
+        )
+
+    def place(self, part: int) -> tuple[int, int, int]:
+        """Return the word, shift and mask of a part; if it is newer than the layout, all 0."""
+        if part >= len(self.mask):
+            return 0, 0, 0
+        return self.word.item(part), self.shift.item(part), self.mask.item(part)
+
+    def column(self, rows: Rows, part: int) -> Numbers:
+        """Return the number of a part's value in each row."""
+        word, shift, mask = self.place(part)
+        return rows[:, word] >> shift & mask
+
+    def bits_of(self, parts: Iterable[int]) -> Rows:
+        """Return a row in which all bits of some parts are set."""
+        row = [0] * self.words
+        for word, shift, mask in map(self.place, parts):
+            row[word] |= mask << shift
+        return np.array([row], np.int64)
+
+    def unpacked(self, rows: Rows) -> list[list[int]]:
+        """Return the numbers of all parts in each row."""
+        numbers: list[list[int]] = (rows.take(self.word, 1) >> self.shift & self.mask).tolist()
+        return numbers
+
+    def packed(self, numbers: Sequence[Sequence[int]]) -> Rows:
+        """Return the rows of some states, given for each the numbers of its parts; those left out are 0."""
+        parts = len(self.word)
+        filled = np.array([[*some, *[0] * (parts - len(some))] for some in numbers], np.int64)
+        shifted = filled.reshape(len(numbers), parts) << self.shift
+        return np.stack([shifted[:, self.word == word].sum(1) for word in range(self.words)], 1)
 
 
-class Records:
-    """A structured array that grows."""
+class Rewriting:
+    """Writes rows of one layout in another; parts that are new have their first value there."""
 
-    def __init__(self, dtype: Any) -> None:
-        self.items = np.zeros(256, dtype)
-        self.count = 0
+    def __init__(self, old: Layout, new: Layout) -> None:
+        self.new = new
+        self._together: dict[tuple[int, int, int], int] = {}
+        """The bits that move together: from which word, to which, and how far."""
+        for part in range(len(old.word)):
+            (word, shift, mask), (to, there, _) = old.place(part), new.place(part)
+            way = word, to, there - shift
+            self._together[way] = self._together.get(way, 0) | mask << shift
 
-    def add(self, *values: Any) -> int:
-        """Append a record; return its number."""
-        if self.count == len(self.items):
-            self.items = np.concatenate([self.items, np.zeros_like(self.items)])
-        self.items[self.count] = values if self.items.dtype.names else values[0]
-        self.count += 1
-        return self.count - 1
+    def __call__(self, rows: Rows) -> Rows:
+        """Return some rows in the new layout."""
+        written = np.zeros((len(rows), self.new.words), np.int64)
+        for (word, to, far), bits in self._together.items() if len(rows) else ():
+            moved = rows[:, word] & bits
+            written[:, to] |= moved << far if far >= 0 else moved >> -far
+        return written
 
 
 class Part:
@@ -101,48 +190,45 @@ class Part:
         self.room = (0, 0, 0)
         """Where the answers to all looks at it begin, and for how many looks and values there is room."""
         self.is_sparse = False
-        """Whether there are so many looks and values that most of the room would stay empty; see ``Model._find``."""
+        """Whether there are so many looks and values that most of the room would stay empty; see ``Model.pairs``."""
 
 
 class Model:
-    """The parts of a system, and its answers so far. Only ``ask``, and what is ``journaled``, adds to them."""
+    """The parts of a system, and its answers so far. Only ``ask`` adds to them."""
 
     def __init__(self) -> None:
         self.parts: list[Part] = []
+        self.layout = Layout.of([])
         self.now = 0
         """How many states were visited so far."""
         self.journal: list[tuple[int, int, int]] = []
-        """Everything that added to the tables, in order: a look, or below 0 a function that is ``journaled``; what it
-        was asked about; and how many states were visited then. ``replay`` makes the same tables of it."""
-        self.defers = False
-        """Whether to raise ``LackingError`` instead of asking, as the same is to be asked elsewhere."""
+        """Every question, in order, with how many states were visited then. ``replay`` makes the same tables of it."""
+        self.ask_elsewhere: Callable[[list[Question]], None] | None = None
+        """Where several processes need the same tables: has them all ask some questions, this one too."""
         self.fan_out = 4
         """For so many steps out of each state there is room from the start, as nothing is done twice then."""
-        self._others: list[Callable[[int], object]] = []
-        self.looks = Records(LOOK)
-        self.looks.add(0, 0, 0, 0, 0)
-        self._ask: list[Callable[[int], int]] = [lambda value: 0]
-        self._answers = np.zeros(1 << 12, np.int32)
-        """Each answer and 1; 0 where the model was not asked yet, as memory that is never written takes no room."""
+        self.made = [Move()]
+        """All moves; 0 stands for none."""
+        self.actions: list[Any] = [None]
+        """The action of each."""
+        self._runs = [0]
+        self._asks: list[Callable[[int], int]] = [lambda value: 0]
+        self._looked_at, self._firsts = [0], [0]
+        self._journaled: list[Callable[[int], object]] = []
+        self._sets: weakref.WeakSet[RowSet] = weakref.WeakSet()
         self._used = 0
-        self._pairs, self._of_pairs = RowSet(1), Growing(np.int32)
-        """The looks and values of sparse parts for which there is an answer, and these answers."""
-        self.moves = Records(MOVE)
-        self.puts = Records(np.int32)
-        self.actions: list[Any] = []
-        """What each move is in terms of the model; None if it is a stage of one."""
-        self.changes: list[tuple[tuple[int, int, int], ...]] = []
-        """For each move the parts that it may change, from which value and to which."""
-        self.words = 1
-        self.word = self.shift = self.mask = np.zeros(0, np.int64)
-        """Where each part lies in a row."""
-        self.deltas = np.zeros((256, 1), np.int64)
+        self._is_settled = False
+
+        # What the kernel reads; ``settle`` brings it up to date.
+        self.looks, self.moves, self.puts = Growing(LOOK), Growing(MOVE), Growing(np.int32)
+        self.deltas = Growing(np.int64, 1)
         """What each move adds to a row."""
-        self._laid = self._looked = 0
-        """How many moves and looks know where the parts lie."""
-        self.keepers: list[Any] = []
-        """Weak references to what keeps rows beside a search, and must rewrite them in a new layout."""
-        self.move()  # 0 stands for none
+        self._differences = Growing(np.int64, 3)
+        """The same in any layout: a move, a part, and what is added to its number."""
+        self.answers = np.zeros(1 << 12, np.int32)
+        self.pairs, self.of_pairs = RowSet(1), Growing(np.int32)
+        """The questions about sparse parts that have an answer, and these answers."""
+        self._new_pairs: dict[int, int] = {}
 
     # Parts.
 
@@ -159,6 +245,7 @@ class Model:
         if number == len(held.values):
             held.values.append(value)
             held.met.append(self.now)
+            self._is_settled = False
             if number >= held.room[2] and held.looks and not held.is_sparse:
                 self._make_room(held)
         return number
@@ -166,301 +253,152 @@ class Model:
     def _make_room(self, part: Part) -> None:
         """See that there is room for an answer to every look at a part, for each of its values."""
         first, looks, values = part.room
+        old = self.answers[first : first + looks * values].reshape(looks, values)
         more_looks = looks if len(part.looks) <= looks else max(4, 2 * looks)
         more_values = values if len(part.values) <= values else max(4, 2 * values, len(part.values))
-        if more_looks * more_values > MOST_ROOM:
-            self._make_sparse(part)
-            return
         begin, size = self._used, more_looks * more_values
-        if begin + size > len(self._answers):
-            grown = np.zeros(max(2 * len(self._answers), begin + size), np.int32)
-            grown[:begin] = self._answers[:begin]
-            self._answers = grown
-        old = self._answers[first : first + looks * values].reshape(looks, values)
-        self._answers[begin : begin + size].reshape(more_looks, more_values)[:looks, :values] = old
-        self._used += size
-        part.room = (begin, more_looks, more_values)
-        self.looks.items["first"][part.looks] = begin + np.arange(len(part.looks)) * more_values
-
-    def _make_sparse(self, part: Part) -> None:
-        """Keep only those answers to looks at a part that there are."""
-        first, looks, values = part.room
-        kept = self._answers[first : first + looks * values].reshape(looks, values)
-        look, value = np.nonzero(kept)
-        self._pairs.add((np.array(part.looks, np.int64)[look] << 32 | value)[:, None])
-        self._of_pairs.add(kept[look, value] - 1)
-        self.looks.items["first"][part.looks] = SPARSE
-        part.is_sparse = True
+        if size > MOST_ROOM:
+            look, value = np.nonzero(old)
+            pairs = np.array(part.looks, np.int64)[look] << 32 | value
+            self._new_pairs.update(zip(pairs.tolist(), old[look, value].tolist(), strict=True))
+            part.is_sparse, part.room = True, (SPARSE, 0, 0)
+        else:
+            if begin + size > len(self.answers):
+                grown = np.zeros(max(2 * len(self.answers), begin + size), np.int32)
+                grown[:begin] = self.answers[:begin]
+                self.answers = grown
+            self.answers[begin : begin + size].reshape(more_looks, more_values)[:looks, :values] = old
+            self._used += size
+            part.room = (begin, more_looks, more_values)
+        for line, number in enumerate(part.looks):
+            self._firsts[number] = part.room[0] + line * part.room[2]
+        self.looks.count = min(self.looks.count, part.looks[0])  # the others are written anew
 
     # Looks and moves.
 
     def look(self, part: int, ask: Callable[[int], int]) -> int:
-        """Return a look at a part; ``ask`` answers for one of its values, with the first of a list of moves."""
-        held = self.parts[part]
-        number = self.looks.add(part, 0, 0, 0, 0)
-        self._ask.append(ask)
+        """Return a look at a part; ``ask`` answers for one of its values, by ``offer`` or ``look_further``."""
+        held, number = self.parts[part], len(self._asks)
+        self._asks.append(ask)
+        self._looked_at.append(part)
+        self._firsts.append(held.room[0] + len(held.looks) * held.room[2])
         held.looks.append(number)
-        if held.is_sparse:
-            self.looks.items["first"][number] = SPARSE
-        elif len(held.looks) > held.room[1] or len(held.values) > held.room[2]:
+        self._is_settled = False
+        if len(held.looks) > held.room[1] and not held.is_sparse:
             self._make_room(held)
-        else:
-            self.looks.items["first"][number] = held.room[0] + (len(held.looks) - 1) * held.room[2]
         return number
 
-    def move(
-        self,
-        action: Any = None,
-        changes: Iterable[tuple[int, int, int]] = (),
-        puts: Sequence[int] = (),
-        *,
-        then: int = 0,
-        awaits: int = 0,
-        is_cut: bool = False,
-    ) -> int:
-        """Add a move and return its number. The moves of one answer are added in a row, and then ``listed``.
-
-        Args:
-            action: what it is in terms of the model; None if it goes on with another look.
-            changes: the parts that it changes, from which value and to which.
-            puts: looks at parts whose value is not known beforehand, such as the channel that a message is put into;
-                the answer of each is the part's new value.
-            then: the look that decides how it goes on.
-            awaits: which set of nodes it waits for.
-            is_cut: whether it is a crash in the middle of a step.
-        """
-        made = tuple(changes)
-        first = self.puts.count
-        for look in puts:
-            self.puts.add(look)
-        changes_itself = any(before != after for _, before, after in made)
-        number = self.moves.add(
-            1,
-            then,
-            first,
-            len(puts),
-            awaits,
-            getattr(action, "is_fault", False),
-            getattr(action, "is_repair", False),
-            is_cut,
-            bool(getattr(action, "writes", ())),
-            changes_itself,
-            not is_cut and (not puts or changes_itself),
-        )
-        self.actions.append(action)
-        self.changes.append(made)
-        return number
-
-    def listed(self, first: int) -> int:
-        """Make one list of all moves from one on; return it, or 0 if there are none."""
-        count = self.moves.count - first
-        if not count:
+    def offer(self, *moves: Move) -> int:
+        """Return the answer that these moves can be made: the number of the first, or 0 if there are none."""
+        if not moves:
             return 0
-        self.moves.items["run"][first] = count
-        return first
+        if len(moves) == 1 and moves[0].then and not moves[0].changes and not moves[0].puts:
+            return look_further(moves[0].then)
+        self.made += moves
+        self.actions += [move.action for move in moves]
+        self._runs += [len(moves)] * len(moves)
+        return len(self.made) - len(moves)
 
-    # Rows.
+    # Questions.
 
-    @property
-    def fits(self) -> bool:
-        """Whether every value of every part has room in a row."""
-        return len(self.parts) == len(self.mask) and all(
-            len(part.values) <= mask + 1 for part, mask in zip(self.parts, self.mask.tolist(), strict=True)
-        )
-
-    def lay_out(self) -> Callable[[Any], Any]:
-        """Choose where each part lies in a row: first fit, the widest first, with room to grow where there is any.
-
-        Returns what writes rows of the old layout in the new one; parts that are new have their first value there.
-        """
-        old = self.word, self.shift, self.mask
-        bits = [(len(part.values) - 1).bit_length() for part in self.parts]
-        words = len(_places(bits))
-        for part in sorted(range(len(bits)), key=lambda part: -len(self.parts[part].values)):
-            bits[part] += 1
-            if len(_places(bits)) > words:
-                bits[part] -= 1
-        self.words = words
-        self.word, self.shift = np.zeros(len(bits), np.int64), np.zeros(len(bits), np.int64)
-        for word, parts in enumerate(_places(bits)):
-            shift = 0
-            for part in parts:
-                self.word[part], self.shift[part] = word, shift
-                shift += bits[part]
-        self.mask = (np.int64(1) << np.array(bits, np.int64)) - 1
-        self.deltas = np.zeros((len(self.moves.items), words), np.int64)
-        self._laid = self._looked = 0
-        rewritten = partial(_rewritten, _together(old, (self.word, self.shift)), words)
-        self.keepers = [keeper for keeper in self.keepers if keeper() is not None]
-        for keeper in self.keepers:
-            keeper().rewrite(rewritten)
-        return rewritten
-
-    @property
-    def layout(self) -> Any:
-        """Where each part lies in a row, in three lines: the word, the shift, and the mask."""
-        return np.stack([self.word, self.shift, self.mask])
-
-    def rewriting(self, layout: Any) -> Callable[[Any], Any]:
-        """Return what writes rows in an earlier layout, without what has no room there."""
-        word, shift, mask = self.layout[:, : layout.shape[1]]
-        together = _together((word, shift, mask & layout[2]), layout)
-        return partial(_rewritten, together, 1 + int(layout[0].max(initial=0)))
-
-    def settle(self) -> None:
-        """Bring what moves add to a row up to date.
-
-        Raises ``OutgrownError`` if a value has no room in a row.
-        """
-        if not self.fits:
-            raise OutgrownError
-        if len(self.deltas) < self.moves.count:
-            more = np.zeros((len(self.moves.items) - len(self.deltas), self.words), np.int64)
-            self.deltas = np.concatenate([self.deltas, more])
-        for move in range(self._laid, self.moves.count):
-            for part, before, after in self.changes[move]:
-                self.deltas[move, self.word[part]] += (after - before) << int(self.shift[part])
-        self._laid = self.moves.count
-        new = self.looks.items[self._looked : self.looks.count]
-        for name, column in (("word", self.word), ("shift", self.shift), ("mask", self.mask)):
-            new[name] = column.take(new["part"])
-        self._looked = self.looks.count
-
-    def packed(self, numbers: Any) -> Any:
-        """Return the rows of some states, given for each the numbers of its parts."""
-        rows = np.zeros((len(numbers), self.words), np.int64)
-        for part in range(numbers.shape[1]):
-            rows[:, self.word[part]] |= numbers[:, part].astype(np.int64) << self.shift[part]
-        return rows
-
-    def first_rows(self, numbers: Sequence[Sequence[int]]) -> Any:
-        """Return the rows of the first states, given for each the numbers of its parts, in a layout that has room."""
-        if not self.fits:
-            self.lay_out()
-        return self.packed(np.array(numbers, np.int64).reshape(-1, len(self.parts)))
-
-    def place(self, part: int) -> tuple[int, int, int]:
-        """Return where a part lies in a row: its word, shift and mask; if it is newer than the layout, all 0."""
-        if part >= len(self.mask):
-            return 0, 0, 0
-        return int(self.word[part]), int(self.shift[part]), int(self.mask[part])
-
-    def column(self, rows: Any, part: int) -> Any:
-        """Return the number of a part's value in each row; the first one if the part is newer than the layout."""
-        word, shift, mask = self.place(part)
-        return rows[:, word] >> shift & mask
-
-    def numbers(self, rows: Any) -> Any:
-        """Return the numbers of all parts in each row."""
-        return rows.take(self.word, 1) >> self.shift & self.mask
-
-    # Answers.
-
-    def answer(self, looks: Any, values: Any) -> Any:
-        """Return the answers to some looks at these values, asking the model where it was not asked yet.
+    def ask(self, questions: list[Question]) -> None:
+        """Ask the model some questions, and keep its answers.
 
         Raises ``OutgrownError`` if a value that is new has no room in a row.
         """
-        found = self._find(looks, values)
-        if found.size and found.min() < 0:
-            lacking = found < 0
-            looked, shown = (
-                np.broadcast_to(one, found.shape)[lacking].astype(np.int64) for one in (looks, values)
-            )
-            self.ask_all(looked << 32 | shown)
-            found = self._find(looks, values)
-        return found
-
-    def _find(self, looks: Any, values: Any) -> Any:
-        """Return the answers to some looks at these values; -1 where there is none."""
-        first = self.looks.items["first"].take(looks)
-        if not self._pairs.count or first.min(initial=0) >= 0:
-            return self._answers.take(first + values) - 1
-        looks, first, values = np.broadcast_arrays(looks, first, values)
-        found, is_sparse = np.full(first.shape, -1, np.int32), first < 0
-        found[~is_sparse] = self._answers[first[~is_sparse] + values[~is_sparse]] - 1
-        numbers = self._pairs.find((looks[is_sparse].astype(np.int64) << 32 | values[is_sparse])[:, None])
-        found[is_sparse] = np.where(numbers < 0, -1, self._of_pairs.items[numbers])
-        return found
-
-    def ask_all(self, pairs: Any) -> None:
-        """Ask the model for many answers, each given by its look, and in the lower half the value.
-
-        Raises ``OutgrownError`` if a value that is new has no room in a row.
-        """
-        questions = [(pair >> 32, pair & 0xFFFFFFFF) for pair in sorted(set(pairs.tolist()))]
-        if self.defers:
-            raise LackingError(questions)
-        for look, value in questions:
-            self.ask(look, value)
+        if self.ask_elsewhere is not None:
+            self.ask_elsewhere(questions)
+        else:
+            self.replay([(*question, self.now) for question in questions])
         self.settle()
 
-    def ask(self, look: int, value: int) -> None:
-        """Ask the model for one answer."""
-        answer = self._ask[look](value)
-        self.journal.append((look, value, self.now))
-        first = int(self.looks.items["first"][look])
-        if first >= 0:
-            self._answers[first + value] = answer + 1
-        elif len(self._pairs.add(np.array([[look << 32 | value]]))):
-            self._of_pairs.add(np.array([answer]))
+    def journaled(self, do: Callable[[int], object]) -> Callable[..., None]:
+        """Return a function that does the same for each of its arguments, as questions: for whatever adds to the tables
+        and is no look."""
+        self._journaled.append(do)
+        number = -len(self._journaled)
+        return lambda *arguments: self.ask([(number, argument) for argument in arguments])
 
-    # The journal.
-
-    def journaled(self, do: Callable[[int], object]) -> Callable[[int], None]:
-        """Return a function that does the same, and notes it: for what adds to the tables other than an answer."""
-        self._others.append(do)
-        number = -len(self._others)
-
-        def done(argument: int) -> None:
-            if self.defers:
-                raise LackingError([(number, argument)])
-            do(argument)
-            self.journal.append((number, argument, self.now))
-
-        return done
-
-    def replay(self, journal: Iterable[tuple[int, int, int]]) -> None:
-        """Do again all that another model's journal tells, so that this one has the same tables.
+    def replay(self, journal: Iterable[Sequence[int]]) -> None:
+        """Ask the questions of a journal, so that this model has the same tables as the one that wrote it.
 
         Raises ``LookupError`` if the protocol does not answer as it did then.
         """
-        for what, argument, self.now in journal:
-            if what >= 0:
-                self.ask(what, argument)
+        for what, about, self.now in journal:
+            self._is_settled = False
+            if what < 0:
+                self._journaled[-1 - what](about)
             else:
-                self._others[-1 - what](argument)
-                self.journal.append((what, argument, self.now))
+                answer = self._asks[what](about) ^ FLIPPED
+                if self._firsts[what] == SPARSE:
+                    self._new_pairs[what << 32 | about] = answer
+                else:
+                    self.answers[self._firsts[what] + about] = answer
+            self.journal.append((what, about, self.now))
 
+    # Rows.
 
-def _places(bits: Sequence[int]) -> list[list[int]]:
-    """Return which parts share a word: first fit, the widest first."""
-    words: list[list[int]] = []
-    free: list[int] = []
-    for part in sorted(range(len(bits)), key=lambda part: -bits[part]):
-        at = next((at for at, left in enumerate(free) if bits[part] <= left), len(words))
-        if at == len(words):
-            words.append([])
-            free.append(BITS)
-        words[at].append(part)
-        free[at] -= bits[part]
-    return words
+    def row_set(self) -> RowSet:
+        """Return an empty set of states that is rewritten whenever the layout changes."""
+        self._sets.add(rows := RowSet(self.layout.words))
+        return rows
 
+    def wider(self) -> Rewriting:
+        """Return the way to a layout in which every value has room; ``lay_out`` takes it."""
+        return Rewriting(self.layout, Layout.of([len(part.values) for part in self.parts], self.layout.words))
 
-def _together(old: Sequence[Any], new: Sequence[Any]) -> Mapping[tuple[int, int, int], int]:
-    """Return which bits move together from one layout to another: by the words and the way, the bits in the old
-    word."""
-    found: dict[tuple[int, int, int], int] = {}
-    for part, (word, shift, mask) in enumerate(zip(*(column.tolist() for column in old), strict=True)):
-        key = (word, int(new[0][part]), int(new[1][part]) - shift)
-        found[key] = found.get(key, 0) | mask << shift
-    return found
+    def lay_out(self, rewritten: Rewriting) -> None:
+        """Change to another layout."""
+        self.layout, self._is_settled = rewritten.new, False
+        self.looks.count, self.deltas = 0, Growing(np.int64, self.layout.words)
+        for rows in self._sets:
+            rows.rewrite(rewritten)
 
+    def settle(self) -> None:
+        """Bring what the kernel reads up to date.
 
-def _rewritten(together: Mapping[tuple[int, int, int], int], words: int, rows: Any) -> Any:
-    written = np.zeros((len(rows), words), np.int64)
-    for (word, to, way), bits in together.items():
-        if bits:
-            moved = rows[:, word] & bits
-            written[:, to] |= moved << way if way >= 0 else moved >> -way
-    return written
+        Raises ``OutgrownError`` if a value has no room in a row.
+        """
+        if self._is_settled:
+            return
+        word, shift, mask, words = self.layout
+        if len(self.parts) > len(mask) or (mask + 1 < [len(part.values) for part in self.parts]).any():
+            raise OutgrownError
+        if parts := self._looked_at[self.looks.count :]:
+            new = np.zeros(len(parts), LOOK)
+            new["part"], new["first"] = parts, self._firsts[self.looks.count :]
+            new["word"], new["shift"], new["mask"] = (one.take(new["part"]) for one in (word, shift, mask))
+            self.looks.add(new)
+        if (first := self.deltas.count) < len(self.made):
+            known = self._differences.count if first else 0
+            self._write_moves()
+            move, part, difference = self._differences.items[known:].T
+            self.deltas.add(np.zeros((len(self.made) - first, words), np.int64))
+            np.add.at(self.deltas.items, (move, word[part]), difference << shift[part])
+        if self._new_pairs:
+            _, fresh = self.pairs.add(np.array(list(self._new_pairs))[:, None])
+            self.of_pairs.add(np.array(list(self._new_pairs.values()))[fresh])
+            self._new_pairs = {}
+        self._is_settled = True
+
+    def _write_moves(self) -> None:
+        """Write the records of the moves that are new."""
+        records, all_puts, differences = [], list[int](), []
+        for number in range(self.moves.count, len(self.made)):
+            action, changes, puts, then, awaits, is_cut = self.made[number]
+            own = [(number, part, after - before) for part, before, after in changes if after != before]
+            records.append(
+                (
+                    *(self._runs[number], then, self.puts.count + len(all_puts), len(puts), awaits),
+                    getattr(action, "is_fault", False),
+                    getattr(action, "is_repair", False),
+                    is_cut,
+                    bool(getattr(action, "writes", ())),
+                    not is_cut and bool(own or not puts),
+                )
+            )
+            all_puts += puts
+            differences += own
+        self.moves.add(np.array(records, MOVE))
+        self.puts.add(all_puts)
+        self._differences.add(np.array(differences, np.int64).reshape(-1, 3))

@@ -11,9 +11,12 @@ from everyway.explorer.reads import Read
 from everyway.explorer.recording import Recorder
 from everyway.language.observer import Event, Observer
 
+from .kernel import Numbers
+from .states import distinct
 from .symmetry import WORDING, WORDS, NotSymmetricError
 
 if TYPE_CHECKING:
+    from .expansion import Steps
     from .protocol import ProtocolTables
 
 UNKNOWN = -1
@@ -44,35 +47,35 @@ class Observing:
         self._ignored: dict[int, tuple[tuple[str, ...], Hashable]] = {}
         """For each kind of step that it ignored what it read of itself for that: if that is the same, it does again."""
 
-    def after(self, memory: Any, moves: Any) -> Any:
-        """Return what it remembers after each of some steps, given what it did before."""
+    def see(self, steps: Steps) -> None:
+        """Write into the rows after some steps what it remembers then."""
+        memory = self._model.layout.column(steps.rows, self.part)
         while True:
-            keys, first, index = np.unique(
-                memory << 32 | self._kinds_of(moves), return_index=True, return_inverse=True
-            )
-            reads, known = len(self._reads), []
-            for key, step in zip(keys.tolist(), first.tolist(), strict=True):
-                if key not in self._known:
-                    if self._ignores(key):
-                        self._known[key] = key >> 32
-                    else:
-                        self._learn(int(memory[step]) << 32 | int(moves[step]))
-                        if len(self._reads) > reads:
-                            break
-                known.append(self._known[key])
-            else:
-                return np.array(known, np.int64)[index]
+            keys = memory << 32 | self._kinds_of(steps.moves)
+            which, first = distinct(keys[:, None])
+            after = np.array([self._after(key) for key in keys.take(first).tolist()], np.int64)
+            lacking = first[after == UNKNOWN]
+            if not len(lacking):
+                break
+            self._learn(*(memory[lacking] << 32 | steps.moves[lacking]).tolist())
+        word, shift, _ = self._model.layout.place(self.part)
+        steps.rows[:, word] += after.take(which) - memory << shift
 
-    def _ignores(self, key: int) -> bool:
-        fields, values = self._ignored.get(key & 0xFFFFFFFF, ((), None))
-        return values == _values(self._model.parts[self.part].values[key >> 32], fields)
+    def _after(self, key: int) -> int:
+        """Return what it remembers after a kind of step, if that is known."""
+        if key not in self._known:
+            fields, values = self._ignored.get(key & 0xFFFFFFFF, ((), None))
+            if values != _values(self._model.parts[self.part].values[key >> 32], fields):
+                return UNKNOWN
+            self._known[key] = key >> 32
+        return self._known[key]
 
-    def _kinds_of(self, moves: Any) -> Any:
+    def _kinds_of(self, moves: Numbers) -> Numbers:
         lacking = self._model.moves.count - len(self._kind_of)
         self._kind_of = np.append(self._kind_of, np.full(lacking, UNKNOWN))
         kinds = self._kind_of[moves]
         if kinds.min(initial=0) < 0:
-            for move in np.unique(moves[kinds < 0]).tolist():
+            for move in set(moves[kinds < 0].tolist()):
                 self._kind_of[move] = self._kind(self._event(move))
             kinds = self._kind_of[moves]
         return kinds
@@ -88,7 +91,7 @@ class Observing:
 
     def _event(self, move: int) -> Event:
         before = after = None
-        for part, was, now in self._model.changes[move]:
+        for part, was, now in self._model.made[move].changes:
             if part < len(self._tables.nodes):
                 values = self._model.parts[part].values
                 before, after = values[was].state, values[now].state
@@ -97,6 +100,8 @@ class Observing:
     def _ask(self, seen: int) -> None:
         """Ask what it remembers after a step, given what it did before, and in the lower half the move."""
         memory, event = self._model.parts[self.part].values[seen >> 32], self._event(seen & 0xFFFFFFFF)
+        if self._after(seen >> 32 << 32 | self._kind(event)) != UNKNOWN:  # by an answer just before
+            return
         before, symmetry, is_asked = len(self._reads), self._tables.symmetry, True
         self._read_of_itself: dict[str, None] = {}
         with self._tables.time_limit:

@@ -11,7 +11,6 @@ from functools import partial
 from typing import Any
 
 import numpy as np
-from attrs import frozen
 
 from everyway.explorer.reads import Parts, Read
 from everyway.explorer.renaming import SAME
@@ -21,9 +20,10 @@ from everyway.language.naming import enumerated
 
 from . import kernel
 from .expansion import Steps
-from .model import BITS, Model
+from .kernel import Numbers, Rows, Sight
+from .model import Layout, Model, Rewriting
 from .protocol import ProtocolTables, attribute
-from .states import Growing, RowSet
+from .states import Growing, RowSet, distinct
 from .symmetry import WORDING, WORDS, NotSymmetricError
 
 PREMISE, FOUND, RAISED = 1, 2, 4
@@ -36,30 +36,13 @@ MOVE = 2
 """What is seen of the action between two states, not of the one before (0) or after it (1)."""
 
 
-@frozen(eq=False)
-class Cases:
-    """States or steps that a property is asked about, as columns."""
+Cases = Sequence[Rows]
+"""What a property is asked about, as columns: states; or of steps the states before, those after, and the moves."""
 
-    before: Any
-    """The rows of the states."""
-    at: Any = None
-    """For each step the position of the state before it; None for states."""
-    after: Any = None
-    moves: Any = None
 
-    def __len__(self) -> int:
-        return len(self.before if self.at is None else self.at)
-
-    def only(self, places: Any) -> Cases:
-        """Return some of them."""
-        if self.at is None:
-            return Cases(self.before[places])
-        return Cases(self.before, self.at[places], self.after[places], self.moves[places])
-
-    @property
-    def sides(self) -> list[Any]:
-        """The rows of the states, or of those before and after each step."""
-        return [self.before] if self.at is None else [self.before[self.at], self.after]
+def only(cases: Cases, places: Numbers) -> Cases:
+    """Return some of them."""
+    return [column.take(places, 0) for column in cases]
 
 
 class _Shown:
@@ -82,22 +65,17 @@ class _Shown:
         self._codes = np.zeros(0, np.int64)
 
     @property
-    def codes(self) -> Any:
+    def codes(self) -> Numbers:
         """What is seen of each value, as a number; -1 if it was not looked at."""
         if len(self._codes) < len(self._values):
             more = np.full(len(self._values) * 3 // 2 - len(self._codes) + 1, -1)
             self._codes = np.concatenate([self._codes, more])
         return self._codes
 
-    def look(self, number: int) -> None:
-        """See what is seen of a value."""
-        seen = self.read(self._values[number])
-        self.codes[number] = self.classes.setdefault((type(seen), seen), len(self.classes))
-
-    @property
-    def bits(self) -> int:
-        """How many bits its codes need."""
-        return (len(self.classes) - 1).bit_length() if self.classes else 0
+    def look(self, numbers: list[int]) -> None:
+        """See what is seen of some values."""
+        seen, classes = [self.read(self._values[number]) for number in numbers], self.classes
+        self.codes[numbers] = [classes.setdefault((type(one), one), len(classes)) for one in seen]
 
 
 Sights = list[tuple[int, int, _Shown]]
@@ -118,23 +96,24 @@ class _Question:
         self.shown: Sights = []
         self.elsewhere: dict[tuple[int, bool], Sights] = {}
         """The same after nodes have swapped names, by these names; see ``Promises._shown_under``."""
-        self.channels = 0
+        self.channels = self.noted = 0
+        """How many channels there were, and how many reads its recorder had, when they were last looked at."""
         self.forget()
 
     def forget(self) -> None:
-        """Forget all answers, and choose where what is seen goes in a key."""
-        self._answers, self._places = Growing(np.int8), list[tuple[int, int, int]]()
+        """Forget all answers."""
+        self._answers = Growing(np.int8)
         self._answers.add([-1])  # for what is not known
-        column, free = 0, BITS
-        for _, _, shown in self.shown:
-            width = shown.bits + (shown.bits > 0)  # there is room for some that are new
-            if width > free:
-                column, free = column + 1, BITS
-            free -= width
-            self._places.append((column, free, width))
-        self._known = RowSet(column + 1)
+        self._known, self._layout = RowSet(1), Layout.of([])
+        self._widen()
 
-    def keys(self, model: Model, *seen: tuple[Sights, Cases]) -> Any:
+    def _widen(self) -> None:
+        """Choose where what is seen goes in a key, so that there is room for all that was."""
+        wider = Layout.of([len(seen.classes) + 1 for _, _, seen in self.shown], self._layout.words)
+        self._known.rewrite(Rewriting(self._layout, wider))
+        self._layout, self._places = wider, [wider.place(at) for at in range(len(self.shown))]
+
+    def keys(self, model: Model, *seen: tuple[Sights, Cases]) -> Rows:
         """Return one row for each state or step, equal for those that look alike.
 
         Args:
@@ -142,33 +121,37 @@ class _Question:
             seen: states or steps, each with what is seen of them.
         """
         while True:
-            found = [self._keys(model, shown, cases) for shown, cases in seen]
-            if all(keys is not None for keys in found):
+            found = [keys for shown, cases in seen if (keys := self._keys(model, shown, cases)) is not None]
+            if len(found) == len(seen):
                 return found[0] if len(found) == 1 else np.concatenate(found)
 
-    def _keys(self, model: Model, shown: Sights, cases: Cases) -> Any:
+    def _keys(self, model: Model, shown: Sights, cases: Cases) -> Rows | None:
         """Return the same for one of them; None if some values were only looked at now."""
-        sights = [
-            (side, *model.place(part), column, left, seen.codes)
-            for (side, part, seen), (column, left, _) in zip(shown, self._places, strict=True)
-        ]
-        keys, lacking = kernel.keys(sights, self._known.words, cases)
-        if not len(lacking):
+        sights = []
+        for (side, part, seen), (column, left, _) in zip(shown, self._places, strict=True):
+            word, shift, mask = (0, 0, -1) if side == MOVE else model.layout.place(part)
+            sights.append(
+                Sight(cases[side], cases[side].shape[1], word, shift, mask, column, left, seen.codes)
+            )
+        keys, lacking = kernel.keys(sights, len(cases[0]), self._known.words)
+        if not lacking:
             return keys
-        for pair in np.unique(lacking).tolist():
-            shown[pair >> 32][2].look(pair & 0xFFFFFFFF)
-        if any(seen.bits > width for (_, _, seen), (*_, width) in zip(self.shown, self._places, strict=True)):
-            self.forget()
+        for sight, (_, _, seen) in ((sights[at], shown[at]) for at in lacking):
+            values = sight.rows[:, sight.word] >> sight.shift & sight.mask
+            seen.look(list(set(values[sight.codes.take(values) < 0].tolist())))
+        if any(
+            len(seen.classes) > mask + 1 for (*_, seen), (*_, mask) in zip(shown, self._places, strict=True)
+        ):
+            self._widen()
         return None
 
-    def known(self, rows: Any) -> Any:
+    def known(self, rows: Rows) -> Numbers:
         """Return the answers for some rows of keys; -1 where there is none."""
         return self._answers.items.take(self._known.find(rows) + 1)
 
-    def learn(self, rows: Any, answers: Sequence[int]) -> None:
+    def learn(self, rows: Rows, answers: Numbers) -> None:
         """Keep some answers."""
-        self._known.add(rows)
-        self._answers.add(answers)
+        self._answers.add(np.take(answers, self._known.add(rows)[1]))
 
 
 class Promises:
@@ -181,30 +164,69 @@ class Promises:
     def __init__(self, tables: ProtocolTables) -> None:
         self._tables = tables
         self._questions: dict[Property, _Question] = {}
+        self.ask_elsewhere: Callable[[Property, Cases], None] | None = None
+        """Where several processes search together: has them share out some questions, and all ``learn`` the answers."""
 
-    def of_states(self, prop: Property, rows: Any) -> Any:
+    def of_states(self, prop: Property, rows: Rows) -> Numbers:
         """Return what a property says of some states, as bits."""
-        return self._answers(prop, Cases(rows))
+        return self._answers(prop, [np.ascontiguousarray(rows)])
 
-    def of_steps(self, prop: Property, rows: Any, steps: Steps) -> Any:
+    def of_steps(self, prop: Property, rows: Rows, steps: Steps) -> Numbers:
         """Return what a property says of some steps, given the rows before them."""
-        return self._answers(prop, Cases(rows, steps.at, steps.rows, steps.moves))
+        return self._answers(prop, [rows.take(steps.at, 0), steps.rows, steps.moves[:, None]])
 
-    def _answers(self, prop: Property, cases: Cases) -> Any:
+    def _question(self, prop: Property) -> _Question:
         if prop not in self._questions:
             self._questions[prop] = _Question(prop, self._tables.recorder())
         question = self._questions[prop]
         if question.channels != len(self._tables.channels):
             question.channels = len(self._tables.channels)
+            if any(read.part == "messages" for read in question.reads):
+                self._cover(question)
+        return question
+
+    def _keys(self, question: _Question, cases: Cases) -> Rows:
+        return question.keys(self._tables.model, (question.shown, cases))
+
+    def _answers(self, prop: Property, cases: Cases, *, alone: bool = False) -> Numbers:
+        question = self._question(prop)
+        found = question.known(keys := self._keys(question, cases))
+        lacking = (found < 0).nonzero()[0]
+        keys = keys.take(lacking, 0)
+        while len(lacking):
+            unlike = lacking.take(distinct(keys)[1])
+            if self.ask_elsewhere is None or alone:
+                self._ask(question, only(cases, unlike[:ASKED_AT_ONCE]))
+            else:
+                self.ask_elsewhere(prop, only(cases, unlike))
+            found[lacking] = said = question.known(keys := self._keys(question, only(cases, lacking)))
+            lacking, keys = lacking[said < 0], keys[said < 0]
+        return found
+
+    def share(self, prop: Property, cases: Cases, part: int, among: int) -> tuple[list[Read], Cases, Numbers]:
+        """Answer one of so many parts of some questions; return what others need to ``learn`` that."""
+        question = self._question(prop)
+        mine = only(cases, np.array_split(distinct(self._keys(question, cases))[1], among)[part])
+        answers = self._answers(prop, mine, alone=True)
+        return list(question.reads), mine, answers
+
+    def learn(self, prop: Property, reads: Sequence[Read], cases: Cases, answers: Numbers) -> None:
+        """Keep what a property has said elsewhere, given all that it read there."""
+        question = self._question(prop)
+        self._note(question, reads)
+        question.learn(self._keys(question, cases), answers)
+
+    def _note(self, question: _Question, reads: Sequence[Read]) -> bool:
+        """Note what a property has read; return whether it is more than before, so that all answers are forgotten."""
+        symmetry, new = self._tables.symmetry, [read for read in reads if read not in question.reads]
+        if symmetry is not None and any(read.part == "action" and read.field in WORDS for read in new):
+            raise NotSymmetricError(f"'{question.prop.name}' looks at {WORDING}")
+        for read in new:
+            # What it reads of one node it reads of others under other names.
+            question.reads |= dict.fromkeys([read] if symmetry is None else symmetry.alike(read))
+        if new:
             self._cover(question)
-        while True:
-            keys = question.keys(self._tables.model, (question.shown, cases))
-            found = question.known(keys)
-            lacking = np.flatnonzero(found < 0)
-            if not len(lacking):
-                return found
-            unlike = lacking[RowSet(keys.shape[1]).add(keys[lacking])[:ASKED_AT_ONCE]]
-            self._ask(question, cases.only(unlike))
+        return bool(new)
 
     def _ask(self, question: _Question, cases: Cases) -> None:
         """Ask a property about some states or steps, and keep what it says.
@@ -212,27 +234,27 @@ class Promises:
         Where states stand for others, it must say the same under all names. So it is asked about those that come of
         swapping names, too; but only once about all that look alike to it, as ever.
         """
-        model, symmetry, is_of_steps = self._tables.model, self._tables.symmetry, cases.moves is not None
-        turns = [(SAME, False, np.arange(len(cases)))]
+        model, symmetry, is_of_steps = self._tables.model, self._tables.symmetry, len(cases) > 1
+        turns = [(SAME, False, np.arange(len(cases[0])))]
         if symmetry is not None:
-            for names, asked in symmetry.turns(len(cases)):
+            for names, asked in symmetry.turns(len(cases[0])):
                 # An action's messages are once in the order in which they were sent, and once in that of the new names.
                 turns += [(names, in_order, asked) for in_order in (False, True)[: 1 + is_of_steps]]
         keys = question.keys(
             model,
             *(
-                (self._shown_under(question, names, in_order), cases.only(asked))
+                (self._shown_under(question, names, in_order), only(cases, asked))
                 for names, in_order, asked in turns
             ),
         )
         turn = np.repeat(np.arange(len(turns)), [len(asked) for _, _, asked in turns])
         place = np.concatenate([asked for _, _, asked in turns])
         lacking = np.flatnonzero(question.known(keys) < 0)
-        lacking = lacking[RowSet(keys.shape[1]).add(keys[lacking])]
-        about, numbers = [], [model.numbers(rows).tolist() for rows in cases.sides]
+        lacking = lacking[distinct(keys[lacking])[1]]
+        about, numbers = [], [model.layout.unpacked(rows) for rows in cases[:MOVE]]
         for number, at in zip(turn[lacking].tolist(), place[lacking].tolist(), strict=True):
             worlds = [self._tables.shown_world(side[at]) for side in numbers]
-            action = model.actions[cases.moves[at]] if is_of_steps else None
+            action = model.actions[cases[MOVE].item(at)] if is_of_steps else None
             names, in_order, _ = turns[number]
             if symmetry is not None and names is not SAME:
                 worlds = [symmetry.parts_renamed(world, names) for world in worlds]
@@ -241,7 +263,7 @@ class Promises:
         answers = self._asked(question, about)
         if len(answers) < len(about):
             return
-        question.learn(keys[lacking], answers)
+        question.learn(keys[lacking], np.array(answers, np.int8))
         said = question.known(keys)
         wrong = np.flatnonzero(said != said[place])
         if len(wrong):
@@ -253,24 +275,18 @@ class Promises:
 
         Some of them may not be there, as nodes have swapped names: if it raises about these, that is only an answer.
         """
-        symmetry, answers, reads = self._tables.symmetry, list[int](), question.recorder.reads
+        answers, reads, said = list[int](), question.recorder.reads, partial(self._said, question.prop)
         for worlds, action, is_elsewhere in about:
-            known = len(reads)
             try:
-                bits = question.recorder.ask(partial(self._said, question.prop), worlds, action)
+                bits = question.recorder.ask(said, worlds, action)
             except ModelError:
                 if not is_elsewhere:
                     break
                 bits = RAISED
-            if len(reads) > known:
-                new = list(reads)[known:]
-                if symmetry is not None and any(r.part == "action" and r.field in WORDS for r in new):
-                    raise NotSymmetricError(f"'{question.prop.name}' looks at {WORDING}")
-                for read in new:
-                    # What it reads of one node it reads of others under other names.
-                    question.reads |= dict.fromkeys([read] if symmetry is None else symmetry.alike(read))
-                self._cover(question)
-                return []
+            if len(reads) > question.noted:
+                question.noted = len(reads)
+                if self._note(question, list(reads)):
+                    return []
             answers.append(bits)
         else:
             return answers

@@ -31,7 +31,8 @@ from everyway.language.node import Node, Process, after_crash
 from everyway.language.system import System
 from everyway.language.world import World
 
-from .model import Model
+from .kernel import Numbers, Rows
+from .model import Model, Move, look_further
 from .observing import Observing
 
 if TYPE_CHECKING:
@@ -55,7 +56,7 @@ class Source:
 
     look: int
     actor: int = NOBODY
-    """The node that acts, if its steps may sleep, or put others to sleep (``Expander.asleep``); else ``NOBODY``."""
+    """The node that acts, if its steps may sleep, or put others to sleep (``expansion.py``); else ``NOBODY``."""
     sender: int = NOBODY
     """The node whose messages it delivers, if any."""
 
@@ -203,16 +204,20 @@ class ProtocolTables:
 
     def _delivery(self, sender: int, to: int) -> int:
         """Look what can be delivered, and then what the node does with each message."""
-        part = self.channels[sender, to]
+        part, receives = self.channels[sender, to], dict[Envelope, int]()
 
         def ask(content: int) -> int:
-            first, link = self.model.moves.count, self.model.parts[part].values[content]
+            moves, link = [], self.model.parts[part].values[content]
             for envelope in link.deliverable():
-                receiver = self._position[envelope.to]
-                receive = self._at_node(receiver, "delivery", self._behaviour.on_delivery, envelope)
-                rest = self.model.number(part, link.take(envelope))
-                self.model.move(None, [(part, content, rest)], then=receive)
-            return self.model.listed(first)
+                if envelope not in receives:
+                    receiver = self._position[envelope.to]
+                    receives[envelope] = self._at_node(
+                        receiver, "delivery", self._behaviour.on_delivery, envelope
+                    )
+                rest = link.take(envelope)
+                changes = () if rest is link else [(part, content, self.model.number(part, rest))]
+                moves.append(Move(None, changes, then=receives[envelope]))
+            return self.model.offer(*moves)
 
         return self._where_connected(sender, to, self._look(("deliver", part), part, ask))
 
@@ -221,12 +226,12 @@ class ProtocolTables:
         part = self.channels[sender, to]
 
         def ask(content: int) -> int:
-            first, link = self.model.moves.count, self.model.parts[part].values[content]
+            moves, link = [], self.model.parts[part].values[content]
             for envelope in link.deliverable():
                 if envelope.to == self.names[to] and not self.system.is_kept(envelope):
                     change = (part, content, self.model.number(part, link.lost(envelope)[0]))
-                    self.model.move(Action(Kind.DROP, envelope=envelope), [change])
-            return self.model.listed(first)
+                    moves.append(Move(Action(Kind.DROP, envelope=envelope), [change]))
+            return self.model.offer(*moves)
 
         drop = self._look(("drop", part), part, ask)
         look = self._if_node(to, is_up=False, then=drop)
@@ -249,7 +254,7 @@ class ProtocolTables:
                 continue
 
             def ask(value: int, late: Callable[[Reach], int] = late) -> int:
-                return self._one(then=late(self.model.parts[self.partition].values[value]))
+                return look_further(late(self.model.parts[self.partition].values[value]))
 
             yield self._look(("late", i, handlers), self.partition, ask)
 
@@ -278,7 +283,7 @@ class ProtocolTables:
                     return self._moves(i, value, outcomes, spends, None)
                 up = self.model.number(self.nodes[i], NodeValue(held.state, True, held.initial))
                 action = Action(Kind.RESTART, node=self.names[i])
-                return self._one(action, [(self.nodes[i], value, up)], spends)
+                return self.model.offer(Move(action, [(self.nodes[i], value, up)], spends))
 
             return self._answered(i, Occasion.RESTART, recover, (held.state,), risen)
 
@@ -292,7 +297,9 @@ class ProtocolTables:
             down = self._down(i, held.state, held)
             ended = self._changed(endings(held.state, self._state(i, down)))
             action = Action(Kind.CRASH, node=self.names[i])
-            return self._one(action, [(self.nodes[i], value, down)], [*ended, self._spend("crashes")])
+            return self.model.offer(
+                Move(action, [(self.nodes[i], value, down)], [*ended, self._spend("crashes")])
+            )
 
         return self._if_left("crashes", self._look(("crash", i), self.nodes[i], ask))
 
@@ -302,16 +309,15 @@ class ProtocolTables:
         def ask(value: int) -> int:
             if not value:
                 return 0
-            return self._one(
-                Action(Kind.HEAL), [(self.partition, value, 0)], [self._spend("heals")] if limited else []
-            )
+            spends = [self._spend("heals")] if limited else []
+            return self.model.offer(Move(Action(Kind.HEAL), [(self.partition, value, 0)], spends))
 
         look = self._look("heal", self.partition, ask)
         return self._if_left("heals", look) if limited else look
 
     def _split(self) -> int:
         def ask(value: int) -> int:
-            first = self.model.moves.count
+            moves = []
             for side in () if value else self.system._splits:
                 sides = (
                     tuple(name for name in self.names if name not in side),
@@ -319,8 +325,8 @@ class ProtocolTables:
                 )
                 after = self.model.number(self.partition, side)
                 action = Action(Kind.PARTITION, sides=sides)
-                self.model.move(action, [(self.partition, 0, after)], [self._spend("partitions")])
-            return self.model.listed(first)
+                moves.append(Move(action, [(self.partition, 0, after)], [self._spend("partitions")]))
+            return self.model.offer(*moves)
 
         return self._if_left("partitions", self._look("split", self.partition, ask))
 
@@ -329,7 +335,7 @@ class ProtocolTables:
         part = self.channels[sender, to]
 
         def strikes(kinds: tuple[str, ...], content: int) -> int:
-            first, link = self.model.moves.count, self.model.parts[part].values[content]
+            moves, link = [], self.model.parts[part].values[content]
             for envelope in dict.fromkeys(link.content()):
                 for kind, name, results in (
                     ("losses", Kind.LOSS, link.lost),
@@ -339,14 +345,14 @@ class ProtocolTables:
                         for number, after in enumerate(results(envelope)):
                             action = Action(name, envelope=envelope, outcome=number)
                             change = (part, content, self.model.number(part, after))
-                            self.model.move(action, [change], [self._spend(kind)])
-            return self.model.listed(first)
+                            moves.append(Move(action, [change], [self._spend(kind)]))
+            return self.model.offer(*moves)
 
         def ask(value: int) -> int:
             left = dict(zip(FAULT_KINDS, self.model.parts[self.left].values[value], strict=True))
             kinds = tuple(kind for kind in ("losses", "duplicates") if left[kind])
             return (
-                self._one(then=self._look(("strike", part, kinds), part, partial(strikes, kinds)))
+                look_further(self._look(("strike", part, kinds), part, partial(strikes, kinds)))
                 if kinds
                 else 0
             )
@@ -361,20 +367,11 @@ class ProtocolTables:
             self._memo[key] = self.model.look(part, ask)
         return self._memo[key]
 
-    def _one(
-        self,
-        action: Action | None = None,
-        changes: Iterable[tuple[int, int, int]] = (),
-        puts: Sequence[int] = (),
-        then: int = 0,
-    ) -> int:
-        return self.model.listed(self.model.move(action, changes, puts, then=then))
-
     def _if_left(self, kind: str, then: int) -> int:
         """Look whether a fault of a kind is left to the environment."""
         place, values = FAULT_KINDS.index(kind), self.model.parts[self.left].values
         return self._look(
-            (kind, then), self.left, lambda left: self._one(then=then) if values[left][place] else 0
+            (kind, then), self.left, lambda left: look_further(then) if values[left][place] else 0
         )
 
     def _if_node(self, i: int, *, is_up: bool, then: int) -> int:
@@ -382,7 +379,7 @@ class ProtocolTables:
         return self._look(
             ("up", is_up, i, then),
             self.nodes[i],
-            lambda value: self._one(then=then) if values[value].is_up is is_up else 0,
+            lambda value: look_further(then) if values[value].is_up is is_up else 0,
         )
 
     def _where_connected(self, sender: int, to: int, then: int) -> int:
@@ -394,7 +391,7 @@ class ProtocolTables:
 
         def ask(value: int) -> int:
             side: Reach = values[value]
-            return self._one(then=then) if side is None or (one in side) == (other in side) else 0
+            return look_further(then) if side is None or (one in side) == (other in side) else 0
 
         return self._look(("connected", then), self.partition, ask)
 
@@ -453,7 +450,7 @@ class ProtocolTables:
             entry = self.system.roster.layout.entry(place, self.model.parts[part].values[value])
             return self._answered(i, kind, answer, question, then, seen | {entry})
 
-        return self._one(then=self.model.look(part, ask))
+        return look_further(self.model.look(part, ask))
 
     def _moves(
         self, i: int, value: int, outcomes: Iterable[Outcome], spends: Sequence[int], side: Reach
@@ -461,32 +458,27 @@ class ProtocolTables:
         """Return the steps that a node offers, each followed by what a crash in the middle may leave of it."""
         part = self.nodes[i]
         held: NodeValue = self.model.parts[part].values[value]
-        made: list[dict[str, Any]] = []
+        made = []
         for outcome in outcomes:
             if outcome.says_again:
                 said = partial(self._said_again, i, value, outcome, spends, side)
                 may_be_there = [
                     one for one in dict.fromkeys(outcome.action.sent) if not self.system.is_kept(one)
                 ]
-                made.append({"then": said(may_be_there, [])})
+                made.append(Move(then=said(may_be_there, [])))
                 continue
-            awaits = self._awaits(i, outcome, side)
+            awaits = self._awaits(i, outcome, side) if outcome.action.kind is Kind.TIMEOUT else 0
             after = self.model.number(part, NodeValue(outcome.state, True, held.initial))
             puts = [
                 *self._written(outcome.action),
                 *self._sent(outcome, outcome.action, outcome.state),
                 *spends,
             ]
-            made.append(
-                {"action": outcome.action, "changes": [(part, value, after)], "puts": puts, "awaits": awaits}
-            )
+            made.append(Move(outcome.action, [(part, value, after)], puts, awaits=awaits))
             if outcome.interrupted and self._strikes("crashes", i):
                 cut = partial(self._cuts, i, value, outcome, spends, awaits)
-                made.append({"then": self.model.look(self.left, cut), "awaits": awaits})
-        first = self.model.moves.count
-        for one in made:
-            self.model.move(**one)
-        return self.model.listed(first)
+                made.append(Move(then=self.model.look(self.left, cut)))
+        return self.model.offer(*made)
 
     def _said_again(
         self,
@@ -507,7 +499,7 @@ class ProtocolTables:
             if envelope in self.model.parts[part].values[content].content():
                 known.append(envelope)
             if others:
-                return self._one(then=self._said_again(i, value, outcome, spends, side, others, known))
+                return look_further(self._said_again(i, value, outcome, spends, side, others, known))
             fresh = outcome.without(known)
             return self._moves(i, value, [evolve(fresh, says_again=False)], spends, side) if fresh else 0
 
@@ -524,22 +516,10 @@ class ProtocolTables:
         made = []
         for cut in outcome.interrupted:
             down = self._down(i, outcome.state if cut.wrote else held.state, held)
-            made.append(
-                (
-                    cut,
-                    [(self.nodes[i], value, down)],
-                    [
-                        *self._written(cut),
-                        *self._sent(outcome, cut, self._state(i, down)),
-                        *spends,
-                        self._spend("crashes"),
-                    ],
-                )
-            )
-        first = self.model.moves.count
-        for one in made:
-            self.model.move(*one, awaits=awaits, is_cut=True)
-        return self.model.listed(first)
+            sent = self._sent(outcome, cut, self._state(i, down))
+            puts = [*self._written(cut), *sent, *spends, self._spend("crashes")]
+            made.append(Move(cut, [(self.nodes[i], value, down)], puts, awaits=awaits, is_cut=True))
+        return self.model.offer(*made)
 
     def _down(self, i: int, state: Node, held: NodeValue) -> int:
         assert held.initial is not None
@@ -624,9 +604,9 @@ class ProtocolTables:
                 contents[part] = model.number(part, link)
         return numbers + [contents.get(part, 0) for part in range(len(numbers), len(model.parts))]
 
-    def world(self, row: Any) -> World:
+    def world(self, row: Rows) -> World:
         """Return the world of a row."""
-        return self.shown_world(self.model.numbers(row[None])[0].tolist()).world()
+        return self.shown_world(self.model.layout.unpacked(row[None])[0]).world()
 
     def shown_world(self, numbers: Sequence[int]) -> Parts:
         """Return a world to ask properties about, given the numbers of its parts."""
@@ -666,14 +646,15 @@ class ProtocolTables:
             if budget and not number:
                 yield kind
 
-    def summarize(self, statistics: Statistics, made: Any, rows: Any) -> None:
+    def summarize(self, statistics: Statistics, made: Numbers, blocks: Iterable[Rows]) -> None:
         """Tell how often each move was made, and in how many states a fault budget was used up."""
         model = self.model
         summarize_moves(model, statistics, made)
-        in_states = np.bincount(model.column(rows, self.left))
-        for number in np.flatnonzero(in_states).tolist():
-            for kind in self._spent(number):
-                statistics.spent[kind] += int(in_states[number])
+        for rows in blocks if any(self.system._budgets()) else ():
+            in_states = np.bincount(model.layout.column(rows, self.left))
+            for number in np.flatnonzero(in_states).tolist():
+                for kind in self._spent(number):
+                    statistics.spent[kind] += int(in_states[number])
 
     # What properties read.
 
@@ -715,7 +696,7 @@ class ProtocolTables:
         )
 
 
-def summarize_moves(model: Model, statistics: Statistics, made: Any) -> None:
+def summarize_moves(model: Model, statistics: Statistics, made: Numbers) -> None:
     """Tell how often each move was made, and how many values each part took."""
     for move in np.flatnonzero(made).tolist():
         statistics.count(model.actions[move], int(made[move]))

@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 import math
-import weakref
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from everyway.language.components import components_of
 from everyway.language.rounds import MOST_WORLDS, takes
 
-from .states import RowSet
+from .kernel import Mask, Numbers, Rows
+from .states import NONE, RowSet, Store, stretches
 
 if TYPE_CHECKING:
     from .expansion import Expander, Steps
 
-NONE = -1
 AT_ONCE = 1 << 13
 """Number of states expanded at once."""
 LONGEST_WAY = 100
@@ -35,12 +33,11 @@ class RoundTable:
 
     def __init__(self, expander: Expander) -> None:
         self._expander, self._tables, self._model = expander, expander.tables, expander.tables.model
-        self._states = RowSet(self._model.words)
-        self._passed = RowSet(self._model.words)
+        self._states = self._model.row_set()
+        self._passed = self._model.row_set()
         """States from which ``look_ahead`` found a way to an end."""
         self._round_of = np.zeros(0, np.int64)
         """The round that each is in; -1 for none."""
-        self._model.keepers.append(weakref.ref(self))
         nodes = len(self._tables.names)
         self.heard = np.zeros((0, nodes, nodes), np.bool_)
         """For each round which node takes messages of which other."""
@@ -57,35 +54,27 @@ class RoundTable:
         return len(self.heard)
 
     @property
-    def rows(self) -> Any:
+    def rows(self) -> Rows:
         """All states that were looked at."""
         return self._states.rows
 
-    def of(self, rows: Any) -> Any:
+    def of(self, rows: Rows) -> Numbers:
         """Return the number of the round that each state is in; -1 for none that is known."""
         if not len(self):
             return np.full(len(rows), NONE)
         return np.append(self._round_of, NONE)[self._states.find(self._blank(rows))]
 
-    def rewrite(self, rewritten: Callable[[Any], Any]) -> None:
-        """Write all rows anew, given what does so."""
-        self._states.rewrite(rewritten)
-        self._passed.rewrite(rewritten)
+    def _blank(self, rows: Rows) -> Rows:
+        return rows & ~self._model.layout.bits_of(self._tables.observers)
 
-    def _blank(self, rows: Any) -> Any:
-        rows, model = rows.copy(), self._model
-        for part in self._tables.observers:
-            rows[:, model.word[part]] &= ~(model.mask[part] << model.shift[part])
-        return rows
-
-    def look_ahead(self, rows: Any) -> None:
+    def look_ahead(self, rows: Rows) -> None:
         """See whether some states are in rounds, where not all that can happen is explored anyway.
 
         From most there is a way to where nothing more happens, so they are in none.
         """
         rows = self._blank(rows)
         if self._passed.count > MOST_WORLDS:
-            self._passed = RowSet(self._model.words)
+            self._passed = self._model.row_set()
         rows = rows[(self._passed.find(rows) < 0) & (self._states.find(rows) < 0)]
         way, origins = [rows], [np.arange(len(rows))]
         while len(way[-1]) and len(way) <= LONGEST_WAY:
@@ -103,11 +92,11 @@ class RoundTable:
         if is_lost.any():
             self.learn(rows[is_lost], most=MOST_WORLDS)
 
-    def knows(self, rows: Any) -> Any:
+    def knows(self, rows: Rows) -> Mask:
         """Return of which states it is known whether they are in a round."""
         return self._states.find(self._blank(rows)) >= 0
 
-    def learn(self, rows: Any, *, most: float = math.inf) -> bool:
+    def learn(self, rows: Rows, *, most: float = math.inf) -> bool:
         """Find the rounds that lie ahead of some states; return whether a late timeout is due in one that is new.
 
         Args:
@@ -122,11 +111,10 @@ class RoundTable:
         ahead.add(rows[self._states.find(rows) < 0])
         edges, done = [], 0
         while done < min(ahead.count, most):
-            numbers = np.arange(done, min(done + AT_ONCE, ahead.count))
+            numbers = np.arange(done, int(min(done + AT_ONCE, ahead.count, most)))
             self._tables.time_limit.check()
             steps = self._expander.own_steps(ahead.rows[numbers])
-            ahead.add(steps.rows)
-            edges.append((numbers[steps.at], ahead.find(steps.rows), steps.moves))
+            edges.append((numbers[steps.at], ahead.add(steps.rows)[0], steps.moves))
             done = numbers[-1] + 1
         if not done:
             return False
@@ -143,11 +131,16 @@ class RoundTable:
         members = np.flatnonzero(number[group] >= 0)
         is_due = self._add(ahead.rows[members], number[group[members]], *signs)
         self.is_too_large |= bool((np.bincount(group[members]) > MOST_WORLDS).any())
-        self._states.add(ahead.rows[:done])
-        self._round_of = np.append(self._round_of, number[group[:done]])
+        _, fresh = self._states.add(ahead.rows[:done])
+        self._round_of = np.append(self._round_of, number[group[fresh]])
         return is_due
 
-    def _signs(self, rounds: Any, moves: Any, count: int) -> tuple[Any, Any]:
+    def learn_again(self, rows: Rows) -> None:
+        """Find the rounds among the ``rows`` of another table."""
+        if len(rows):
+            self.learn(rows, most=int(np.count_nonzero(~self.knows(rows))))
+
+    def _signs(self, rounds: Numbers, moves: Numbers, count: int) -> tuple[Mask, Mask]:
         """Return for each round which node takes messages of which other, and which writes which cell, given the moves
         made in each."""
         model, nodes = self._model, len(self._tables.names)
@@ -156,14 +149,14 @@ class RoundTable:
         position, layout = self._tables.system.roster.position, self._tables.system.roster.layout
         for one, move in set(zip(rounds.tolist(), moves.tolist(), strict=True)):
             action = model.actions[move]
-            is_changed = any(part < nodes and was != now for part, was, now in model.changes[move])
+            is_changed = any(part < nodes and was != now for part, was, now in model.made[move].changes)
             if takes(action, is_changed=is_changed):
                 heard[one, position[action.node], position[action.envelope.sender]] = True
             for entry in action.writes:
                 written[one, position[action.node], layout.place_of(entry)] = True
         return heard, written
 
-    def _add(self, rows: Any, rounds: Any, heard: Any, written: Any) -> bool:
+    def _add(self, rows: Rows, rounds: Numbers, heard: Mask, written: Mask) -> bool:
         """Add rounds, given their states; return whether a timeout is due in one."""
         count, nodes = len(heard), len(self._tables.names)
         self.heard, self.written = (
@@ -172,7 +165,7 @@ class RoundTable:
         )
         self.acting = np.concatenate([self.acting, np.zeros((count, nodes), np.bool_)])
         self.is_anybody_first = np.append(self.is_anybody_first, np.zeros(count, np.bool_))
-        changing: list[tuple[Any, Steps]] = []
+        changing: list[tuple[Numbers, Steps]] = []
         is_due = False  # also if it changes nothing, for it is counted
         for start in range(0, len(rows), AT_ONCE):
             block, mine = rows[start : start + AT_ONCE], rounds[start : start + AT_ONCE]
@@ -186,3 +179,22 @@ class RoundTable:
             is_first = ~self._expander.waits(steps, self.acting[mine])
             self.is_anybody_first[mine[steps.at[is_first]]] = True
         return is_due
+
+
+def on_cycles(store: Store) -> Numbers:
+    """Return one state of each cycle that ``onward`` leads into; there is one in every round.
+
+    It is the one with the greatest number. So ways are only followed while they stay below where they began, which most
+    leave by their first step. Each is shortened as it is followed, until that state leads to itself.
+    """
+    found = [np.zeros(0, np.int64)]
+    for some in stretches(store.count):
+        origins, reached = np.arange(some.start, some.stop), store.read("onward", some)
+        while len(origins):
+            found.append(origins[reached == origins])
+            goes_back = (reached != NONE) & (reached < origins)
+            origins, before = origins[goes_back], reached[goes_back]
+            reached = store.read("onward", before)
+            store.note_onward(origins, reached)
+            origins, reached = origins[reached != before], reached[reached != before]
+    return np.concatenate(found)

@@ -8,51 +8,52 @@ consistent: so there a search ends, and there it is kept.
 from __future__ import annotations
 
 import math
-from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import numpy as np
 
 from everyway.explorer.growth import Growth, growing_part
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import in_use
+from everyway.explorer.memory import DiskFullError
 from everyway.explorer.searching import BoundedSearch, explain
 from everyway.explorer.time_limit import Ended, ProgressCallback
 from everyway.explorer.verdict import Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import EverywayError, ModelError
 from everyway.language.rounds import MOST_WORLDS
-from everyway.language.shared import Shared
 from everyway.language.system import System
 
-from .expansion import Expander, Steps
-from .model import OutgrownError
-from .promises import FOUND, OF_STATES, PREMISE, Promises
-from .protocol import ProtocolTables
-from .shared import SharedTables
-from .states import Growing, RowSet
-from .symmetry import NotSymmetricError, symmetry_of
+from .expansion import Steps
+from .kernel import Mask, Numbers, Rows
+from .model import OutgrownError, Rewriting
+from .order import Beam, BreadthFirst, DepthFirst
+from .promises import FOUND
+from .rounds import on_cycles
+from .states import NONE, MemoryStore, Store, Successors, distinct, equal, stretches
+from .symmetry import NotSymmetricError
+from .worker import Tally, Worker
 
 if TYPE_CHECKING:
     from .checkpoint import Checkpoints
 
-Rewriting = Callable[[Any], Any]
-"""Writes rows in another layout; see ``Model.lay_out``."""
-
+T = TypeVar("T")
 FIRST_BLOCK, LARGEST_BLOCK = 1 << 8, 1 << 13
-"""Number of states expanded at once breadth-first: it doubles from the first to the largest."""
-DEEP_BLOCK = 32
-"""Number of states expanded at once depth-first, from the top of the stack."""
-COLUMNS = ("parents", "depths", "found_by", "onward")
-"""What is kept for each state beside its row; see ``TableSearch._forget``."""
-COUNTS = ("states", "transitions", "ends", "depth", "starts", "cut")
-"""What is counted on the way."""
-ROWS_AT_ONCE = 1 << 15
-"""Number of states taken back from a checkpoint at once."""
+"""Number of states expanded at once: as many as were before, within these bounds."""
 LOOPS_FROM, LOOPS_EVERY = 1_000, 8
 """Loops are looked for at this number of states, and again whenever there are this many times as many."""
+
+
+class Edges(NamedTuple):
+    """The steps out of a block of states, as columns."""
+
+    block: Numbers
+    before: Numbers
+    after: Numbers
+    """The number of the state after each; ``NONE`` if that was not found."""
+    moves: Numbers
 
 
 class TableSearch(BoundedSearch):
@@ -62,13 +63,15 @@ class TableSearch(BoundedSearch):
         system: the protocol under its faults.
         properties: what to decide.
         search: ``"bfs"`` for shortest counterexamples, ``"dfs"`` for deep ones first.
+        width: expand at most so many states of each level; see ``Beam``.
         limits: when to stop although states are left.
         on_progress: called several times a second.
         stop_when_decided: stop as soon as every property is decided.
         block: how many states to expand at once; by default as many as is quick.
         symmetry: count states that differ only in the names of interchangeable nodes as one.
+        store: makes the place where states are kept; it takes the arguments of ``MemoryStore``.
         checkpoints: keeps the search on disk now and then.
-        known: the tables and the promises of an earlier search of the same system, so that nothing is asked again.
+        known: the worker of an earlier search of the same system, so that nothing is asked again.
 
     Raises ``NotSymmetricError`` as soon as nodes turn out not to be as interchangeable as the protocol says.
     """
@@ -79,132 +82,273 @@ class TableSearch(BoundedSearch):
         properties: Sequence[Property] = (),
         *,
         search: str = "bfs",
+        width: int | None = None,
         limits: Limits | None = None,
         on_progress: ProgressCallback | None = None,
         stop_when_decided: bool = False,
         block: int | None = None,
         symmetry: bool = False,
+        store: Callable[..., Store] = MemoryStore,
         checkpoints: Checkpoints | None = None,
-        known: tuple[Any, Promises] | None = None,
+        known: Worker | None = None,
     ) -> None:
         super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
         self.system = system
         # Up to a depth both orders find the same states, and breadth-first each only once.
         self.is_shortest = search == "bfs" or self.limits.max_depth is not None
-        if known is None:
-            tables: Any = SharedTables if isinstance(system, Shared) else ProtocolTables
-            known = (made := tables(system, self.time_limit)), Promises(made)
-        self.tables, self.promises = known
-        self.tables.time_limit = self.time_limit
-        self.model = self.tables.model
-        self.expander = Expander(self.tables)
-        self.symmetry = symmetry_of(self.tables) if symmetry else None
-        self._block, self._checkpoints = block, checkpoints
+        self.worker = worker = Worker(
+            system, self.properties, self.time_limit, symmetry=symmetry, known=known
+        )
+        self.tables, self.model, self.symmetry = worker.tables, worker.model, worker.symmetry
+        self._width, self._block, self._new_store, self._checkpoints = width, block, store, checkpoints
         self._verdicts: tuple[Verdict, ...] | None = None
         self._forget()
 
     def _forget(self) -> None:
         """Be as before the first state."""
-        self.states = self._new_rows(1)
-        self.parents = self._new_column(np.int32)
-        """For each state the one that first led to it; -1 at a start."""
-        self.depths = self._new_column(np.int32)
-        self.found_by = self._new_column(np.int32)
-        """For each state the look that first led to it; see ``Expander.asleep``."""
-        self.onward = self._new_column(np.int32)
-        """Where there are late timeouts, for each state one that follows without timeouts, faults and repairs; itself
-        if there is none."""
+        self.store = self._new_store(self.model.layout.words, self.memory, has_onward=bool(self.tables.late))
+        self.order = (
+            Beam(self._width) if self._width else BreadthFirst() if self.is_shortest else DepthFirst()
+        )
         self.starts: list[Any] = []
-        self.expanded = 0
-        """How many states were expanded; breadth-first these are the first ones. At the depth limit those that lead on
-        count too, although their steps were not taken."""
-        self.waiting: list[Any] = []
-        """Depth-first, the numbers of the states that wait, the last ones on top."""
-        self.closed = self._new_column(np.int32)
-        """The states at the depth limit that lead to nothing new."""
         self.judged = 0
         """How many of the states were judged; fewer than all only if there was no time for more."""
+        self.tally = Tally()
         self.found: dict[Property, tuple[int, bool]] = {}
-        """For each property that is decided the state; and whether it is a step out of that state."""
-        self.counts = np.zeros(1, np.int64)
-        """How often each move was made."""
-        self.premises: Counter[str] = Counter()
-        self._size = FIRST_BLOCK
         self.lassos: dict[Property, Verdict] = {}
         """The promises over time that were found violated before all was explored."""
-        self._looked_from = LOOPS_FROM
-        for name in COUNTS:
-            setattr(self.statistics, name, 0)
-
-    at_once = LARGEST_BLOCK
-    """Number of states whose steps are looked up at once, after the search or at the limit on depth."""
-
-    def _new_rows(self, words: int) -> Any:
-        """Return an empty set of states."""
-        return RowSet(words)
-
-    def _new_column(self, dtype: Any) -> Growing:
-        """Return an empty array that gets one value for each state."""
-        return Growing(dtype)
+        self.statistics.cut, self._looked_from = 0, LOOPS_FROM
 
     # The search.
 
     def _search(self) -> None:
         while True:
-            if not self.starts:
-                self._begin(self.limits.max_states)
-            self._judge()
-            while not self._must_stop() and (numbers := self._next()) is not None:
-                self._expand(numbers)
-                self._size = min(2 * self._size, LARGEST_BLOCK)
-                self._look_for_loops()
-            if self.stopped_by or not self._finds_rounds():
+            try:
+                if not self.starts:
+                    self.begin(self.limits.max_states)
+                self._take_over()
+                while not self._must_stop() and len(numbers := self.order.next(self._block_size)):
+                    self._round(numbers)
+                if self.stopped_by or not self._finds_rounds():
+                    return
+            except (Ended, MemoryError) as error:  # the round is dropped
+                self._stop_for(error)
+                self._must_stop()
                 return
-            # Begun anew, so that the ways to all states are the shortest again.
-            self._forget()
+            self._forget()  # begun anew, so that the ways to all states are the shortest again
+
+    def begin(self, most: int | None = None) -> None:
+        """Find the states at the start, or as many of them as there may be."""
+        starts = list(dict.fromkeys(self._initial()))
+        if most is not None and len(starts) > most:
+            self.stopped_by = "max_states"
+            del starts[int(most) :]
+        rows = self._fitting(partial(self._rows_of, starts))
+        numbers, first = distinct(rows)
+        for position, prop in enumerate(self.properties):
+            if prop.refines is not None and (wrong := self._wrong_starts(prop, starts, numbers.tolist())):
+                self.tally.found[position] = wrong[0], False
+        nothing = np.zeros(len(rows), np.uint16)
+        self.store.add(Successors(rows, np.full(len(rows), NONE), nothing, nothing > 0))
+        self.store.flush()
+        self.starts = [starts[at] for at in first.tolist()]
+
+    def _initial(self) -> Iterator[Any]:
+        """Yield the worlds at the start."""
+        yield from self.system.initial()
+
+    def _wrong_starts(self, prop: Property, starts: Sequence[Any], numbers: Sequence[int]) -> list[int]:
+        """Return the starts that a specification lacks; it must not tell those apart that stand for each other."""
+        is_wrong: dict[int, bool] = {}
+        for start, number in zip(starts, numbers, strict=True):
+            with self.time_limit:
+                is_broken = prop.judge_start(start) is not None
+            if is_wrong.setdefault(number, is_broken) is not is_broken:
+                raise NotSymmetricError(f"'{prop.name}' tells starts apart that differ only in names")
+        return [number for number in is_wrong if is_wrong[number]]
+
+    @property
+    def _block_size(self) -> int:
+        return self._block or min(FIRST_BLOCK + self.order.passed, LARGEST_BLOCK)
+
+    def _round(self, numbers: Numbers) -> None:
+        """Expand some states, and take over what they lead to: all of it, or if there is no time or room, nothing."""
+        if isinstance(self.order, BreadthFirst) and self.order.level >= self._max_depth:
+            self._close(self.order)
+            return
+        most = math.inf if self.limits.max_states is None else self.limits.max_states
+        if not self._advance(numbers, most - self.store.count - self.store.gathered):
+            self._take_over()
+            self._fill(numbers[:LARGEST_BLOCK], max(0, int(most) - self.store.count))
+        if self.order.is_waiting or self.store.gathered >= self.store.batch:
+            self._take_over()
+            self._look_for_loops()
+
+    def _advance(self, numbers: Numbers, room: float = math.inf) -> bool:
+        """Expand the next states, unless they may lead to more new ones than there is room for; return whether so."""
+        tally = self._fitting(partial(self._expand, numbers, room), numbers)
+        if tally is not None:
+            self.tally.add(tally)
+            self.statistics.cut += self.order.done(numbers)
+        return tally is not None
+
+    def _expand(self, numbers: Numbers, room: float) -> Tally | None:
+        """Add to the store what some states lead to, if there is room; return what was counted."""
+        found_by = self.store.read("found_by", numbers) if self.order.is_by_number else None
+        tally, successors = self.worker.expand(
+            numbers, self.store.read("rows", numbers), found_by, self.tally.found
+        )
+        if len(successors.rows) > room:
+            return None
+        self.store.add(successors)
+        return tally
+
+    def _take_over(self) -> None:
+        """Number the states that are new, and judge them, as far as there is time."""
+        self.store.flush()
+        self.order.add(self.store)
+        self.model.now = self.store.count
+        try:
+            for some in stretches(self.store.count, 4 * max(self._block_size, LARGEST_BLOCK), self.judged):
+                self.tally.add(self._judge(some))
+                self.judged = some.stop
+        except Ended as error:
+            self._stop_for(error)
+
+    def _judge(self, some: slice) -> Tally:
+        return self.worker.judge(
+            np.arange(some.start, some.stop), self.store.read("rows", some), self.tally.found
+        )
+
+    def _fitting(self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
+        """Return what some work gives, done again in a wider layout whenever a value has no room in a row.
+
+        If the model fails in one of the states of these numbers, the error tells the schedule that leads there.
+        """
+        while True:
+            try:
+                return work()
+            except OutgrownError:
+                pass
+            except ModelError as error:
+                for number in numbers:
+                    if explain(error, self.system, (Visit(None, self.world(number)),)):
+                        explain(error, self.system, self.path_to(number))
+                        break
+                raise
+            self.lay_out(self.model.wider())
+
+    def lay_out(self, rewritten: Rewriting) -> None:
+        """Write all rows in another layout."""
+        self.store.rewrite(rewritten)
+        self.model.lay_out(rewritten)
+
+    def _steps(self, numbers: Numbers) -> tuple[Rows, Steps, Rows]:
+        """Return the rows of some states, all steps out of them, and the rows by which what they lead to is known."""
+
+        def found() -> tuple[Rows, Steps, Rows]:
+            steps = self.worker.expander.steps(rows := self.store.read("rows", numbers))
+            return rows, steps, self.worker.canonical(steps.rows)
+
+        return self._fitting(found, numbers)
+
+    # Limits.
+
+    def _fill(self, numbers: Numbers, room: int) -> None:
+        """Expand some states until there are so many new ones, and end the search if there would be more.
+
+        A search with a greater limit goes on before the state out of which a step finds no room, so it is kept there.
+        Only then that state is expanded in part.
+        """
+        rows, steps, reached = self._steps(numbers)
+        unknown = np.flatnonzero(self.store.find(reached) == NONE)
+        refused = unknown[distinct(reached[unknown])[1]][room:]
+        full = steps.at[refused[0]] if len(refused) else len(numbers)
+        if full:
+            self._advance(numbers[:full])
+            self._take_over()
+        if self.stopped_by or not len(refused):
+            return
+        self._keep()
+        taken = refused[0] - np.searchsorted(steps.at, full)
+        rows, steps, _ = self._steps(last := numbers[full : full + 1])
+        steps = steps.only(np.arange(taken))
+        tally = self.worker.count(last, rows, steps, self.tally.found)
+        self.store.add(self.worker.successors(last, rows, steps))
+        self.tally.add(tally)
+        self.stopped_by = "max_states"
+
+    @property
+    def _max_depth(self) -> float:
+        return math.inf if self.limits.max_depth is None else self.limits.max_depth
+
+    def _close(self, order: BreadthFirst) -> None:
+        """Expand those states at the depth limit that lead to nothing new; count the others as cut."""
+
+        def expand(numbers: Numbers) -> None:
+            tally, successors = self.worker.expand(
+                numbers, self.store.read("rows", numbers), None, self.tally.found
+            )
+            self.store.add(successors.only(np.flatnonzero(successors.is_onward)))
+            self.tally.add(tally)
+
+        left = stretches(self.store.count, self._block or LARGEST_BLOCK, order.passed)
+        for block, before, after, _ in self.edges_of(np.arange(some.start, some.stop) for some in left):
+            closed = np.delete(block, before[after == NONE] - block[0])
+            self._fitting(partial(expand, closed))
+            self.statistics.cut += order.pass_over(closed, int(block[-1]) + 1)
+            if order.is_waiting or self.store.gathered >= self.store.batch:
+                self.store.flush()
+            if self._must_stop():
+                return
+
+    def _stop_for(self, error: Ended | MemoryError) -> None:
+        if isinstance(error, Ended):
+            self.stopped_by = self.stopped_by or self.time_limit.reason or "max_seconds"
+        else:
+            self.stopped_by = "max_disk" if isinstance(error, DiskFullError) else "max_memory"
+
+    def _must_stop(self, frontier: int = 0) -> bool:
+        """Return whether to stop here; keep the search on disk if it is time."""
+        self._sum_up()
+        super()._must_stop(self.store.count - self.order.passed)
+        if self.stopped_by or (self._checkpoints is not None and self._checkpoints.is_due):
+            self._take_over()
+            if self.stopped_by != "max_states":  # see ``_fill``
+                self._keep()
+        return bool(self.stopped_by)
+
+    def _keep(self) -> None:
+        """Write a checkpoint, if there are to be any."""
+        if self._checkpoints is not None:
+            self._checkpoints.save(self)
+
+    # Late timeouts and loops.
 
     def _finds_rounds(self) -> bool:
-        """Return whether late timeouts are due in rounds that were not known, so that more can happen than was found.
+        """Return whether late timeouts are due in rounds that were not known, so that more can happen."""
+        rounds = self.worker.expander.rounds
+        if not len(numbers := self._going_round()):
+            return False
+        most = (
+            math.inf if self.limits.max_depth is None else MOST_WORLDS
+        )  # beyond it there may be no end of states
+        is_due = self._fitting(lambda: rounds.learn(self.store.read("rows", numbers), most=most))
+        if rounds.is_too_large:
+            self.stopped_by = "large_round"
+        return is_due and not self.stopped_by
 
-        Most systems come to an end when they are left to themselves, whatever happened before. That is seen by going
-        on from each state by one step, again and again.
-        """
-        while len(rows := self._going_round()):
-            try:
-                is_due = self._is_due_from(rows)
-                if self.expander.rounds.is_too_large:
-                    self.stopped_by = "large_round"
-                return is_due and not self.stopped_by
-            except OutgrownError:
-                self._relay()
-        return False
-
-    def _is_due_from(self, rows: Any) -> bool:
-        """Return whether a late timeout is due in a round that lies ahead of some states."""
-        # Beyond a limit on depth there may be no end of states.
-        return self.expander.rounds.learn(
-            rows, most=math.inf if self.limits.max_depth is None else MOST_WORLDS
-        )
+    def _going_round(self) -> Numbers:
+        """Return states on ways that come to no end, if it is not known whether they are in rounds."""
+        if not self.tables.late:
+            return np.zeros(0, np.int64)
+        numbers = on_cycles(self.store)
+        return numbers.compress(~self.worker.expander.rounds.knows(self.store.read("rows", numbers)))
 
     @property
     def finds_shortest(self) -> bool:
         """Whether the way to each state is a shortest one: not if a late timeout may be due that was not looked at."""
-        return self.is_shortest and not len(self._going_round())
-
-    def _going_round(self) -> Any:
-        """Return the rows of states from which no way to an end was seen, if it is not known whether they are in
-        rounds."""
-        if not self.tables.late:
-            return ()
-        onward = self.onward.items[:]
-        end = onward
-        for _ in range(len(end).bit_length()):
-            end = end.take(end)
-        ends = end[onward.take(end) != end]
-        if not len(ends):  # as nearly always
-            return ends
-        rows = self.states.rows[np.unique(ends)]
-        return rows[~self.expander.rounds.knows(rows)]
+        return self.is_shortest and (self.is_complete or not len(self._going_round()))
 
     def _look_for_loops(self) -> None:
         """See whether promises over time are violated in what was explored so far, if nothing else is left to decide.
@@ -212,20 +356,20 @@ class TableSearch(BoundedSearch):
         A loop that is found is real, whatever is behind it. Looking takes as long as expanding all states once more, so
         it is done only each time that there are several times as many.
         """
-        left = [prop for prop in self.properties if prop not in self.found]
-        if not self._stop_when_decided or self.states.count < self._looked_from:
+        if not self._stop_when_decided or self.store.count < self._looked_from:
             return
+        self._sum_up()
+        left = [prop for prop in self.properties if prop not in self.found]
         if any(prop.kind is not PropertyKind.TEMPORAL for prop in left):
             return
         from .deciding import violated_so_far
 
-        self._looked_from = self.states.count * LOOPS_EVERY
-        with suppress(Ended):  # the search stops, and is kept, where it always does
+        self._looked_from = self.store.count * LOOPS_EVERY
+        with suppress(Ended, MemoryError):  # the search stops, and is kept, where it always does
             for prop in left:
                 verdict = violated_so_far(self, prop)
                 if verdict is not None and not self._misses_timeouts(verdict):
                     self.lassos[prop] = verdict
-                    self.found[prop] = 0, False
 
     def _misses_timeouts(self, verdict: Verdict) -> bool:
         """Return whether a loop goes on only as no late timeout fired in it so far; see ``_finds_rounds``."""
@@ -238,346 +382,36 @@ class TableSearch(BoundedSearch):
                 return True
         return False
 
-    def _begin(self, most: int | None = None) -> None:
-        """Find the states at the start, or as many of them as there may be."""
-        starts = list(dict.fromkeys(self._initial()))
-        if most is not None and len(starts) > most:
-            self.stopped_by = "max_states"
-            del starts[int(most) :]
-        rows = None
-        while rows is None:
-            with suppress(OutgrownError):
-                first = self.model.first_rows([self.tables.numbers_of(state) for state in starts])
-                rows = first if self.symmetry is None else self.symmetry.canonical(first)
-        self.states = self._new_rows(self.model.words)
-        fresh = self.states.add(rows)
-        self.starts = [starts[at] for at in fresh.tolist()]
-        self._note(np.full(len(fresh), -1), np.zeros(len(fresh)), np.zeros(len(fresh)))
-        self.statistics.starts = len(fresh)
-        for prop in self.properties:
-            if prop.refines is not None:
-                self._judge_starts(prop, starts, self.states.find(rows).tolist())
+    # Results.
 
-    def _initial(self) -> Iterator[Any]:
-        """Yield the worlds at the start."""
-        yield from self.system.initial()
-
-    def _judge_starts(self, prop: Property, starts: Sequence[Any], numbers: Sequence[int]) -> None:
-        """See whether a specification has all starts: also those that others stand for, as it may tell them apart."""
-        is_wrong: dict[int, bool] = {}
-        for start, number in zip(starts, numbers, strict=True):
-            with self.time_limit:
-                is_broken = prop.judge_start(start) is not None
-            if is_wrong.setdefault(number, is_broken) is not is_broken:
-                raise NotSymmetricError(f"'{prop.name}' tells starts apart that differ only in names")
-            if is_broken:
-                self.found.setdefault(prop, (number, False))
-
-    def _note(self, parents: Any, depths: Any, found_by: Any) -> None:
-        """Note where states that were just added come from."""
-        first = self.parents.count
-        self.parents.add(parents)
-        self.depths.add(depths)
-        self.found_by.add(found_by)
-        if self.tables.late:
-            self.onward.add(np.arange(first, self.parents.count))
-        if not self.is_shortest and len(parents):
-            self.waiting.append(np.arange(first, self.parents.count)[::-1])
-        self.statistics.states = self.model.now = self.states.count
-        if len(depths):
-            self.statistics.depth = max(self.statistics.depth, int(depths.max()))
-
-    def _next(self) -> Any:
-        """Return the numbers of the states to expand next; None if all were."""
-        if self.is_shortest:
-            first = self.expanded
-            if first == self.states.count:
-                return None
-            depth = int(self.depths.items[first])
-            if self.limits.max_depth is not None and depth >= self.limits.max_depth:
-                self._close()
-                return None
-            last = min(first + (self._block or self._size), self.states.count)
-            if self.limits.max_depth is not None:
-                last = first + int(np.searchsorted(self.depths.items[first:last], depth, side="right"))
-            return np.arange(first, last)
-        if not self.waiting:
-            return None
-        top, room = [], self._block or DEEP_BLOCK
-        while room and self.waiting:
-            last = self.waiting.pop()
-            if len(last) > room:
-                self.waiting.append(last[:-room])
-            top.append(last[-room:])
-            room -= len(top[-1])
-        return np.sort(np.concatenate(top))
-
-    @property
-    def _may_sleep(self) -> bool:
-        """Whether steps may sleep: not if each of them is looked at, or if there is another order of states."""
-        return (
-            self.is_shortest
-            and self.symmetry is None
-            and not self.tables.observers
-            and not self.tables.cells
-            and all(prop.kind is not PropertyKind.EVERY_STEP for prop in self.properties)
+    def _sum_up(self) -> None:
+        """Bring up to date what is told of the search while it runs."""
+        statistics, tally = self.statistics, self.tally
+        statistics.states, statistics.starts, statistics.depth = (
+            self.store.count,
+            len(self.starts),
+            self.order.depth,
         )
-
-    def _steps(self, numbers: Any, *, may_sleep: bool = False) -> tuple[Any, Steps]:
-        """Return the rows of some states, and the steps out of them, except those that sleep."""
-        while True:
-            rows = self.states.rows[numbers]
-            try:
-                steps = self.expander.steps(rows, self.found_by.items[numbers] if may_sleep else None)
-                if self.symmetry is not None:
-                    steps.reached = steps.rows.copy()
-                    steps.reached[steps.changed] = self.symmetry.canonical(steps.rows[steps.changed])
-                return rows, steps
-            except OutgrownError:
-                self._relay()
-            except ModelError as error:
-                any(explain(error, self.system, self.path_to(number)) for number in numbers.tolist())
-                raise
-
-    def _relay(self) -> None:
-        """Write all rows in a layout in which every value has room."""
-        self.states.rewrite(self.model.lay_out())
-
-    def _expand(self, numbers: Any) -> None:
-        """Find the steps out of some states, and take over what they lead to: all of it, or if there is no time or
-        memory for that, nothing."""
-        try:
-            rows, steps = self._steps(numbers, may_sleep=self._may_sleep)
-            new = np.flatnonzero(steps.changed)
-            refused = self._first_refused(steps, new)
-            if refused is None:
-                if self._growth(len(new)) + in_use() > self._memory:
-                    raise MemoryError
-                self.states.make_room(len(new))
-                self._learn(numbers, rows, steps)
-        except (Ended, MemoryError) as error:
-            self.stopped_by = self.time_limit.reason if isinstance(error, Ended) else "max_memory"
-            if not self.is_shortest:
-                self.waiting.append(numbers)
-            return
-        if refused is not None:
-            self._fill(numbers, int(steps.at[refused]))
-            return
-        self.expanded += len(numbers)
-        self._add(numbers, steps, new)
-        self._judge()
-
-    def _add(self, numbers: Any, steps: Steps, new: Any) -> None:
-        """Add those states that are new, of what some steps lead to."""
-        fresh = new[self.states.add(steps.reached[new])]
-        before = numbers[steps.at[fresh]]
-        self._note(before, self.depths.items[before] + 1, self.expander.found_by(steps.only(fresh)))
-        if self.tables.late:
-            self._go_on(numbers, steps)
-
-    def _go_on(self, numbers: Any, steps: Steps) -> None:
-        """Note for each of some states one that follows without timeouts, faults and repairs: the last of them."""
-        is_own = steps.changed & (steps.sources >= 0) & ~self.model.moves.items["is_cut"][steps.moves]
-        own = steps.only(is_own)
-        if steps.slept is not None:
-            only_asleep = steps.slept.busy.copy()
-            only_asleep[own.at] = False
-            at = np.flatnonzero(only_asleep)
-            others = self.expander.own_steps(self.states.rows[numbers[at]])
-            self._note_onward(*_last_of_each(numbers[at[others.at]], others.rows))
-        self._note_onward(*_last_of_each(numbers[own.at], own.reached))
-
-    def _note_onward(self, before: Any, rows: Any) -> None:
-        """Note for some states one that follows each, given by its row."""
-        after = self.states.find(rows)
-        self.onward.items[before[after >= 0]] = after[after >= 0]
-
-    def _learn(self, numbers: Any, rows: Any, steps: Steps, *, are_all: bool = True) -> None:
-        """Count some steps, and note what properties say of them; and of states out of which there are none, if those
-        are all steps out of them."""
-        ends = self._ends(rows, steps) if are_all else np.zeros(0, np.int64)
-        of_steps, of_ends = self._said_of_steps(rows, steps), self._said_at_ends(rows[ends])
-        made = np.bincount(steps.moves, minlength=max(len(self.counts), self.model.moves.count))
-        made[: len(self.counts)] += self.counts
-        self.counts = made
-        self.statistics.transitions += len(steps)
-        if steps.slept is not None:
-            made[: len(steps.slept.counts)] += steps.slept.counts
-            self.statistics.transitions += int(steps.slept.counts.sum())
-        self.statistics.ends += len(ends)
-        for prop, (premises, broken) in of_steps.items():
-            self.premises[prop.name] += premises
-            if broken >= 0:
-                self.found.setdefault(prop, (int(numbers[steps.at[broken]]), True))
-        for prop, broken in of_ends.items():
-            if broken >= 0:
-                self.found.setdefault(prop, (int(numbers[ends[broken]]), False))
-
-    def _ends(self, rows: Any, steps: Steps) -> Any:
-        """Return the positions of states in which nothing but faults can change anything."""
-        is_end = np.ones(len(rows), np.bool_) if steps.slept is None else ~steps.slept.busy
-        is_end[steps.at[steps.changed & ~self.model.moves.items["is_fault"][steps.moves]]] = False
-        return np.flatnonzero(is_end)
-
-    # The limit on states.
-
-    def _first_refused(self, steps: Steps, new: Any) -> int | None:
-        """Return the first step to a new state for which the limit leaves no room."""
-        most = self.limits.max_states
-        if most is None or self.states.count + len(new) <= most:
-            return None
-        unknown = new[self.states.find(steps.reached[new]) < 0]
-        first = RowSet(self.model.words).add(steps.reached[unknown])
-        room = max(0, int(most) - self.states.count)  # a search may go on under a smaller limit
-        return int(unknown[first[room]]) if len(first) > room else None
-
-    def _fill(self, numbers: Any, full: int) -> None:
-        """End the search at its limit on states: expand all states before the one out of which steps find no room.
-
-        From here a search with a greater limit goes on, so it is kept here. Only then that state is expanded in part.
-        """
-        if full:
-            self._expand(numbers[:full])
-        if not self.is_shortest:
-            self.waiting.append(numbers[full:])
-        if self.stopped_by:
-            return
-        self.stopped_by = "max_states"
-        self._keep()
-        rows, steps = self._steps(numbers[full : full + 1])
-        steps = steps.only(np.arange(self._first_refused(steps, np.arange(len(steps))) or 0))
-        self._learn(numbers[full:], rows, steps, are_all=False)
-        self._add(numbers[full:], steps, np.flatnonzero(steps.changed))
-        self._judge()
-
-    # Judging.
-
-    def _said_of_steps(self, rows: Any, steps: Steps) -> dict[Property, tuple[int, int]]:
-        """Return for each property of steps how often its premise was true, and the first step that breaks it, or
-        -1."""
-        said = {}
-        for prop in self.properties:
-            if prop.kind is not PropertyKind.EVERY_STEP:
-                continue
-            if prop in self.found and prop.when is None:
-                said[prop] = len(steps), -1
-                continue
-            bits = self.promises.of_steps(prop, rows, steps)
-            said[prop] = int((bits & PREMISE > 0).sum()), _first(bits)
-        return said
-
-    def _said_at_ends(self, rows: Any) -> dict[Property, int]:
-        """Return for each property of ends the first of some that breaks it, or -1."""
-        return {
-            prop: _first(self.promises.of_states(prop, rows))
-            for prop in self.properties
-            if prop.kind is PropertyKind.NO_DEADLOCK and prop not in self.found and len(rows)
-        }
-
-    def _judge(self) -> None:
-        """Ask what the properties say of the states that are new, as far as there is time."""
-        while self.judged < self.states.count:
-            first = self.judged
-            last = min(first + LARGEST_BLOCK, self.states.count)
-            said = {}
-            for prop in self.properties:
-                if prop.kind not in OF_STATES:
-                    continue
-                if prop in self.found and prop.when is None:
-                    said[prop] = (0 if prop.kind is PropertyKind.POSSIBLE else last - first), -1
-                    continue
-                try:
-                    bits = self.promises.of_states(prop, self.states.rows[first:last])
-                except Ended:
-                    return
-                said[prop] = int((bits & PREMISE > 0).sum()), _first(bits)
-            for prop, (premises, found) in said.items():
-                self.premises[prop.name] += premises
-                if found >= 0:
-                    self.found.setdefault(prop, (first + found, False))
-            self.judged = last
-
-    def marked(self, prop: Property) -> Any:
-        """Return which states a goal or an atom is true in."""
-        found = []
-        for first in range(0, self.states.count, LARGEST_BLOCK):
-            self.time_limit.check()
-            found.append(
-                self.promises.of_states(prop, self.states.rows[first : first + LARGEST_BLOCK]) & FOUND > 0
-            )
-        return np.concatenate([np.zeros(0, np.bool_), *found])
-
-    # The depth limit.
-
-    def _close(self) -> None:
-        """Expand those states at the depth limit that lead to nothing new; count the others as cut."""
-        while self.expanded < self.states.count and not self._must_stop():
-            last = min(self.expanded + (self._block or self.at_once), self.states.count)
-            numbers = np.arange(self.expanded, last)
-            rows, steps = self._steps(numbers)
-            leads_on = np.zeros(len(numbers), np.bool_)
-            leads_on[steps.at[self.states.find(steps.reached) < 0]] = True
-            closed = np.flatnonzero(~leads_on)
-            kept = steps.only(~leads_on[steps.at])
-            kept.at = np.searchsorted(closed, kept.at)
-            self._learn(numbers[closed], rows[closed], kept)
-            self.statistics.cut += int(leads_on.sum())
-            self.closed.add(numbers[closed])
-            self.expanded = last
-
-    # Checkpoints.
-
-    def take_back(self, columns: Mapping[str, Any], rewritten: Rewriting) -> None:
-        """Have the states of a checkpoint again.
-
-        Args:
-            columns: their rows as "states", and ``COLUMNS``.
-            rewritten: writes the rows in the layout of now.
-        """
-        self.states = self._new_rows(self.model.words)
-        for first in range(0, len(columns["states"]), ROWS_AT_ONCE):
-            self.states.add(rewritten(columns["states"][first : first + ROWS_AT_ONCE]))
-        for name in COLUMNS:
-            column = self._new_column(np.int32)
-            column.add(columns[name])
-            setattr(self, name, column)
-
-    # Limits and results.
-
-    def _must_stop(self, frontier: int = 0) -> bool:
-        """Return whether to stop here; keep the search on disk if it is time."""
-        if self.stopped_by == "max_states":  # kept already; see _fill
-            return True
-        self.statistics.memory = self.nbytes
-        super()._must_stop(self.states.count - self.expanded)
-        if self.stopped_by or (self._checkpoints is not None and self._checkpoints.is_due):
-            self._keep()
-        return bool(self.stopped_by)
-
-    def _keep(self) -> None:
-        """Write a checkpoint, if there are to be any."""
-        if self._checkpoints is not None:
-            self._checkpoints.save(self)
+        statistics.transitions, statistics.ends = int(tally.moves.sum()), tally.ends
+        statistics.memory = self.store.nbytes
+        self.found = {self.properties[position]: where for position, where in tally.found.items()}
+        self.found |= dict.fromkeys(self.lassos, (0, False))
 
     def _finish(self) -> None:
         """Turn what was counted in numbers into statistics."""
-        statistics = self.statistics
-        if self.judged < self.states.count:
-            self.stopped_by = self.stopped_by or self.time_limit.reason
-        self.tables.summarize(statistics, self.counts, self.states.rows)
-        statistics.premises.update({name: count for name, count in self.premises.items() if count})
-        statistics.memory = self.nbytes
-        statistics.alike = self.symmetry.description if self.symmetry is not None else ""
+        self._sum_up()
+        rows = (self.store.read("rows", some) for some in stretches(self.store.count))
+        self.tables.summarize(self.statistics, self.tally.moves, rows)
+        for position, count in (+self.tally.premises).items():
+            self.statistics.premises[self.properties[position].name] += count
+        self.statistics.alike = self.symmetry.description if self.symmetry is not None else ""
 
     @property
-    def nbytes(self) -> int:
-        """What is held for the states, in bytes."""
-        return int(self.states.nbytes + self.parents.nbytes + self.depths.nbytes + self.found_by.nbytes)
-
-    def _growth(self, more: int) -> int:
-        """Return how much memory it would take to add this many states, in bytes."""
-        columns = self.states, self.parents, self.depths, self.found_by
-        return int(sum(column.growth(more) for column in columns))
+    def limit_description(self) -> str:
+        """Why the search was incomplete, as text; empty if it was complete."""
+        if self._width and self.statistics.cut and not self.stopped_by:
+            return f"{self.statistics.cut:,} of {self.statistics.states:,} states were left out"
+        return super().limit_description
 
     def verdicts(self) -> tuple[Verdict, ...]:
         """Return what is known about each property."""
@@ -589,7 +423,7 @@ class TableSearch(BoundedSearch):
 
     def growth(self) -> Growth | None:
         """Return the part of the state that kept growing, if any did."""
-        late, parts = self.states.count // 2, self.model.parts
+        late, parts = self.store.count // 2, self.model.parts
         met = sorted(
             (when, k, number) for k, part in enumerate(parts) for number, when in enumerate(part.met)
         )
@@ -603,33 +437,57 @@ class TableSearch(BoundedSearch):
 
     def world(self, number: int) -> Any:
         """Return the world of a state."""
-        return self.tables.world(self.states.rows[number])
+        return self.tables.world(self.store.read("rows", np.array([number]))[0])
+
+    def _rows_of(self, worlds: Sequence[Any]) -> Rows:
+        numbers = [self.tables.numbers_of(world) for world in worlds]
+        self.model.settle()
+        return self.worker.canonical(self.model.layout.packed(numbers))
+
+    def numbers_of(self, worlds: Sequence[Any]) -> list[int]:
+        """Return the numbers of some worlds' states; ``NONE`` for those that were not found."""
+        found: list[int] = self.store.find(self._fitting(partial(self._rows_of, worlds))).tolist()
+        return found
 
     def path_to(self, number: int, prop: Property | None = None) -> Path:
         """Return the way by which a state was first reached; with a property one step more, which breaks it."""
-        numbers = []
-        while number >= 0:
-            numbers.append(number)
-            number = int(self.parents.items[number])
-        world = self.starts[numbers.pop()]
-        path = [Visit(None, world)]
-        while numbers:
-            path.append(self._step_to(path[-1].state, numbers.pop()))
+        worlds = []
+        while number >= len(self.starts):
+            worlds.append(self.world(number))
+            number = self.store.read("parents", np.array([number])).item()
+        path = [Visit(None, self.starts[number])]
+        while worlds:
+            path.append(self._step_to(path[-1].state, worlds.pop()))
         if prop is not None:
             path.append(self._breaking(prop, path[-1].state))
         return tuple(path)
 
-    def _step_to(self, before: Any, number: int) -> Visit:
+    def _step_to(self, before: Any, after: Any) -> Visit:
         """Return the first step to a state, or to one that differs from it only in names."""
-        after = self.world(number)
-        for action, reached in self.system.steps(before):
-            if reached == after or (self.symmetry is not None and self.number_of(reached) == number):
-                return Visit(action, reached)
         if self.symmetry is not None:
+            steps = list(self.system.steps(before))
+            for at in np.flatnonzero(self._are_alike(after, [reached for _, reached in steps])):
+                return Visit(*steps[at])
             raise NotSymmetricError("what can happen in a state depends on what nodes are called")
+        for action, reached in self.system.steps(before):
+            if reached == after:
+                return Visit(action, reached)
         raise EverywayError(
             f"internal error: the tables have a step from {before} to {after}, but there is none."
         )
+
+    def _are_alike(self, world: Any, others: Sequence[Any]) -> Mask:
+        """Return which worlds differ from one only in names. The store keeps its layout, as memory may be used up."""
+        layout = self.model.layout
+        try:
+            while True:
+                with suppress(OutgrownError):
+                    rows = self._rows_of([world, *others])
+                    return equal(rows[1:], rows[:1])
+                self.model.lay_out(self.model.wider())
+        finally:
+            if self.model.layout is not layout:
+                self.model.lay_out(Rewriting(self.model.layout, layout))
 
     def _breaking(self, prop: Property, before: Any) -> Visit:
         for action, after in self.system.steps(before):
@@ -641,74 +499,64 @@ class TableSearch(BoundedSearch):
             f"internal error: no step from {before} breaks '{prop.name}', but the tables say so."
         )
 
-    def number_of(self, world: Any) -> int:
-        """Return the number of a world's state; -1 if it was not found."""
-        return self.numbers_of([world])[0]
+    # The graph. Steps are not stored, but found again.
 
-    def numbers_of(self, worlds: Sequence[Any]) -> list[int]:
-        """Return the numbers of some worlds' states; -1 for those that were not found."""
-        while True:
-            numbers = [self.tables.numbers_of(world) for world in worlds]
-            try:
-                self.model.settle()
-                # Each part that is new gets a number while the worlds are looked at, so the first may lack some.
-                width = len(self.model.parts)
-                rows = self.model.packed(
-                    np.array([row + [0] * (width - len(row)) for row in numbers], np.int64)
-                )
-                rows = rows if self.symmetry is None else self.symmetry.canonical(rows)
-            except OutgrownError:
-                self._relay()
-            else:
-                found: list[int] = self.states.find(rows).tolist()
-                return found
-
-    def expanded_numbers(self) -> Any:
+    def expanded_numbers(self) -> Numbers:
         """Return the numbers of the states whose steps were all taken over, in ascending order."""
-        if self.is_shortest:
-            above, deepest = self.expanded, self.limits.max_depth
-            if deepest is not None:
-                above = int(np.searchsorted(self.depths.items[:above], deepest))
-            return np.concatenate([np.arange(above), self.closed.items])
-        is_expanded = np.ones(self.states.count, np.bool_)
-        is_expanded[np.concatenate([np.zeros(0, np.int64), *self.waiting])] = False
-        return np.flatnonzero(is_expanded)
+        return np.flatnonzero(self.order.is_expanded())
 
-    def steps(self, numbers: Any, *, are_all: bool = False) -> Iterator[tuple[Any, Any, Any]]:
-        """Yield the steps out of some states, a block at a time; only those that change anything, unless ``are_all``.
-
-        For each the numbers of the states before it and after it (-1 if that was not found), and its move.
-        """
-        for first in range(0, len(numbers), self.at_once):
+    def marked(self, prop: Property) -> Mask:
+        """Return which states a goal or an atom is true in."""
+        found = np.empty(self.store.count, np.bool_)
+        for some in stretches(self.store.count):
             self.time_limit.check()
-            block = numbers[first : first + self.at_once]
-            _, steps = self._steps(block)
-            steps = steps if are_all else steps.only(steps.changed)
-            yield block[steps.at], self.states.find(steps.reached), steps.moves
+            found[some] = self.worker.promises.of_states(prop, self.store.read("rows", some)) & FOUND
+        return found
 
-    def edges(self, numbers: Any) -> Iterator[tuple[Any, Any, Any, Any]]:
+    def edges_of(self, blocks: Iterable[Numbers], *, are_all: bool = False) -> Iterator[Edges]:
+        """Yield the steps out of each block of states; only those that change anything, unless ``are_all``."""
+        gathered, waiting, size = self.model.row_set(), list[Edges](), 0
+
+        def looked_up() -> Iterator[Edges]:
+            numbers = self.store.find(gathered.rows)
+            for block, at, after, moves in waiting:
+                yield Edges(block, block.take(at), numbers.take(after), moves)
+
+        for block in blocks:
+            self.time_limit.check()
+            _, steps, reached = self._steps(block)
+            if not are_all:
+                steps, reached = steps.only(steps.changed), reached.compress(steps.changed, 0)
+            if not self.store.batch:
+                yield Edges(block, block.take(steps.at), self.store.find(reached), steps.moves)
+                continue
+            at, after, moves = (
+                one.astype(np.int32) for one in (steps.at, gathered.add(reached)[0], steps.moves)
+            )
+            waiting.append(Edges(block, at, after, moves))
+            size += len(block) + len(steps)
+            if gathered.count + size // 3 >= self.store.batch:  # a step takes a third of the memory of a row
+                yield from looked_up()
+                gathered, waiting, size = self.model.row_set(), [], 0
+        yield from looked_up()
+
+    def steps(self, numbers: Numbers, *, are_all: bool = False) -> Iterator[tuple[Numbers, Numbers, Numbers]]:
+        """Yield the steps out of some states, a block at a time: the states before and after each, and its move."""
+        blocks = (numbers[some] for some in stretches(len(numbers), LARGEST_BLOCK))
+        return (edges[1:] for edges in self.edges_of(blocks, are_all=are_all))
+
+    def edges(self, numbers: Numbers) -> Iterator[tuple[Numbers, Numbers, Mask, Mask]]:
         """Yield the same, with whether each step is a fault, or a repair; see ``danger.py``."""
         for before, after, taken in self.steps(numbers):
-            moves = self.model.moves.items
-            yield before, after, moves["is_fault"][taken], moves["is_repair"][taken]
+            moves = self.model.moves.read(taken)
+            yield before, after, moves["is_fault"].copy(), moves["is_repair"].copy()
 
-    def breaking(self, prop: Property) -> Any:
+    def breaking(self, prop: Property) -> Numbers:
         """Return the states out of which a step breaks a property."""
-        found, numbers = [np.zeros(0, np.int64)], self.expanded_numbers()
-        for first in range(0, len(numbers), LARGEST_BLOCK):
-            block = numbers[first : first + LARGEST_BLOCK]
-            rows, steps = self._steps(block)
-            found.append(block[steps.at[self.promises.of_steps(prop, rows, steps) & FOUND > 0]])
-        return np.unique(np.concatenate(found))
-
-
-def _last_of_each(before: Any, rows: Any) -> tuple[Any, Any]:
-    """Return some states, each once, and of the rows after each the last one."""
-    last = np.flatnonzero(np.append(before[1:] != before[:-1], True)) if len(before) else before
-    return before[last], rows.take(last, 0)
-
-
-def _first(bits: Any) -> int:
-    """Return the first position where a property is broken, or a goal reached; -1 if there is none."""
-    found = np.flatnonzero(bits & FOUND)
-    return int(found[0]) if len(found) else -1
+        found, numbers = np.zeros(self.store.count, np.bool_), self.expanded_numbers()
+        for some in stretches(len(numbers), LARGEST_BLOCK):
+            rows, steps, _ = self._steps(numbers[some])
+            found[numbers[some][steps.at[self.worker.promises.of_steps(prop, rows, steps) & FOUND > 0]]] = (
+                True
+            )
+        return np.flatnonzero(found)

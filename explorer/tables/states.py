@@ -1,170 +1,301 @@
-"""Sets of rows that remember their order: the states of a search, by their numbers."""
+"""The states of a search, numbered in the order in which they were found; and the arrays and sets that hold them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol
 
 import numpy as np
 
+from everyway.explorer.memory import Allowance
+
 from . import kernel
+from .kernel import Array, Mask, Numbers, Rows
 
-FULLEST = 0.6
+if TYPE_CHECKING:
+    from .model import Rewriting
+
+FULLEST = 0.7
 """How full a hash table may get; beyond it, chains of taken slots become long."""
-MOST_ROWS = np.iinfo(np.int32).max
-"""Numbers of rows are kept in 32 bits."""
+MOST_ROWS = 2**31 - 1
+"""In memory, numbers of rows have 32 bits."""
 AT_ONCE = 1 << 16
-"""Number of rows that are written anew at once."""
+"""Number of states read or written at once where all are gone through."""
+NONE = -1
+"""The number of no state."""
+
+Column = Literal["rows", "parents", "found_by", "onward"]
+"""What is kept of a state: its row; the state and the source of steps that first led to it; and, where there are late
+timeouts, a state that follows without timeouts, faults and repairs."""
 
 
-def equal(rows: Any, others: Any) -> Any:
+def equal(rows: Rows, others: Rows) -> Mask:
     """Return which rows are equal, one by one; a comparison along the rows would take many times as long."""
-    found = rows[:, 0] == others[:, 0]
+    found: Mask = rows[:, 0] == others[:, 0]
     for word in range(1, rows.shape[1]):
         found &= rows[:, word] == others[:, word]
     return found
+
+
+def stretches(count: int, size: int = AT_ONCE, first: int = 0) -> Iterator[slice]:
+    """Yield the numbers below a count, some at a time."""
+    return (slice(start, min(start + size, count)) for start in range(first, count, size))
 
 
 class Growing:
     """An array that grows as it is filled.
 
     Args:
-        dtype: what it has.
+        dtype: the type of its values.
         width: how many values an item has; 0 if it is one value.
     """
 
     def __init__(self, dtype: Any, width: int = 0) -> None:
-        self._room = np.zeros((1 << 8, width) if width else 1 << 8, dtype)
-        self.count = 0
+        self._room: Array = np.zeros(1 << 8, dtype)
+        self.count, self.width = 0, width
 
     @property
-    def items(self) -> Any:
-        """What it was filled with."""
+    def items(self) -> Array:
+        """What it was filled with; whoever keeps this view makes it grow by copying."""
+        if self.width:
+            return self._room[: self.count * self.width].reshape(-1, self.width)
         return self._room[: self.count]
-
-    def growth(self, more: int) -> int:
-        """Return how much memory it would take to add this many items, in bytes; 0 if there is room."""
-        return self._size(more) * self._room[:1].nbytes - self.nbytes
-
-    def make_room(self, more: int) -> None:
-        """See that there is room for this many items more."""
-        size = self._size(more), *self._room.shape[1:]
-        if size[0] > len(self._room):
-            try:
-                self._room.resize(size)  # the system gives a large array more pages, and need not copy it
-            except ValueError:  # somebody still looks at it
-                self._room = np.concatenate(
-                    [self._room, np.zeros((size[0] - len(self._room), *size[1:]), self._room.dtype)]
-                )
-
-    def _size(self, more: int) -> int:
-        """Return how many items there must be room for to add some."""
-        count, size = self.count + more, len(self._room)
-        return size if count <= size else max(count, size * 5 // 4)
-
-    def fill(self, items: Any) -> None:
-        """Take over the memory of an array that is full."""
-        self._room, self.count = items, len(items)
-
-    def add(self, items: Any) -> None:
-        """Append some items."""
-        self.make_room(len(items))
-        self._room[self.count : self.count + len(items)] = items
-        self.count += len(items)
-
-    def release(self) -> None:
-        """Say that it is not needed for a while; in memory it stays where it is."""
 
     @property
     def nbytes(self) -> int:
         """The memory that it takes, in bytes."""
-        return int(self._room.nbytes)
+        return self._room.nbytes
+
+    def read(self, at: Numbers | slice) -> Array:
+        """Return a copy of some items."""
+        return self.items[at].copy() if isinstance(at, slice) else self.items.take(at, 0)
+
+    def write(self, at: Numbers | slice, items: Any) -> None:
+        """Replace some items."""
+        self.items[at] = items
+
+    def add(self, items: Any) -> None:
+        """Append some items."""
+        self.make_room(len(items))
+        self.count += len(items)
+        self.write(slice(self.count - len(items), None), items)
+
+    def make_room(self, more: int, memory: Allowance | None = None, width: int = 0) -> None:
+        """See that there is room for this many items more, and for all to get wider.
+
+        Raises ``MemoryError`` if that is not allowed.
+        """
+        needed, size = (self.count + more) * max(1, width, self.width), len(self._room)
+        if needed > size:
+            self._resize(max(needed, size + max(size >> 5, min(size, AT_ONCE))), memory)
+
+    def _resize(self, size: int, memory: Allowance | None) -> None:
+        if memory is not None:
+            memory.claim((size - len(self._room)) * self._room.itemsize)
+        try:
+            self._room.resize(size)  # the system gives a large array more pages, and need not copy it
+        except ValueError:  # somebody still looks at it
+            self._room = np.concatenate([self._room, np.zeros(size, self._room.dtype)])
+
+    def rewrite(self, rewritten: Rewriting) -> None:
+        """Replace all rows by the same in another layout: in place, from the end, as they may get wider."""
+        old, new = self.width, rewritten.new.words
+        self.make_room(0, width=new)
+        for some in reversed(list(stretches(self.count))):
+            self.width = old
+            rows = rewritten(self.read(some))
+            self.width = new
+            self.write(some, rows)
+        self.width = new
 
 
 class RowSet:
     """Rows of integers, numbered in the order in which they were added.
 
-    The hash table holds numbers, so each row is stored once. ``kernel.c`` looks rows up, and adds them.
+    The hash table holds numbers, so each row is stored once.
 
     Args:
         words: how many integers a row has.
     """
 
     def __init__(self, words: int) -> None:
-        self.words = words
-        self._rows = Growing(np.int64, words)
-        self._slots = np.zeros(1 << 9, np.int32)
-        """The number of the row in each slot, and 1; 0 if it is free."""
-
-    @classmethod
-    def of(cls, rows: Any) -> RowSet:
-        """Return the set of some rows that are all different; it takes over their memory."""
-        found = cls(rows.shape[1])
-        found._rows.fill(np.ascontiguousarray(rows))
-        found._fill_slots(found._slots_for(found.count))
-        return found
+        self.column = Growing(np.int64, words)
+        self.slots = np.zeros(1 << 9, np.uint32)
 
     @property
     def count(self) -> int:
         """How many rows there are."""
-        return self._rows.count
+        return self.column.count
 
     @property
-    def rows(self) -> Any:
+    def words(self) -> int:
+        """How many integers a row has."""
+        return self.column.width
+
+    @property
+    def rows(self) -> Rows:
         """All rows."""
-        return self._rows.items
+        return self.column.items
 
     @property
     def nbytes(self) -> int:
         """The memory that they take, in bytes."""
-        return int(self._rows.nbytes + self._slots.nbytes)
+        return self.column.nbytes + self.slots.nbytes
 
-    def growth(self, more: int) -> int:
-        """Return how much memory it would take to add this many rows, in bytes; 0 if there is room."""
-        slots = self._slots_for(self.count + more)
-        return self._rows.growth(more) + (slots * self._slots.itemsize if slots > len(self._slots) else 0)
-
-    def add(self, rows: Any) -> Any:
-        """Add those rows that are new; return their positions among the given ones."""
+    def add(self, rows: Rows) -> tuple[Numbers, Numbers]:
+        """Add those rows that are new; return the number of each row, and the positions of the new ones."""
         self.make_room(len(rows))
-        added = kernel.add(self, rows)
-        self._rows.count += len(added)
-        return added
+        numbers, fresh = kernel.add(self, rows)
+        self.column.count += len(fresh)
+        return numbers, fresh
 
-    def find(self, rows: Any) -> Any:
-        """Return the number of each row's state; -1 for those that are not there."""
+    def find(self, rows: Rows) -> Numbers:
+        """Return the number of each row; ``NONE`` for those that are not there."""
         return kernel.find(self, rows)
 
-    def rewrite(self, rewritten: Callable[[Any], Any]) -> None:
-        """Replace all rows by the same in another layout, given the function that writes rows in it."""
-        old, self.words = self._rows, rewritten(self.rows[:0]).shape[1]
-        if self.words != old.items.shape[1]:
-            self._rows = Growing(np.int64, self.words)
-            self._rows.make_room(old.count)
-        self._rows.count = old.count
-        for first in range(0, self.count, AT_ONCE):  # all at once would take several times the memory
-            self.rows[first : first + AT_ONCE] = rewritten(old.items[first : first + AT_ONCE])
-        self._fill_slots(len(self._slots))
+    def rewrite(self, rewritten: Rewriting) -> None:
+        """Replace all rows by the same in another layout."""
+        self.column.rewrite(rewritten)
+        self._fill_slots(len(self.slots))
 
-    def make_room(self, more: int) -> None:
-        """See that there is room for this many rows more.
-
-        Raises ``MemoryError`` if there cannot be.
-        """
-        if self.count + more > MOST_ROWS:
+    def make_room(self, more: int, memory: Allowance | None = None, words: int = 0) -> None:
+        """See that there is room for this many rows more, and for all to get wider; else raise ``MemoryError``."""
+        count, size = self.count + more, len(self.slots)
+        if count > MOST_ROWS:
             raise MemoryError
-        self._rows.make_room(more)
-        size = self._slots_for(self.count + more)
-        if size > len(self._slots):
-            self._fill_slots(size)
-
-    def _slots_for(self, count: int) -> int:
-        """Return how many slots there must be for so many rows."""
-        size = len(self._slots)
+        self.column.make_room(more, memory, words)
         while count > FULLEST * size:
             size *= 2
-        return size
+        if size > len(self.slots):
+            if memory is not None:
+                memory.claim(size * self.slots.itemsize - self.slots.nbytes)
+            self._fill_slots(size)
 
     def _fill_slots(self, size: int) -> None:
-        self._slots = np.zeros(size, np.int32)
+        self.slots = np.zeros(size, np.uint32)  # the old ones are freed before these are touched
         kernel.fill(self)
+
+
+def distinct(rows: Rows) -> tuple[Numbers, Numbers]:
+    """Return for each row which of the distinct ones it is, and where each of these comes first."""
+    return RowSet(rows.shape[1]).add(rows)
+
+
+class Successors(NamedTuple):
+    """What some steps lead to, as columns, in the order in which a plain search would find it."""
+
+    rows: Rows
+    parents: Numbers
+    found_by: Numbers
+    is_onward: Mask
+    """Which are noted as ``onward`` of their parents."""
+
+    def only(self, places: Numbers) -> Successors:
+        """Return some of them."""
+        return Successors(*(column.take(places, 0) for column in self))
+
+
+class Store(Protocol):
+    """Where a search keeps its states: in memory, or with ``explorer/large`` on disk and on several processes."""
+
+    @property
+    def count(self) -> int:
+        """How many states have a number."""
+
+    @property
+    def gathered(self) -> int:
+        """At most this many more get one at the next ``flush``."""
+
+    @property
+    def batch(self) -> int:
+        """How many rows are worth gathering before they are looked up."""
+
+    @property
+    def nbytes(self) -> int:
+        """The memory that it takes, in bytes."""
+
+    def read(self, column: Column, at: Numbers | slice) -> Array:
+        """Return what is kept of some states."""
+
+    def find(self, rows: Rows) -> Numbers:
+        """Return the number of each row's state; ``NONE`` for those that have none."""
+
+    def add(self, successors: Successors) -> None:
+        """Take over the states that are new; they have numbers after the next ``flush`` at the latest.
+
+        Raises ``MemoryError`` if there is no room, and nothing has changed then.
+        """
+
+    def flush(self, *, are_new: bool = False) -> None:
+        """Look up what was gathered, unless it is known to be new, and number the new states."""
+
+    def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
+        """Write ``onward`` of some states."""
+
+    def rewrite(self, rewritten: Rewriting) -> None:
+        """Replace all rows by the same in another layout. Raises ``MemoryError`` as ``add`` does."""
+
+
+class MemoryStore:
+    """A ``Store`` in memory.
+
+    Args:
+        words: how many integers a row has.
+        memory: how much the process may take.
+        has_onward: whether that column is kept.
+    """
+
+    gathered = batch = 0
+
+    def __init__(self, words: int, memory: Allowance, *, has_onward: bool) -> None:
+        self._rows, self._memory = RowSet(words), memory
+        self._columns = {
+            "rows": self._rows.column,
+            "parents": Growing(np.int32),
+            "found_by": Growing(np.uint16),
+        }
+        if has_onward:
+            self._columns["onward"] = Growing(np.int32)
+
+    @property
+    def count(self) -> int:
+        """How many states there are."""
+        return self._rows.count
+
+    @property
+    def nbytes(self) -> int:
+        """The memory that they take, in bytes."""
+        return self._rows.slots.nbytes + sum(column.nbytes for column in self._columns.values())
+
+    def read(self, column: Column, at: Numbers | slice) -> Array:
+        """Return what is kept of some states."""
+        return self._columns[column].read(at)
+
+    def find(self, rows: Rows) -> Numbers:
+        """Return the number of each row's state."""
+        return self._rows.find(rows)
+
+    def add(self, successors: Successors) -> None:
+        """Number the states that are new."""
+        rows, parents, found_by, is_onward = successors
+        self._rows.make_room(len(rows), self._memory)
+        for column in self._columns.values():
+            column.make_room(len(rows), self._memory)
+        numbers, fresh = self._rows.add(rows)
+        self._columns["parents"].add(parents.take(fresh))
+        self._columns["found_by"].add(found_by.take(fresh))
+        if "onward" in self._columns:
+            self._columns["onward"].add(np.full(len(fresh), NONE))
+            self.note_onward(parents.compress(is_onward), numbers.compress(is_onward))
+
+    def flush(self, *, are_new: bool = False) -> None:
+        """Do nothing, as nothing is gathered."""
+
+    def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
+        """Write ``onward`` of some states."""
+        self._columns["onward"].write(numbers, onward)
+
+    def rewrite(self, rewritten: Rewriting) -> None:
+        """Replace all rows by the same in another layout."""
+        self._rows.make_room(0, self._memory, rewritten.new.words)
+        self._rows.rewrite(rewritten)

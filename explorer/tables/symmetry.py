@@ -19,7 +19,7 @@ import numpy as np
 from attrs import evolve
 
 from everyway.explorer.reads import Parts, Read
-from everyway.explorer.renaming import SAME, Aliases, digest, renamed, written
+from everyway.explorer.renaming import SAME, Aliases, Writer, digest, renamed, written
 from everyway.language.action import Action
 from everyway.language.behaviour import Answer, Outcome, Unread
 from everyway.language.message import Envelope
@@ -30,7 +30,9 @@ from everyway.language.shared import Act, Shared, State, groups_of
 from everyway.language.system import System
 from everyway.language.world import World
 
-from .states import RowSet
+from . import kernel
+from .kernel import Numbers, Rows
+from .states import Growing, distinct
 
 if TYPE_CHECKING:
     from .protocol import ProtocolTables
@@ -81,10 +83,14 @@ class Symmetry:
         self._group_of = [number for number, group in enumerate(self.groups) for _ in group]
         names = tables.names
         self.description = "; ".join(enumerated([names[i] for i in group]) for group in self.groups)
-        self._shown: list[Any] = []
+        self._shown: list[Growing] = []
         """For each part and each of its values what that adds to the signatures of these nodes."""
-        self._swaps = self._after = np.zeros((len(self._columns), 0), np.int64)
+        self._swaps = np.zeros((len(self._columns), 0, 2), np.int64)
+        """What becomes of each part when a node and the next one swap names; see ``kernel.sort``."""
         self._cover = self._model.journaled(lambda _: self._look_at_parts())
+        others = {names[i]: f"other {self._group_of[k]}" for k, i in enumerate(self._columns)}
+        self._hidden = [Writer(others | {names[i]: "self"}) for i in self._columns]
+        """For each node what writes values with the names of the others hidden."""
         self._exact: dict[tuple[int, ...], tuple[int, ...]] = {}
         orders = math.prod(math.factorial(len(group)) for group in self.groups)
         self._are_questions_sampled, self._are_properties_sampled = orders > ALL_NAMES, orders > ALL_ORDERS
@@ -483,7 +489,7 @@ class Symmetry:
 
     # Canonical rows.
 
-    def canonical(self, rows: Any) -> Any:
+    def canonical(self, rows: Rows) -> Rows:
         """Return the rows that stand for some, and for all that differ from them only in names.
 
         Each node gets a signature: its own state, and the sum of what every part shows of it when the names of the
@@ -492,57 +498,29 @@ class Symmetry:
         Raises ``OutgrownError`` if rows must be written anew first.
         """
         model = self._model
-        if self._after.shape[1] < len(model.parts):
+        if self._swaps.shape[1] < len(model.parts):
             self._cover(0)
         model.settle()
-        distinct = RowSet(model.words)
-        first = distinct.add(rows)
-        return self._canonical(rows[first])[distinct.find(rows)]
+        which, first = distinct(rows)
+        rows = rows.take(first, 0)
+        rows, is_tied = kernel.sort(model, rows, self._signatures(rows), self._swaps)
+        if is_tied.any():
+            tied = model.layout.unpacked(rows[is_tied])
+            rows[is_tied] = model.layout.packed([self._resolved(tuple(values)) for values in tied])
+        return rows.take(which, 0)
 
-    def _canonical(self, rows: Any) -> Any:
-        model = self._model
-        values = model.numbers(rows)
-        signatures = self._signatures(values)
-        is_sorted = False
-        while not is_sorted:
-            is_sorted = True
-            for column in self._swaps_of_neighbours():
-                wrong = np.flatnonzero(signatures[:, column] > signatures[:, column + 1])
-                if len(wrong):
-                    values[wrong] = self._after_swap(values.take(wrong, 0), column)
-                    signatures[wrong, column : column + 2] = signatures[wrong, column : column + 2][:, ::-1]
-                    is_sorted = False
-        # Where two nodes have the same signature, it matters which comes first only if swapping them makes a
-        # difference.
-        is_tied = np.zeros(len(rows), np.bool_)
-        for column in self._swaps_of_neighbours():
-            tied = np.flatnonzero(signatures[:, column] == signatures[:, column + 1])
-            before = values.take(tied, 0)
-            is_tied[tied] |= (self._after_swap(before, column) != before).any(axis=1)
-        for at in np.flatnonzero(is_tied).tolist():
-            values[at] = self._resolved(tuple(values[at].tolist()))
-        model.settle()
-        return model.packed(values)
-
-    def _signatures(self, values: Any) -> Any:
-        """Return the signatures of the nodes that may swap names, given the numbers of all parts."""
-        nodes = range(len(self._columns))
-        found = np.zeros((len(values), len(nodes)), np.int64)
+    def _signatures(self, rows: Rows) -> Numbers:
+        """Return the signatures of the nodes that may swap names."""
+        nodes = len(self._columns)
+        found = np.zeros((len(rows), nodes), np.int64)
         for part, held in enumerate(self._model.parts):
             if part == len(self._shown):
-                self._shown.append(np.zeros((0, len(nodes)), np.int64))
-            first, count = len(self._shown[part]), len(held.values)
-            if first < count:
-                more = [
-                    [self._view(part, column, value) for column in nodes] for value in range(first, count)
-                ]
-                self._shown[part] = np.concatenate([self._shown[part], np.array(more, np.int64)])
-            found += self._shown[part].take(values[:, part], 0) if count > 1 else self._shown[part]
+                self._shown.append(Growing(np.int64, nodes))
+            shown = self._shown[part]
+            if new := held.values[shown.count :]:
+                shown.add(np.array([self._views(part, column, new) for column in range(nodes)]).T)
+            found += shown.read(self._model.layout.column(rows, part))
         return found
-
-    def _after_swap(self, values: Any, column: int) -> Any:
-        """Return the numbers of all parts after two neighbours have swapped names."""
-        return self._model.answer(self._swaps[column], values).take(np.argsort(self._after[column]), 1)
 
     def _look_at_parts(self) -> None:
         """Have a look for each part, what its value is after each swap."""
@@ -554,14 +532,13 @@ class Symmetry:
             for sender, to in list(tables.channels):
                 for column in self._swaps_of_neighbours():
                     tables.channel(self._swapped(column, sender), self._swapped(column, to))
-        first, count = self._after.shape[1], len(model.parts)
+        first, count = self._swaps.shape[1], len(model.parts)
         ends = {part: ends for ends, part in tables.channels.items()}
-        more = np.zeros((len(self._columns), count - first), np.int64)
-        self._swaps, self._after = (np.hstack([one, more]) for one in (self._swaps, self._after))
+        self._swaps = np.hstack([self._swaps, np.zeros((len(self._columns), count - first, 2), np.int64)])
         for part in range(first, count):
             for column in self._swaps_of_neighbours():
-                self._after[column, part] = to = self._part_after(column, part, ends.get(part))
-                self._swaps[column, part] = model.look(part, partial(self._renumbered, part, to, column))
+                to = self._part_after(column, part, ends.get(part))
+                self._swaps[column, part] = model.look(part, partial(self._renumbered, part, to, column)), to
 
     def _swapped(self, column: int, i: int) -> int:
         one, other = self._columns[column : column + 2]
@@ -579,28 +556,25 @@ class Symmetry:
         """Return the number of a part's value after two neighbours have swapped names."""
         held = self._model.parts[part].values[value]
         names = self._swap(column)
-        after = self._side(held, names) if part == self._tables.partition else renamed(held, names)
+        after = (
+            self._side(held, names) if part == self._tables.partition else self._aliases.under(names, held)
+        )
         return self._model.number(to, after)
 
-    def _view(self, part: int, column: int, value: int) -> int:
-        """Return what a part shows of a node when the names of the others are hidden, as a number."""
+    def _views(self, part: int, column: int, values: Sequence[Any]) -> list[int]:
+        """Return what some values of a part show of a node when the names of the others are hidden, as numbers."""
         ends = next((ends for ends, channel in self._tables.channels.items() if channel == part), None)
-        names = self._tables.names
-        hidden = {names[i]: f"other {self._group_of[k]}" for k, i in enumerate(self._columns)}
-        hidden[names[self._columns[column]]] = "self"
-        held = self._model.parts[part].values[value]
-        shown = digest(self._role(part, ends, hidden), self._written(part, held, hidden))
-        if part < len(self._tables.nodes) and part == self._columns[column]:
-            return (shown & OWN_MASK) << OWN_SHIFT
-        return shown & OTHERS_MASK
+        hidden = self._hidden[column]
+        role = self._role(part, ends, hidden.names)
+        is_own = part < len(self._tables.nodes) and part == self._columns[column]
+        mask, shift = (OWN_MASK, OWN_SHIFT) if is_own else (OTHERS_MASK, 0)
+        return [(digest(role, self._written(part, value, hidden)) & mask) << shift for value in values]
 
-    def _written(self, part: int, held: Any, names: Mapping[str, str]) -> bytes:
+    def _written(self, part: int, held: Any, write: Writer) -> bytes:
         if part == self._tables.partition and held is not None:
             # Neither side comes first once names are hidden.
-            return b"".join(
-                sorted(written(side, names) for side in (held, frozenset(self._tables.names) - held))
-            )
-        return written(held, names)
+            return b"".join(sorted(map(write, (held, frozenset(self._tables.names) - held))))
+        return write(held)
 
     def _role(self, part: int, ends: tuple[int, int] | None, hidden: Mapping[str, str]) -> bytes:
         """Return what a part is to a node: its own, another's, a channel from it or to it."""
@@ -650,16 +624,9 @@ class Symmetry:
 
     def _by_colour(self, values: tuple[int, ...], colours: Mapping[int, int]) -> tuple[int, ...]:
         """Return the values in which the nodes of each group stand in the order of their colours."""
-        found, keys = np.array([values]), dict(colours)
-        is_sorted = False
-        while not is_sorted:
-            is_sorted = True
-            for column in self._swaps_of_neighbours():
-                if keys[column] > keys[column + 1]:
-                    keys[column], keys[column + 1] = keys[column + 1], keys[column]
-                    found = self._after_swap(found, column)
-                    is_sorted = False
-        return tuple(found[0].tolist())
+        layout, keys = self._model.layout, np.array([[colours[column] for column in range(len(colours))]])
+        rows, _ = kernel.sort(self._model, layout.packed([values]), keys, self._swaps)
+        return tuple(layout.unpacked(rows)[0])
 
     def _refined(self, values: tuple[int, ...], colours: dict[int, int]) -> dict[int, int]:
         """Return finer colours: nodes of the same colour look alike, also to what shows others of the same colours."""
@@ -674,7 +641,7 @@ class Symmetry:
             for column in colours:
                 hidden = {**base, names[self._columns[column]]: "self"}
                 views = sorted(
-                    self._role(k, ends.get(k), hidden) + self._written(k, part.values[value], hidden)
+                    self._role(k, ends.get(k), hidden) + self._written(k, part.values[value], Writer(hidden))
                     for k, (part, value) in enumerate(zip(self._model.parts, values, strict=True))
                     if value
                     or k not in ends  # a channel that is found later must not change the order of colours

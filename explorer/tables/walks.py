@@ -20,7 +20,7 @@ from .expansion import Expander, Steps
 from .model import OutgrownError
 from .promises import FOUND, OF_STATES, PREMISE, Promises
 from .protocol import ProtocolTables
-from .states import RowSet
+from .worker import Tally
 
 FIRST_WIDTH, MOST_WIDTH = 64, 1 << 14
 """Number of walkers that go in lock-step: it doubles with every step from the first to the last."""
@@ -51,9 +51,9 @@ class TableWalks(Walks):
         self._promises = Promises(self._tables)
         self._kinds = _OfMoves(kind_of)
         self._going_on = [_OfMoves(ends.must_go_on) for ends in self._ends]
-        self._made = np.zeros(1, np.int64)
+        self._tally = Tally()
         """How often each move could be made."""
-        self._seen = RowSet(1)
+        self._seen = self._model.row_set()
         self._start_rows: Any = None
         # The walkers: the row where each is, its number, its key, and how many steps it took.
         self._rows: Any = None
@@ -65,8 +65,10 @@ class TableWalks(Walks):
 
     def _search(self) -> None:
         self._begin_at(self.system.initial())
-        self._start_rows = self._model.first_rows([self._tables.numbers_of(state) for state in self.starts])
-        self._rows, self._seen = self._start_rows[:0], RowSet(self._model.words)
+        numbers = [self._tables.numbers_of(state) for state in self.starts]
+        self._model.lay_out(self._model.wider())
+        self._start_rows = self._model.layout.packed(numbers)
+        self._rows = self._start_rows[:0]
         width = FIRST_WIDTH
         while self.starts:
             self._set_out(min(width - len(self._numbers), self.walks - self.begun))
@@ -123,14 +125,11 @@ class TableWalks(Walks):
             try:
                 steps = self._expander.steps(self._rows[going])
             except OutgrownError:
-                rewritten = self._model.lay_out()
+                self._model.lay_out(rewritten := self._model.wider())
                 self._rows, self._start_rows = rewritten(self._rows), rewritten(self._start_rows)
-                self._seen.rewrite(rewritten)
                 continue
             steps.at = going[steps.at]
-            made = np.bincount(steps.moves, minlength=max(len(self._made), self._model.moves.count))
-            made[: len(self._made)] += self._made
-            self._made = made
+            self._tally.count(np.bincount(steps.moves))
             self.statistics.transitions += len(steps)
             return steps
 
@@ -204,6 +203,6 @@ class TableWalks(Walks):
     def _finish(self) -> None:
         """Turn what was counted in numbers into statistics."""
         if self._start_rows is not None:
-            self._tables.summarize(self.statistics, self._made, self._seen.rows)
+            self._tables.summarize(self.statistics, self._tally.moves, [self._seen.rows])
             self.statistics.memory = self._seen.nbytes
         super()._finish()

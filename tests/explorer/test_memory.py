@@ -6,7 +6,8 @@ import pytest
 from attrs import frozen
 
 from everyway import Limits, Message, Node, Outcome, Protocol, always, check, choice, on, volatile
-from everyway.explorer.tables import deciding, search
+from everyway.explorer import memory
+from everyway.explorer.tables import deciding
 from everyway.models.duel import Duel
 
 
@@ -53,7 +54,7 @@ class Tellers(Protocol):
 @pytest.fixture
 def full(monkeypatch):
     """Have a search believe that there is no room for more than a few states."""
-    monkeypatch.setattr(search.RowSet, "growth", lambda rows, more: (rows.count > 500) << 60)
+    monkeypatch.setattr(memory.Allowance, "allows", lambda allowance, more: more < 4_000)
 
 
 @pytest.mark.usefixtures("full")
@@ -77,7 +78,8 @@ def test_what_was_found_before_is_still_told():
 
 
 def test_a_promise_over_time_that_would_not_fit_is_unknown_and_the_rest_is_decided(monkeypatch):
-    monkeypatch.setattr(deciding, "in_use", lambda: 1 << 60)
+    monkeypatch.setattr(deciding, "BYTES_PER_STEP", (1 << 60) // 98)
+    monkeypatch.setattr(memory, "in_use", lambda: 0)
     report = check(Duel(), [counts_nothing, *Duel().promises()])
     text = [(verdict.outcome.value, verdict.why.split(";")[0]) for verdict in report.verdicts]
     needed = "to decide it, up to 1,073,741,824 GiB of memory would be needed for 98 transitions"

@@ -1,52 +1,109 @@
-"""A program of MPI: all ranks search small random protocols together, and the first compares with the reference.
+"""A program of MPI: all ranks search small random protocols together, and the first compares with one process.
 
-``test_searches_on_several_processes.py`` starts it. Every rank draws the same protocols, as nothing is drawn by chance.
+``test_searches_on_several_processes.py`` starts it. All ranks draw the same protocols.
 """
 
 import sys
 import traceback
-from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unittest import mock
 
+from attrs import evolve
 from generated_systems import cases
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 from mpi4py import MPI
-from test_tables_against_the_reference import FEW, assert_same, properties_for, questions, searched
+from test_tables_against_the_reference import FEW, properties_for, questions
 
-from everyway.explorer.tables import ranks as table_ranks
-from everyway.explorer.tables import search as table_search
-from everyway.explorer.tables.ranks import RankedSearch, Ranks
+from everyway import Limits
+from everyway.explorer import Check, explore
+from everyway.explorer.large import store, team
+from everyway.explorer.large.ranks import Ranks
+from everyway.explorer.tables import checkpoint, model, search
+from everyway.models.catalogue import model as library
 
-RANKS = Ranks(MPI.COMM_WORLD)
+RANKS = Ranks()
+OF_THE_LIBRARY = [
+    ("2pc", {"crashes": 1}),
+    ("paxos", {}),
+    ("duel", {}),
+    ("job-table", {}),
+    ("outbox", {"crashes": 1, "restarts": 1}),
+    ("lamport-mutex", {}),
+]
+"""These have symmetry, observers, promises over time, shared variables, calls and promises of steps."""
 
 
-@settings(
-    derandomize=True,
-    database=None,
-    deadline=None,
-    max_examples=int(sys.argv[1]),
-    suppress_health_check=list(HealthCheck),
-)
-@given(
-    case=cases(),
-    question=questions,
-    block=st.sampled_from([1, 3, table_search.FIRST_BLOCK]),
-    shared_from=st.sampled_from([1, 20]),
-)
-def compare(case, question, block, shared_from):
-    reference = searched(case, question, FEW)
-    if reference.stopped_by:
-        return
-    asked = {"properties": properties_for(case, question), "limits": FEW}
-    table_search.FIRST_BLOCK, table_ranks.SHARED_FROM = block, shared_from
-    with suppress(SystemExit):  # of those that have answered
-        assert_same(reference, RankedSearch(case.system(), ranks=RANKS, **asked).run())
-        RANKS.dismiss()
+def told(found):
+    """Return all that a search says, but for the time that it took."""
+    verdicts = [(v.outcome, v.path, v.broken, v.why, v.loop, len(v.trapped)) for v in found.verdicts()]
+    found.statistics.seconds = 0
+    return found.stopped_by, found.statistics, verdicts, found.path_to(found.statistics.states - 1)
+
+
+def together(check, **keeping):
+    """Return on the first rank what a search of all says."""
+    if not RANKS.is_first:
+        return team.Member(RANKS, check).serve()
+    found = explore(check, ranks=RANKS, **keeping)
+    said = told(found)
+    found.store.all("dismiss")
+    return said
+
+
+def compare(make, *, spills, stops_at):
+    """Search together, stop at a limit, and go on from there; both times it must be what one process finds."""
+    with TemporaryDirectory() as folder:
+        spill = Path(folder, "states") if spills else None
+        for limits in (evolve(make().limits, max_states=stops_at), make().limits):
+            keeping = {"checkpoints": Path(folder, "kept"), "resumes": limits.max_states != stops_at}
+            said = together(evolve(make(), limits=limits, spill=spill), **keeping)
+            if RANKS.is_first:
+                assert said == told(explore(evolve(make(), limits=limits)))
+
+
+def drawn(count):
+    """Return some cases. They are all drawn before any is searched, so that the ranks do not differ yet."""
+    found = []
+
+    @settings(
+        derandomize=True,
+        database=None,
+        max_examples=count,
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    @given(cases(), questions, st.sampled_from([None, None, 4]), st.booleans(), st.integers(3, 60))
+    def draw(case, question, depth, spills, stops_at):
+        found.append((case, question, depth, spills, stops_at))
+
+    draw()
+    return found
+
+
+@mock.patch.object(store, "LARGEST_BATCH", 20)
+@mock.patch.object(model, "BITS", 20)
+@mock.patch.object(checkpoint, "sources", mock.Mock(return_value={}))
+@mock.patch.object(team, "sources", mock.Mock(return_value={}))
+@mock.patch("everyway.explorer.tables.rounds.MOST_WORLDS", 1_000)
+@mock.patch("everyway.language.rounds.MOST_WORLDS", 1_000)
+def compare_all(count):
+    for case, question, depth, spills, stops_at in drawn(count):
+
+        def make(case=case, question=question, depth=depth):
+            return Check(case.system(), properties_for(case, question), limits=Limits(depth, FEW.max_states))
+
+        with mock.patch.object(search, "LARGEST_BLOCK", stops_at):
+            compare(make, spills=spills, stops_at=stops_at)
+    for number, (name, faults) in enumerate(OF_THE_LIBRARY):
+        compare(partial(Check.of, library(name)(), None, **faults), spills=number % 2, stops_at=30)
 
 
 if __name__ == "__main__":
     try:
-        compare()
+        compare_all(int(sys.argv[1]))
     except BaseException:  # the others would wait for ever
         traceback.print_exc()
         sys.stderr.flush()

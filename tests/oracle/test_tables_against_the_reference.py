@@ -1,5 +1,6 @@
 """The table engine gives the reference's counts, verdicts and paths on small random protocols, however it is run."""
 
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest import mock
@@ -13,12 +14,12 @@ from random_cases import tried
 
 from everyway import Limits, Outcome, always, every_step, never, possible, recoverable
 from everyway.explorer import Check, Exploration, explore
-from everyway.explorer.tables import checkpoint, spill
+from everyway.explorer.large import disk, store
+from everyway.explorer.tables import checkpoint, worker
 from everyway.explorer.tables import model as table_model
 from everyway.explorer.tables import search as table_search
 from everyway.explorer.tables.checkpoint import Checkpoints
 from everyway.explorer.tables.search import TableSearch
-from everyway.explorer.tables.spill import SpillingSearch
 from everyway.invariants import PropertyKind, no_deadlock
 
 WAYS = {
@@ -180,12 +181,23 @@ def assert_same_verdict(expected, verdict, states) -> None:
 rooms = st.sampled_from([table_model.MOST_ROOM, 20])
 
 
-@tried(24, 48, way=st.sampled_from([*WAYS]), case=cases(), question=questions, most_room=rooms)
-def test_a_search_is_the_same_in_every_respect(way, case, question, most_room):
+@tried(
+    24,
+    48,
+    way=st.sampled_from([*WAYS]),
+    case=cases(),
+    question=questions,
+    most_room=rooms,
+    skips=st.booleans(),
+)
+def test_a_search_is_the_same_in_every_respect(way, case, question, most_room, skips):
     reference = searched(case, question, FEW)
     if reference.is_complete:
         event("trapped" if any(verdict.trapped for verdict in reference.verdicts()) else "free")
-        with mock.patch.object(table_model, "MOST_ROOM", most_room):
+        with (
+            mock.patch.object(table_model, "MOST_ROOM", most_room),
+            mock.patch.object(worker, "SKIPS", skips),
+        ):
             assert_same(reference, tabled(case, question, FEW, **WAYS[way]))
 
 
@@ -195,16 +207,20 @@ def test_a_search_is_the_same_in_every_respect(way, case, question, most_room):
     case=cases(),
     question=questions,
     max_depth=st.sampled_from([None, None, 3]),
-    share=st.sampled_from([0, spill.SHARE_OF_MEMORY]),
+    batch=st.sampled_from([1, 10, store.LARGEST_BATCH]),
 )
-def test_a_search_on_disk_is_the_same_in_every_respect(case, question, max_depth, share):
+def test_a_search_on_disk_is_the_same_in_every_respect(case, question, max_depth, batch):
     limits = Limits(max_depth=max_depth, max_states=FEW.max_states)
     reference = searched(case, question, limits)
     if reference.stopped_by:
         return
-    with TemporaryDirectory() as folder, mock.patch.object(spill, "SHARE_OF_MEMORY", share):
-        how = {"properties": properties_for(case, question), "limits": limits, "folder": Path(folder)}
-        assert_same(reference, SpillingSearch(case.system(), **how).run())
+    with (
+        TemporaryDirectory() as folder,
+        mock.patch.object(store, "LARGEST_BATCH", batch),
+        mock.patch.object(disk, "WINDOW", 100),
+    ):
+        on_disk = partial(store.LargeStore, disk=disk.Disk(Path(folder)))
+        assert_same(reference, tabled(case, question, limits, store=on_disk, block=3))
 
 
 @tried(

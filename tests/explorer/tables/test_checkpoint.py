@@ -31,6 +31,7 @@ from everyway.explorer import Check, explore, searching, sources, time_limit
 from everyway.explorer.tables import checkpoint, deciding
 from everyway.explorer.tables import search as table_search
 from everyway.explorer.tables.checkpoint import Checkpoints
+from everyway.explorer.tables.states import MemoryStore
 from everyway.explorer.time_limit import Ended, TimeLimit
 from everyway.invariants import PropertyKind
 from everyway.models.catalogue import model
@@ -140,6 +141,11 @@ def test_a_search_that_is_stopped_again_and_again_ends_as_one_that_is_not(
         if at_every_third_look():
             raise KilledError
 
+    def add_while_there_is_room(store, successors, add=MemoryStore.add):
+        if next(questions) == 4:
+            raise MemoryError
+        add(store, successors)
+
     def ask_for_a_while(time_limit, ask=TimeLimit.__enter__):
         if time_limit.left < math.inf and next(questions) > 15 * number:
             time_limit.reason, time_limit._is_over = "max_seconds", True
@@ -147,7 +153,7 @@ def test_a_search_that_is_stopped_again_and_again_ends_as_one_that_is_not(
 
     limits, states = how.get("limits", Limits()), 0
     if stop == "max_memory":
-        monkeypatch.setattr(table_search, "in_use", lambda: at_every_third_look() << 60)
+        monkeypatch.setattr(MemoryStore, "add", add_while_there_is_room)
     elif stop == "interrupt":
         how = {**how, "on_progress": interrupt}
     elif stop == "killed":
@@ -329,7 +335,7 @@ def test_no_object_of_the_model_is_kept(kept):
 
 
 @pytest.mark.parametrize(
-    ("name", "way"), [("contents.json", "other"), ("states.npy", "shorter"), ("journal.npy", "missing")]
+    ("name", "way"), [("contents.json", "other"), ("rows.npy", "shorter"), ("journal.npy", "missing")]
 )
 def test_a_damaged_checkpoint_is_left_for_the_one_before(kept, name, way):
     path = newest(kept) / name
@@ -345,9 +351,9 @@ def test_a_damaged_checkpoint_is_left_for_the_one_before(kept, name, way):
 
 
 def test_if_all_are_damaged_there_is_nothing_to_go_on_with(kept):
-    for path in kept.rglob("states.npy"):
+    for path in kept.rglob("rows.npy"):
         path.write_bytes(b"otherwise")
-    with pytest.raises(UsageError, match=r"is damaged: ./states.npy is not what was written"):
+    with pytest.raises(UsageError, match=r"is damaged: ./rows.npy is not what was written"):
         commit(kept, resumes=True)
 
 

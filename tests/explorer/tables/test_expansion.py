@@ -8,7 +8,7 @@ from attrs import frozen
 from everyway import Faults, Message, Node, Observer, Protocol, choice, volatile
 from everyway.explorer.reference import Exploration
 from everyway.explorer.tables.search import TableSearch
-from everyway.explorer.tables.states import RowSet
+from everyway.explorer.tables.states import MemoryStore
 from everyway.language import System
 from everyway.models.gray_lamport import TwoPhase
 
@@ -17,15 +17,14 @@ def looked_up(system):
     """Return the statistics of a search, and how many successors it looked up."""
     total = 0
 
-    def counting(rows, more, make_room=RowSet.make_room):
+    def counting(store, successors, add=MemoryStore.add):
         nonlocal total
-        total += more
-        make_room(rows, more)
+        total += len(successors.rows)
+        add(store, successors)
 
-    search = TableSearch(system)
-    with mock.patch.object(RowSet, "make_room", counting):
-        statistics = search.run().statistics
-    return statistics, (total - statistics.starts) // 2  # room is made for each block twice
+    with mock.patch.object(MemoryStore, "add", counting):
+        statistics = TableSearch(system).run().statistics
+    return statistics, total - statistics.starts
 
 
 @pytest.mark.slow

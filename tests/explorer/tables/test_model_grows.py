@@ -25,13 +25,13 @@ def test_rows_of_more_than_one_word():
     reference = assert_agree(lambda: System(Counters(many)), properties, limits)
     assert reference.statistics.states == 1 + many + many * (many + 1) // 2
     tables = TableSearch(System(Counters(many)), limits=limits).run()
-    assert tables.model.words > 1
+    assert tables.model.layout.words > 1
 
 
 def test_a_search_that_takes_over_tables_goes_on_in_their_layout():
     first = TableSearch(System(PaxosCommit()), limits=Limits(max_states=300)).run()
-    assert first.model.words > 1
+    assert first.model.layout.words > 1
     more = Limits(max_states=5_000)
-    second = TableSearch(first.system, limits=more, known=(first.tables, first.promises)).run()
+    second = TableSearch(first.system, limits=more, known=first.worker).run()
     alone = TableSearch(System(PaxosCommit()), limits=more).run()
     assert second.statistics.transitions == alone.statistics.transitions

@@ -44,7 +44,7 @@ def test_an_interrupt_by_the_watcher_leaves_counts_that_agree(way):
     assert (tables.stopped_by, tables.is_complete) == ("interrupt", False)
     assert text == sorted(text)
     system = Interrupted(Pair())
-    system.asked_at_most = tables.expanded
+    system.asked_at_most = tables.order.passed
     properties = [always(lambda world: sum(node.count for node in world) < 3, name="few"), properties[1]]
     reference = Exploration(system, properties).run()
     reference.statistics.seconds = tables.statistics.seconds = 0

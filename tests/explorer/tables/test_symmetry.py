@@ -219,7 +219,7 @@ def test_all_names_of_a_state_have_one_canonical_row():
         numbers = set()
         for order in permutations(Friends.names):
             names = dict(zip(Friends.names, order, strict=True))
-            numbers.add(found.number_of(found.symmetry.world_renamed(world, names)))
+            numbers.update(found.numbers_of([found.symmetry.world_renamed(world, names)]))
         assert len(numbers) == 1
         assert numbers != {-1}
 

@@ -1,11 +1,14 @@
 """Searches that keep their states on disk; that they find the same is tested beside the reference, in tests/oracle."""
 
 import errno
+import itertools
+from types import SimpleNamespace
 
 import pytest
 
 from everyway import Limits, UsageError, check
-from everyway.explorer.tables import spill
+from everyway.explorer.large import disk
+from everyway.explorer.tables.checkpoint import kept_in
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -22,21 +25,21 @@ def test_a_search_on_disk_goes_on_from_its_checkpoint(tmp_path):
     assert not list((tmp_path / "states").iterdir())
 
 
-def test_a_full_disk_ends_the_search_and_leaves_its_checkpoint(tmp_path, monkeypatch):
+@pytest.mark.parametrize("is_foreseen", [True, False], ids=["free space runs out", "a quota"])
+def test_a_full_disk_ends_the_search_and_leaves_its_checkpoint(tmp_path, monkeypatch, is_foreseen):
     how = {"crashes": 1, "symmetry": False, "spill": tmp_path / "states", "checkpoints": tmp_path / "kept"}
-    sizes = []
+    looks = itertools.count()
 
-    def reserve(file, size):
-        sizes.append(size)
-        if len(sizes) > 400:
-            raise OSError(errno.ENOSPC, "No space left on device")
-        whole(file, size)
+    def usage(folder):
+        is_full = next(looks) > 13
+        if is_full and not is_foreseen:
+            raise OSError(errno.EDQUOT, "Disk quota exceeded")
+        return SimpleNamespace(free=0 if is_full else 1 << 40)
 
-    whole = spill._reserve
-    monkeypatch.setattr(spill, "LEAST_ROOM", 1)
     with monkeypatch.context() as full:
-        full.setattr(spill, "_reserve", reserve)
+        full.setattr(disk.shutil, "disk_usage", usage)
         stopped = check(TwoPhaseCommit(), **how)
+    assert kept_in(tmp_path / "kept")[0][0].contents["values"]["states"] == stopped.statistics.states > 1
     assert stopped.stopped_by == "max_disk"
     assert stopped.outcome.value != "holds"
     assert "the disk was full" in stopped.stopped

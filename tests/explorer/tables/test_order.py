@@ -5,18 +5,17 @@ from __future__ import annotations
 import pytest
 
 from everyway import Protocol, System
-from everyway.explorer.tables.beam import BeamSearch
 from everyway.explorer.tables.search import TableSearch
 from everyway.models.paxos import AcceptUnchecked, Paxos, agreement
 
 
-def found_by(width: int, protocol: Protocol) -> BeamSearch:
-    return BeamSearch(width, System(protocol), [agreement], stop_when_decided=True).run()
+def found_by(width: int, protocol: Protocol) -> TableSearch:
+    return TableSearch(System(protocol), [agreement], width=width, stop_when_decided=True).run()
 
 
 def test_wide_enough_it_is_the_whole_search() -> None:
     system = System(Paxos(proposers=1))
-    whole, beam = TableSearch(system, [agreement]).run(), BeamSearch(10**6, system, [agreement]).run()
+    whole, beam = TableSearch(system, [agreement]).run(), TableSearch(system, [agreement], width=10**6).run()
     assert beam.is_complete
     for name in ("states", "transitions", "ends", "depth"):
         assert getattr(beam.statistics, name) == getattr(whole.statistics, name)

@@ -1,0 +1,156 @@
+"""One rank's share of the states: those whose hashes are its own.
+
+States get the numbers that they would get in one process. The ranks expand stretches of states that follow each other,
+so what the first finds comes before what the second does, and so on. An owner adds what it is sent in that order, and
+tells each finder which were new; the finders count them.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Sequence
+
+import numpy as np
+
+from everyway.explorer.memory import Allowance
+from everyway.explorer.tables import kernel
+from everyway.explorer.tables.kernel import Array, Numbers, Rows
+from everyway.explorer.tables.model import Layout, Rewriting
+from everyway.explorer.tables.states import NONE, Column, Successors
+
+from .disk import Disk
+from .ranks import Ranks
+from .store import Ascending, LargeStore
+
+
+class Share(LargeStore):
+    """The states of one rank. ``spread``, ``flush``, ``fetch`` and ``rewrite`` are called by all ranks at once.
+
+    What it inherits goes by the positions of states in this share. Only ``onward`` is not kept by the owner of a state,
+    but dealt out by its number, as it is not known who owns a number.
+
+    Args:
+        ranks: all that take part.
+        layout: that of the rows.
+        memory, has_onward, disk: as for ``LargeStore``.
+    """
+
+    def __init__(
+        self, ranks: Ranks, layout: Layout, memory: Allowance, *, has_onward: bool, disk: Disk | None
+    ) -> None:
+        super().__init__(layout.words, memory, has_onward=has_onward, disk=disk)
+        self._ranks, self.layout, self._hashes = ranks, layout, _hashes(layout)
+        self.total = 0
+        """How many states have a number, on all ranks."""
+        self.numbers = Ascending(self._column)
+        self._arrays.append(self.numbers.lows)
+        self._spread: list[int] = []
+        """How many successors this rank has sent each time since the last ``flush``."""
+
+    def by_owner(self, rows: Rows) -> list[Numbers]:
+        """Return for each rank the positions of the rows that it owns."""
+        return kernel.by_owner(rows, self._hashes, self._ranks.count)
+
+    def spread(self, successors: Successors, room: float) -> bool:
+        """Give successors to their owners, unless those of all ranks are more than ``room``; return whether so."""
+        groups = self.by_owner(successors.rows)
+        counts = self._ranks.exchange(
+            [(len(places), len(successors.rows), self.gathered) for places in groups]
+        )
+        mine, found, gathered = np.sum(counts, 0).tolist()
+        if found > room:
+            return False
+        self.make_room(mine)
+        if self._has_onward:
+            self._onward.make_room(1 + (found + gathered) // self._ranks.count, self._memory)
+        for some, places in self._ranks.exchange([(successors.only(places), places) for places in groups]):
+            self._gather(some, places)
+        self._spread.append(len(successors.rows))
+        return True
+
+    def _file(self) -> None:
+        ranks = self._ranks
+        for turn, count in enumerate(self._spread):
+            fresh = ranks.exchange([places for *_, places in self._gathered[self._of_turn(turn)]])
+            is_new = np.zeros(count, np.int32)
+            for places in fresh:
+                is_new.put(places, 1)
+            counted, new = np.cumsum(is_new, dtype=np.int32), sum(map(len, fresh))
+            for among_new, more in ranks.exchange([(counted.take(places), new) for places in fresh]):
+                self.numbers.add(np.add(among_new, self.total - 1, dtype=np.int64))
+                self.total += more
+        super()._file()
+        self._spread = []
+
+    def _of_turn(self, turn: int) -> slice:
+        """Return which of the blocks that were gathered came with one ``spread``, one from each rank."""
+        return slice(turn * self._ranks.count, (turn + 1) * self._ranks.count)
+
+    def _file_ways(self) -> None:
+        among = self._ranks.count
+        self._extend_onward(-(-self.total // among))
+        for turn in range(len(self._spread)):
+            before, after = map(np.concatenate, zip(*self._ways[self._of_turn(turn)], strict=True))
+            after = self.numbers.read(after)
+            for way in self._ranks.exchange(
+                [(before[at] // among, after[at]) for at in dealt(before, among)]
+            ):
+                self.note_onward(*way)
+
+    def numbers_of(self, rows: Rows) -> Numbers:
+        """Return the numbers of some states that are this rank's if anybody's; ``NONE`` for unknown ones."""
+        found = self.find(rows)
+        found[found != NONE] = self.numbers.read(found[found != NONE])
+        return found
+
+    def among(self, numbers: Numbers, column: Column) -> tuple[Numbers, Array]:
+        """Return which of some states are this rank's, by their positions among these, and what is kept of them."""
+        mine = self.numbers.below(numbers)
+        places = np.flatnonzero(mine < self.count)
+        places = places[self.numbers.read(mine[places]) == numbers[places]]
+        return places, self.read(column, mine[places])
+
+    def fetch(self, ends: Sequence[int], *columns: Column) -> list[Array]:
+        """Return what is kept of a stretch of states, given where that of each rank begins, and where the last ends."""
+        mine, parcels = self.numbers.below(np.array(ends)).tolist(), []
+        for first, some in zip(ends, map(slice, mine, mine[1:]), strict=False):
+            parcels.append(
+                [self.numbers.read(some) - first, *(self.read(column, some) for column in columns)]
+            )
+        places, *came = zip(*self._ranks.exchange(parcels), strict=True)
+        return merged(places, *came)
+
+    def rewrite(self, rewritten: Rewriting) -> None:
+        """Replace all rows by the same in another layout, if there is room on all ranks."""
+        self.make_room(0, rewritten.new.words)
+        self._ranks.all(None)
+        self._rows.rewrite(rewritten)
+        self.layout, self._hashes = rewritten.new, _hashes(rewritten.new)
+
+
+def dealt(numbers: Numbers, among: int) -> list[Numbers]:
+    """Return for each of so many ranks the positions of the numbers that it gets if they are dealt out in turn."""
+    ranks = (numbers % among).astype(np.uint16)
+    return np.split(np.argsort(ranks, kind="stable"), np.cumsum(np.bincount(ranks, minlength=among))[:-1])
+
+
+def merged(places: Sequence[Numbers], *columns: Sequence[Array]) -> list[Array]:
+    """Return whole columns, given from each rank some positions and what the columns have there."""
+    order = np.empty(sum(map(len, places)), np.int64)
+    order[np.concatenate(places)] = np.arange(len(order))
+    return [np.concatenate(parts).take(order, 0) for parts in columns]
+
+
+def _hashes(layout: Layout) -> Numbers:
+    """Return a hash for each value of each byte of a row; that of the row is all of these, combined by XOR.
+
+    Each bit of each part has a hash of its own, wherever it lies (Zobrist, "A new hashing method with application for
+    game playing", 1970). So no state changes hands when the layout changes.
+    """
+    of_bits = np.zeros((layout.words, 64), np.int64)
+    for part in range(len(layout.word)):
+        word, shift, mask = layout.place(part)
+        noise = hashlib.shake_128(b"%d" % part).digest(8 * mask.bit_length())
+        of_bits[word, shift : shift + mask.bit_length()] = np.frombuffer(noise, "<i8")
+    is_set = np.arange(256)[:, None] >> np.arange(8) & 1
+    return np.ascontiguousarray(np.bitwise_xor.reduce(of_bits.reshape(-1, 1, 8) * is_set, 2))

@@ -1,0 +1,322 @@
+"""One search on several processes.
+
+The first rank runs the search of ``tables/``, with its limits, checkpoints and verdicts. Its store asks the owners of
+the states, and it has all ranks expand and judge each block together. The others only do what they are told.
+
+Rows must mean the same everywhere, so all ranks ask the model's handlers the same questions in the same order, and no
+value of the model is ever sent. Questions to properties are shared out, as their answers are only bits.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager, nullcontext, suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from everyway.explorer.check import Check
+from everyway.explorer.memory import Allowance
+from everyway.explorer.sources import sources
+from everyway.explorer.tables.kernel import Array, Numbers, Rows
+from everyway.explorer.tables.model import Layout, Question, Rewriting
+from everyway.explorer.tables.promises import Cases
+from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.tables.states import Column, Successors
+from everyway.explorer.tables.worker import Tally, Worker
+from everyway.explorer.time_limit import Ended, TimeLimit
+from everyway.language.errors import ModelError, UsageError
+
+from .disk import Disk
+from .ranks import LeftError, Ranks
+from .share import Share, dealt, merged
+
+BLOCKS = 4
+"""Each rank takes so many times the states that one process takes at once, as all wait for each other afterwards."""
+DENSE = 16
+"""Where one state in so many is wanted, reading all of them is quicker than looking for each."""
+TABLES = -1
+"""Who is asked, if it is not one of the properties."""
+
+
+class Briefing(NamedTuple):
+    """What a rank must know of the search before it works on a block."""
+
+    journal: Sequence[tuple[int, int, int]]
+    """What the first rank has asked the model alone."""
+    rounds: Rows
+    """The states from which it has looked for rounds alone."""
+    size: tuple[int, int]
+    """How large the tables are then; see ``_size``."""
+    decided: Collection[int]
+    seconds: float
+    """How much time is left."""
+
+
+class Member:
+    """What one rank does for a search. The first rank has all call the same method at once; see ``order``.
+
+    Args:
+        ranks: all that take part.
+        check: what is asked.
+    """
+
+    worker: Worker
+    share: Share
+
+    def __init__(self, ranks: Ranks, check: Check) -> None:
+        self.ranks, self._check, ranks.on_calls = ranks, check, self._attend
+        self.memory = Allowance(check.limits.max_memory, ranks.here)
+        self._is_dismissed = False
+
+    def order(self, method: str, arguments: Sequence[Sequence[Any]]) -> list[Any]:
+        """Have each rank call one of these methods, or of ``share``, with its arguments. Only the first rank may.
+
+        Returns for each what that gives, and its share's ``gathered``, ``batch`` and ``nbytes``.
+        """
+        return self.ranks.run(lambda: self._obey([(method, some) for some in arguments]))
+
+    def serve(self) -> None:
+        """Do what the first rank orders, until it ends or dismisses the others."""
+        while not self._is_dismissed:
+            try:
+                self.ranks.run(lambda: self._obey([None] * self.ranks.count))
+            except LeftError:
+                return
+            except (Exception, Ended):
+                continue  # the first rank has the same error, and decides how to go on
+
+    def _obey(self, orders: Sequence[Any]) -> Any:
+        method, arguments = self.ranks.exchange(orders)[0]
+        owner, _, name = method.rpartition(".")
+        given = getattr(self.share if owner else self, name)(*arguments)
+        return given, self.share.gathered, self.share.batch, self.share.nbytes
+
+    def dismiss(self) -> None:
+        """Stop serving."""
+        self._is_dismissed = True
+
+    def begin(self, symmetry: bool, layout: Layout, checkpoints: Path | None) -> None:
+        """Be as before the first state. Raises ``UsageError`` if the ranks have different models."""
+        check, ranks = self._check, self.ranks
+        mine = sorted(sources(check.system, check.properties).values())
+        if any(theirs != mine for theirs in ranks.all(mine)):
+            raise UsageError(
+                "the source of the model is not the same on all machines; copy it to each of them."
+            )
+        if not ranks.is_first:
+            self.worker = Worker(check.system, check.properties, TimeLimit(), symmetry=symmetry)
+            for start in check.system.initial():
+                self.worker.tables.numbers_of(start)
+        disk = Disk(check.spill, checkpoints, ranks.count) if check.spill else None
+        self.share = Share(ranks, layout, self.memory, has_onward=bool(self.worker.tables.late), disk=disk)
+
+    def expand(self, briefing: Briefing, first: int, last: int, room: float) -> Tally | None:
+        """Expand this rank's stretch of some states; see ``TableSearch._expand``."""
+        ends = [first + (last - first) * rank // self.ranks.count for rank in range(self.ranks.count + 1)]
+        with self._briefed(briefing):
+            rows, found_by = self.share.fetch(ends, "rows", "found_by")
+            numbers = np.arange(ends[self.ranks.number], ends[self.ranks.number + 1])
+            tally, successors = self.worker.expand(numbers, rows, found_by, briefing.decided)
+            return tally if self.share.spread(successors, room) else None
+
+    def judge(self, briefing: Briefing, first: int, last: int) -> Tally:
+        """Judge those of some states that this rank owns."""
+        mine = slice(*self.share.numbers.below(np.array([first, last])).tolist())
+        with self._briefed(briefing):
+            tally = self.worker.judge(
+                self.share.numbers.read(mine), self.share.read("rows", mine), briefing.decided
+            )
+            self.ranks.all(None)  # others may still have questions
+        return tally
+
+    def flush(self, are_new: bool) -> None:
+        """Number the states that are new."""
+        self.share.flush(are_new=are_new)
+
+    @contextmanager
+    def _briefed(self, briefing: Briefing) -> Iterator[None]:
+        """Catch up with the first rank; then ask the model nothing without the others."""
+        worker, model = self.worker, self.worker.model
+        with nullcontext() if self.ranks.is_first else self._caught_up(briefing):
+            model.now = self.share.total
+            model.ask_elsewhere = lambda questions: self.ranks.call((TABLES, questions))
+            worker.promises.ask_elsewhere = lambda prop, cases: self.ranks.call(
+                (worker.properties.index(prop), cases)
+            )
+            try:
+                yield
+            finally:
+                model.ask_elsewhere = worker.promises.ask_elsewhere = None
+
+    @contextmanager
+    def _caught_up(self, briefing: Briefing) -> Iterator[None]:
+        worker, model = self.worker, self.worker.model
+        worker.tables.time_limit = TimeLimit(briefing.seconds)
+        with worker.tables.time_limit.begun():
+            with suppress(LookupError):  # a question about a value that did not come up here
+                model.replay(briefing.journal)
+            if model.layout is not self.share.layout:
+                model.lay_out(Rewriting(model.layout, self.share.layout))
+            worker.expander.rounds.learn_again(briefing.rounds)
+            if _size(worker) != briefing.size:
+                raise ModelError(
+                    "the model answers differently in different processes: a handler depends on more than its state "
+                    "and its message.",
+                    code="impure",
+                )
+            yield
+
+    def _attend(self, calls: list[tuple[int, Any]]) -> None:
+        """Answer the questions that some ranks have."""
+        for asked in sorted({asked for asked, _ in calls}):
+            questions = [some for whom, some in calls if whom == asked]
+            if asked == TABLES:
+                self._ask_tables(questions)
+            else:
+                self._ask_property(asked, questions)
+
+    def _ask_tables(self, questions: list[list[Question]]) -> None:
+        model = self.worker.model
+        model.replay(dict.fromkeys((*question, model.now) for some in questions for question in some))
+        model.settle()
+
+    def _ask_property(self, position: int, questions: list[Cases]) -> None:
+        promises, prop = self.worker.promises, self.worker.properties[position]
+        cases = [np.concatenate(column) for column in zip(*questions, strict=True)]
+        for answers in self.ranks.all(promises.share(prop, cases, self.ranks.number, self.ranks.count)):
+            promises.learn(prop, *answers)
+
+
+def _size(worker: Worker) -> tuple[int, int]:
+    """Return how many values and moves there are, to see that two ranks have the same tables."""
+    return sum(len(part.values) for part in worker.model.parts), len(worker.model.made)
+
+
+class TeamStore:
+    """A ``Store`` on the first rank, made of the shares of all.
+
+    Args:
+        member: the first rank.
+        time_limit: that of the search; it must not interrupt an exchange.
+    """
+
+    def __init__(self, member: Member, time_limit: TimeLimit) -> None:
+        self._member, self._time_limit, self._among = member, time_limit, member.ranks.count
+        self.count = self.gathered = self.batch = self.nbytes = 0
+
+    def each(self, method: str, arguments: Sequence[Sequence[Any]]) -> list[Any]:
+        """Have each rank do something with its own arguments; return what they give."""
+        with self._time_limit.shielded():
+            given, gathered, batches, sizes = zip(*self._member.order(method, arguments), strict=True)
+        self.count, self.gathered, self.nbytes = self._member.share.total, sum(gathered), sum(sizes)
+        self.batch = min(batches) * self._among
+        return list(given)
+
+    def all(self, method: str, *arguments: Any) -> list[Any]:
+        """Have all ranks do the same; return what they give."""
+        return self.each(method, [arguments] * self._among)
+
+    def read(self, column: Column, at: Numbers | slice) -> Array:
+        """Return what is kept of some states."""
+        numbers = np.arange(at.start, at.stop) if isinstance(at, slice) else at
+        if column == "onward":
+            groups = dealt(numbers, self._among)
+            return merged(
+                groups, self.each("share.read", [(column, numbers[at] // self._among) for at in groups])
+            )[0]
+        if len(numbers) and np.ptp(numbers) < DENSE * len(numbers):
+            first, last = int(numbers.min()), int(numbers.max())
+            stretch: Array = self.all("share.fetch", [first, *[last + 1] * self._among], column)[0][0]
+            return stretch.take(numbers - first, 0)
+        return merged(*zip(*self.all("share.among", numbers, column), strict=True))[0]
+
+    def find(self, rows: Rows) -> Numbers:
+        """Return the number of each row's state."""
+        groups = self._member.share.by_owner(rows)
+        return merged(groups, self.each("share.numbers_of", [(rows.take(at, 0),) for at in groups]))[0]
+
+    def add(self, successors: Successors) -> None:
+        """Give successors that the first rank has found alone to their owners."""
+        nothing = successors.only(np.zeros(0, np.int64))
+        self.each("share.spread", [(some, math.inf) for some in (successors, *[nothing] * (self._among - 1))])
+
+    def flush(self, *, are_new: bool = False) -> None:
+        """Number the states that are new."""
+        self.all("flush", are_new)
+
+    def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
+        """Write ``onward`` of some states."""
+        groups = dealt(numbers, self._among)
+        self.each("share.note_onward", [(numbers[at] // self._among, onward[at]) for at in groups])
+
+    def rewrite(self, rewritten: Rewriting) -> None:
+        """Replace all rows by the same in another layout."""
+        self.all("share.rewrite", rewritten)
+
+
+class TeamSearch(TableSearch):
+    """The search of the first rank, while the others ``serve``.
+
+    Args:
+        ranks: all that take part.
+        check: what is asked.
+        options: those of ``TableSearch``.
+    """
+
+    store: TeamStore
+
+    def __init__(self, ranks: Ranks, check: Check, **options: Any) -> None:
+        self._member = Member(ranks, check)
+        super().__init__(check.system, check.properties, store=self._team_store, **options)
+        self.memory = self._member.memory
+
+    def _team_store(self, *_: Any, **__: Any) -> TeamStore:
+        self._member.worker = self.worker
+        self._asked = self._rounds = 0
+        """How much of the journal, and of the states that were looked at for rounds, the others know."""
+        store = TeamStore(self._member, self.time_limit)
+        folder = self._checkpoints and self._checkpoints.folder
+        store.all("begin", self.symmetry is not None, self.model.layout, folder)
+        return store
+
+    @property
+    def _block_size(self) -> int:
+        alone = super()._block_size
+        return max(alone, min(self.order.passed // BLOCKS, alone * BLOCKS * self._member.ranks.count))
+
+    def _expand(self, numbers: Numbers, room: float) -> Tally | None:
+        self.model.settle()
+        tallies = self._together("expand", int(numbers[0]), int(numbers[-1]) + 1, room)
+        return None if None in tallies else _summed(tallies)
+
+    def _judge(self, some: slice) -> Tally:
+        if self.stopped_by:  # the ranks may have been interrupted in different questions
+            return super()._judge(some)
+        return _summed(self._together("judge", some.start, some.stop))
+
+    def _together(self, method: str, *arguments: Any) -> list[Any]:
+        """Have all ranks do some work for which they need the same tables."""
+        journal, rounds = self.model.journal, self.worker.expander.rounds
+        briefing = Briefing(
+            journal[self._asked :],
+            rounds.rows[self._rounds :],
+            _size(self.worker),
+            set(self.tally.found),
+            self.time_limit.left,
+        )
+        try:
+            return self.store.all(method, briefing, *arguments)
+        finally:
+            self._asked, self._rounds = len(journal), len(rounds.rows)
+
+
+def _summed(tallies: Sequence[Tally]) -> Tally:
+    """Return what all ranks have counted; of what several have found, that with the least number."""
+    total = Tally()
+    for tally in tallies:
+        total.add(tally)
+    total.found = {at: min(tally.found[at] for tally in tallies if at in tally.found) for at in total.found}
+    return total

@@ -1,0 +1,177 @@
+"""The work on one block of states: what their steps lead to, and what the properties say.
+
+It needs nothing of a search but the rows, and changes nothing there. So a block can be dropped when time is up, and
+any process can work on any block.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Container, Sequence
+from typing import Any
+
+import numpy as np
+from attrs import define, field
+
+from everyway.explorer.time_limit import TimeLimit
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.shared import Shared
+from everyway.language.system import System
+
+from .expansion import Expander, Steps
+from .kernel import Mask, Numbers, Rows
+from .promises import FOUND, OF_STATES, PREMISE, Promises
+from .protocol import ProtocolTables
+from .shared import SharedTables
+from .states import Successors
+from .symmetry import symmetry_of
+
+SKIPS = True
+"""Whether steps that sleep or change nothing are only counted; ``benchmarks/tricks.py`` measures what that is worth."""
+
+
+@define(eq=False)
+class Tally:
+    """What was counted and found in some states. Properties are given by their positions."""
+
+    moves: Numbers = field(factory=lambda: np.zeros(0, np.int64))
+    """How often each move was made."""
+    ends: int = 0
+    premises: Counter[int] = field(factory=Counter)
+    found: dict[int, tuple[int, bool]] = field(factory=dict)
+    """For each property that is decided the state; and whether it is a step out of that state."""
+
+    def add(self, later: Tally) -> None:
+        """Add what was counted and found after it."""
+        self.count(later.moves)
+        self.ends += later.ends
+        self.premises.update(later.premises)
+        self.found = later.found | self.found
+
+    def count(self, moves: Numbers) -> None:
+        """Add how often each move was made."""
+        if len(moves) > len(self.moves):
+            self.moves, moves = moves.copy(), self.moves
+        self.moves[: len(moves)] += moves
+
+    def note(self, position: int, said: Numbers, numbers: Numbers, *, is_step: bool = False) -> None:
+        """Note the first of some states in which a property is broken, or a goal reached."""
+        if len(found := (said & FOUND).nonzero()[0]):
+            self.found[position] = int(numbers[found[0]]), is_step
+
+
+class Worker:
+    """Expands and judges blocks of states.
+
+    Args:
+        system: the protocol under its faults.
+        properties: what to decide.
+        time_limit: interrupts the model when time is up.
+        symmetry: count states that differ only in the names of interchangeable nodes as one.
+        known: a worker of the same system whose answers it takes over.
+    """
+
+    def __init__(
+        self,
+        system: System | Shared,
+        properties: Sequence[Property],
+        time_limit: TimeLimit,
+        *,
+        symmetry: bool = False,
+        known: Worker | None = None,
+    ) -> None:
+        kind: Any = SharedTables if isinstance(system, Shared) else ProtocolTables
+        self.tables: ProtocolTables = known.tables if known else kind(system, time_limit)
+        self.promises: Promises = known.promises if known else Promises(self.tables)
+        self.properties, self.model, self.tables.time_limit = properties, self.tables.model, time_limit
+        self.expander = Expander(self.tables)
+        self.symmetry = symmetry_of(self.tables) if symmetry else None
+        self._skips = SKIPS and not self.tables.observers and not self._asked(PropertyKind.EVERY_STEP)
+
+    def _asked(self, *kinds: PropertyKind) -> list[tuple[int, Property]]:
+        return [(position, prop) for position, prop in enumerate(self.properties) if prop.kind in kinds]
+
+    def canonical(self, rows: Rows) -> Rows:
+        """Return the rows by which some states are known: with symmetry, those that stand for all alike."""
+        return rows if self.symmetry is None else self.symmetry.canonical(rows)
+
+    def expand(
+        self, numbers: Numbers, rows: Rows, found_by: Numbers | None, decided: Container[int]
+    ) -> tuple[Tally, Successors]:
+        """Return what there is to count of the steps out of some states, and what they lead to.
+
+        Args:
+            numbers: those of the states.
+            rows: their rows.
+            found_by: the sources that first led to them; None if no step may sleep.
+            decided: the properties that need not be found again.
+
+        Raises ``OutgrownError`` if rows must be written anew first.
+        """
+        if found_by is None or self.symmetry is not None or self.tables.cells:
+            found_by = np.zeros(len(rows), np.uint16)
+        steps = self.expander.steps(rows, found_by if self._skips else None)
+        successors = self.successors(numbers, rows, steps)
+        tally = self.count(numbers, rows, steps, decided)
+        is_end = np.ones(len(rows), np.bool_) if steps.skipped is None else ~steps.skipped.busy
+        is_end[steps.at.compress(steps.changed & ~self.model.moves.items["is_fault"].take(steps.moves))] = (
+            False
+        )
+        tally.ends = int(np.count_nonzero(is_end))
+        for position, prop in self._asked(PropertyKind.NO_DEADLOCK):
+            if tally.ends and position not in decided:
+                tally.note(position, self.promises.of_states(prop, rows[is_end]), numbers[is_end])
+        return tally, successors
+
+    def successors(self, numbers: Numbers, rows: Rows, steps: Steps) -> Successors:
+        """Return what some steps lead to."""
+        skipped, steps = steps.skipped, steps.only(steps.changed)
+        is_onward = np.zeros(len(steps), np.bool_)
+        if self.tables.late:
+            own = np.flatnonzero((steps.sources >= 0) & self.expander.changes(rows, steps))
+            is_onward[own] = _is_last(steps.at.take(own))
+            if skipped is not None:  # where all such steps sleep, one must be looked up after all
+                is_asleep = skipped.busy.copy()
+                is_asleep[steps.at.take(own)] = False
+                woken = self.expander.own_steps(rows[is_asleep])
+                woken = woken.only(_is_last(woken.at))
+                woken.at = np.flatnonzero(is_asleep).take(woken.at)
+                steps, is_onward = (
+                    Steps.joined([steps, woken]),
+                    np.append(is_onward, np.ones(len(woken), np.bool_)),
+                )
+        found_by = self.expander.found_by(steps)
+        return Successors(self.canonical(steps.rows), numbers.take(steps.at), found_by, is_onward)
+
+    def count(self, numbers: Numbers, rows: Rows, steps: Steps, decided: Container[int]) -> Tally:
+        """Count some steps, and ask the properties of steps about them."""
+        tally = Tally(np.bincount(steps.moves))
+        if steps.skipped is not None:
+            tally.count(steps.skipped.moves)
+        for position, prop in self._asked(PropertyKind.EVERY_STEP):
+            if position in decided and prop.when is None:
+                tally.premises[position] = len(steps)
+                continue
+            said = self.promises.of_steps(prop, rows, steps)
+            tally.premises[position] = int(np.count_nonzero(said & PREMISE))
+            tally.note(position, said, numbers.take(steps.at), is_step=True)
+        return tally
+
+    def judge(self, numbers: Numbers, rows: Rows, decided: Container[int]) -> Tally:
+        """Ask the properties of states about some."""
+        tally = Tally()
+        for position, prop in self._asked(*OF_STATES):
+            if position in decided and prop.when is None:
+                tally.premises[position] = 0 if prop.kind is PropertyKind.POSSIBLE else len(rows)
+                continue
+            said = self.promises.of_states(prop, rows)
+            tally.premises[position] = int(np.count_nonzero(said & PREMISE))
+            tally.note(position, said, numbers)
+        return tally
+
+
+def _is_last(at: Numbers) -> Mask:
+    """Return which steps are the last ones out of their states."""
+    found = np.ones(len(at), np.bool_)
+    found[:-1] = at[1:] != at[:-1]
+    return found
