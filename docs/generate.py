@@ -17,11 +17,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from everyway import Limits, check, climb
+from everyway.cli.description import summaries
 from everyway.cli.frontier import describe_standing
 from everyway.explorer.check import as_system
 from everyway.explorer.frontier.climb import enough
 from everyway.language import Model, Protocol
-from everyway.models.catalogue import PLACES, model
+from everyway.models.catalogue import PLACES, SUMMARIES, model
 from everyway.models.claims import CLAIMS, SYSTEMS, Calculation, Case, Claim
 from everyway.models.claims.deciding import bounds_of, format_value, name_of
 from everyway.models.claims.statement import describe_model, statement
@@ -253,13 +254,15 @@ PAGES = {"claims": claims_page, "state-counts": state_counts_page, "frontiers": 
 
 
 if __name__ == "__main__":
-    known = ["pictures", "site", *PAGES]
-    asked = sys.argv[1:] or ["pictures", *PAGES]
+    known = ["pictures", "site", "summaries", *PAGES]
+    asked = sys.argv[1:] or ["pictures", "summaries", *PAGES]
     unknown = [name for name in asked if name not in known]
     if unknown:
         sys.exit(f"unknown page {', '.join(unknown)}. Known: {', '.join(known)}.")
     if "pictures" in asked:
         draw_pictures(HERE / "pictures")
+    if "summaries" in asked:
+        SUMMARIES.write_text(summaries(), encoding="utf-8")
     if "site" in asked:
         build_site()
     for name in PAGES.keys() & set(asked):

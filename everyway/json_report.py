@@ -5,16 +5,18 @@ The schema's version changes when a field changes its meaning or goes away; new 
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import attrs
 
 from everyway.checking import Report
-from everyway.counterexamples.trace import Trace, TraceStep
 from everyway.explorer import Outcome, Verdict
 from everyway.language import System
 from everyway.language.naming import shown
 from everyway.simulating import Simulation
+
+if TYPE_CHECKING:
+    from everyway.counterexamples.trace import Trace, TraceStep
 
 SCHEMA = "everyway-check/2"
 EXIT_CODES = {Outcome.HOLDS: 0, Outcome.VIOLATED: 1, Outcome.UNKNOWN: 3}

@@ -3,14 +3,14 @@
 ``check.py`` defines a check: the system, the properties and the options of the search.
 ``engine.py`` chooses an engine: ``reference.py``, a plain search, or ``tables/``, the fast engine, which must agree
 with it on everything. Both work within ``limits.py`` and ``time_limit.py``, and return ``verdict.py`` and
-``statistics.py``.
+``statistics.py``. ``large/`` lets a search on tables use a disk, and several processes.
 
 ``recoverability.py`` decides AG EF, ``liveness/`` promises over time, ``timed/`` time bounds, and ``probability.py``
 (with ``decision_process.py``) the probability of a goal. ``frontier/`` chooses the bounds itself, check by check, and
 ``danger.py`` tells how near each state is to breaking a promise. ``vacuity.py`` reports what never happened,
 ``growth.py`` which part of the state keeps growing, and ``purity.py`` impure predicates. ``conformance.py`` makes
 unit tests for an implementation, ``reconstruction.py`` finds the run behind recorded logs. ``recording.py`` (with
-``reads.py`` and ``watching.py``) records which parts of a state a predicate reads.
+``reads.py``) records which parts of a state a predicate reads.
 """
 
 from .check import Check, CheckOptions, Engine, Search

@@ -1,6 +1,6 @@
 """Reads: the parts of a world that a function reads.
 
-Its result can be cached for all worlds that agree on these parts. ``recording.py`` records them, using ``watching.py``.
+Its result can be cached for all worlds that agree on these parts. ``recording.py`` records them.
 """
 
 from __future__ import annotations

@@ -10,6 +10,7 @@ it: the roster, each node's ``id`` and its class.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import cache
 from types import MemberDescriptorType
@@ -64,6 +65,8 @@ class Recorder:
         self._copies: dict[tuple[int, Part, int, int], Any] = {}
         """The copies by their place (world, part, position) and the address of the original, which each keeps alive.
         What one of them shows without asking its watch was read before."""
+        self._nodes: defaultdict[int, dict[int, Node]] = defaultdict(dict)
+        """Those of nodes once more, by the world and the address alone, which tells the position."""
 
     def ask(self, question: Callable[..., T], worlds: Sequence[Parts], action: Any = None) -> T:
         """Return the answer to a question.
@@ -75,8 +78,9 @@ class Recorder:
         """
         if len(self._copies) > MOST_COPIES:
             self._copies.clear()
-        copies: list[Any] = [self._world(number, world) for number, world in enumerate(worlds)]
-        return question(*copies, *([] if action is None else [self.copy(0, "action", 0, action)]))
+            self._nodes.clear()
+        copies = map(self._world, range(len(worlds)), worlds)
+        return question(*copies) if action is None else question(*copies, self.copy(0, "action", 0, action))
 
     def copy(self, number: int, part: Part, position: int, original: Any) -> Any:
         """Return a copy of a part of a world that notes what is read of it."""
@@ -102,8 +106,13 @@ class Recorder:
     def _world(self, number: int, parts: Parts) -> World:
         world = object.__new__(_WatchedWorld)
         _put(world, "roster", parts.roster)
-        states = [self.copy(number, "node", position, state) for position, state in enumerate(parts.states)]
-        _put(world, "states", tuple(states))
+        known = self._nodes[number]
+        try:
+            states = tuple([known[id(state)] for state in parts.states])
+        except KeyError:
+            states = tuple([self.copy(number, "node", *placed) for placed in enumerate(parts.states)])
+            known.update(zip(map(id, parts.states), states, strict=True))
+        _put(world, "states", states)
         _put(world, _HASH, None)
         _put(world, "_seen", (self, number, parts))
         return world
@@ -123,7 +132,7 @@ class Watch:
         if name in _fields(kind):
             value = getattr(self.original, name)
             if self.whole not in self.reads:
-                self.reads[self.whole._replace(field=name)] = None
+                self.reads[Read(*self.whole[:3], name)] = None
             _put(copy, name, value)
             return value
         if _has_own_constructor(kind):  # it may have stored anything
@@ -235,7 +244,10 @@ class _WatchedWorld(World):
 
     def is_up(self, node: Node | NodeId) -> bool:
         position = self._position(node if isinstance(node, str) else node.id)
-        return self._note("up", [position]).up[position]
+        recorder, number, parts = self._seen
+        if (number, "up", position, "") not in recorder.reads:
+            self._note("up", [position])
+        return parts.up[position]
 
     def live(self, kind: type[Any] = Node) -> tuple[Any, ...]:
         return tuple(node for node in self.states if isinstance(node, kind) and self.is_up(node.id))
@@ -249,5 +261,6 @@ class _WatchedWorld(World):
         return self._note("variable", [place]).cells[place]
 
     def observer(self, name: str) -> Any:
-        World.observer(self._seen[2].world(), name)  # raises if there is none
+        if name not in self.roster.observers:
+            World.observer(self._seen[2].world(), name)  # raises
         return self._observer(self.roster.observers.index(name))

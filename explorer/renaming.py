@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Mapping
 from enum import Enum
 from functools import cache, partial
+from operator import is_not
 from typing import Any
 
 import attrs
@@ -29,16 +30,18 @@ def renamed(value: Any, names: Mapping[str, str], part: Callable[[Any], Any] | N
         return value
     part = part or partial(renamed, names=names)
     if isinstance(value, tuple):
-        items = [part(item) for item in value]
+        items = list(map(part, value))
+        if not any(map(is_not, items, value)):
+            return value
         return type(value)(*items) if hasattr(value, "_fields") else tuple(items)
     if isinstance(value, frozenset):
-        return frozenset(map(part, value))
+        others = frozenset(map(part, value))
+        return value if others == value else others
     if attrs.has(type(value)):
         changes = {}
         for name, alias in _fields_of(value):
             before = getattr(value, name)
-            after = part(before)
-            if after is not before and after != before:
+            if type(before) not in _ATOMS and (after := part(before)) is not before:
                 changes[alias] = after
         return attrs.evolve(value, **changes) if changes else value
     return value

@@ -306,6 +306,8 @@ class Behaviour:
 
         With them come the variables that it writes, and the cells that a timeout read or wrote.
         """
+        if not handler.uses_variables:
+            return ((_steps_of(invocation, handler, state, None, arguments), (), frozenset()),)
         answers = []
         for _, steps, now in each_way(
             self._layout,
@@ -404,7 +406,6 @@ class Behaviour:
             raise ModelError(
                 f"{place()} calls or answers, which takes a Process: write class {type(state).__name__}(Process)."
             )
-        check_hashable(state, place)
         state = self._first_equal(state, place)
         groups = [self._envelopes(node, place, send) for send in sends]
         note = step.note
@@ -456,7 +457,6 @@ class Behaviour:
             )
         if attrs.has(type(send.message)):
             check_declared(send.message)
-        check_hashable(send.message, place)
         message = self._first_equal(send.message, place)
         for name in send.to:
             self._check_name(name, lambda: f"{place()} sends {send.message} to")
@@ -471,6 +471,9 @@ class Behaviour:
         """Return the first state or message that equals this one."""
         try:
             return self._seen_values.add(value, of)
+        except TypeError:
+            check_hashable(value, place)
+            raise
         except ModelError as error:
             raise ModelError(f"{place()}: {error}") from None
 
@@ -546,7 +549,7 @@ def _with_writes(invocation: Invocation, handler: Handler, steps: Any) -> Any:
 
 
 def _steps_of(
-    invocation: Invocation, handler: Handler, state: Node, now: Now, arguments: tuple[Any, ...]
+    invocation: Invocation, handler: Handler, state: Node, now: Now | None, arguments: tuple[Any, ...]
 ) -> Any:
     """Call a handler and return its steps as a tuple, or LATER; raise ``ModelError`` for anything else."""
     place = partial(_place, invocation, handler)

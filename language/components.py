@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-FEW = 100_000
+FEW = 200_000
 """Number of edges up to which plain Python is done before SciPy is even loaded."""
 
 

@@ -32,7 +32,8 @@ class SeenValues:
     """
 
     def __init__(self) -> None:
-        self._values: dict[tuple[str, type, str], dict[Hashable, Any]] = {}
+        self._values: dict[tuple[str, type], list[tuple[str, dict[Hashable, Any]]]] = {}
+        """For each owner and class the instances, and then the values of each field."""
 
     def add(self, state: Any, of: str = "") -> Any:
         """Add an instance of an attrs class, such as a node's state or a message, and each of its fields.
@@ -44,31 +45,28 @@ class SeenValues:
             state: the instance.
             of: its owner, if instances with other owners may differ in fields excluded from comparison.
         """
-        kind = type(state)
-        first = self._first(of, kind, "", state)
-        if first is state and attrs.has(kind):
-            for declared in attrs.fields(kind):
-                value = getattr(state, declared.name)
-                found = self._first(of, kind, declared.name, value)
-                if found is not value:
-                    object.__setattr__(state, declared.name, found)
-        return first
-
-    def _first(self, of: str, kind: type, name: str, value: Any) -> Any:
-        """Return the first value that equals this one, in the same field; this one if it is new."""
-        known = self._values.setdefault((of, kind, name), {})
-        count = len(known)
-        first = known.setdefault(value, value)
-        if first is value:
-            if len(known) > count and name:
+        kind: Any = type(state)
+        if (of, kind) not in self._values:
+            self._values[of, kind] = [(name, {}) for name in ("", *(_declared(kind) or ()))]
+        (_, instances), *fields = self._values[of, kind]
+        first = instances.setdefault(state, state)
+        if first is not state:
+            _refuse_difference(first, state, kind.__name__)
+            return first
+        for name, known in fields:
+            value, count = getattr(state, name), len(known)
+            found = known.setdefault(value, value)
+            if found is not value:
+                _refuse_difference(found, value, f"{kind.__name__}.{name}")
+                object.__setattr__(state, name, found)
+            elif len(known) > count:
                 _refuse_mutable(value, f"{kind.__name__}.{name}")
-            return value
-        difference = difference_of(first, value)
-        if difference is not None:
-            raise ModelError(
-                describe_difference(difference, f"{kind.__name__}.{name}" if name else kind.__name__)
-            )
-        return first
+        return state
+
+
+def _refuse_difference(first: Any, value: Any, where: str) -> None:
+    if (difference := difference_of(first, value)) is not None:
+        raise ModelError(describe_difference(difference, where))
 
 
 def describe_difference(difference: tuple[str, Any, Any], where: str) -> str:
@@ -109,6 +107,8 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
     if one is other:
         return None
     if isinstance(one, frozenset):  # instrumented code uses a subclass for sets
+        if set(map(id, one)).issuperset(map(id, other)):
+            return None
         counterparts = {item: item for item in other}
         return next((found for item in one if (found := difference_of(item, counterparts[item]))), None)
     kind = type(one)
@@ -160,14 +160,15 @@ def _refuse_mutable(value: Any, place: str, depth: int = 0) -> None:
             f"{place} holds a value that is nested more than {MAX_NESTING} deep.\n"
             f"Does every state contain the one before it? Then keep less; else write the value as a flat tuple."
         )
+    kind: Any = type(value)
+    if kind is str or kind is int:
+        return
     if isinstance(value, (tuple, frozenset)):
         for item in value:
             _refuse_mutable(item, place, depth + 1)
         return
-    kind = type(value)
-    if attrs.has(kind):
-        for declared in attrs.fields(kind):
-            _refuse_mutable(getattr(value, declared.name), place, depth + 1)
+    for name in _declared(kind) or ():
+        _refuse_mutable(getattr(value, name), place, depth + 1)
     is_compared_by_identity = vars(object)["__eq__"] is kind.__eq__ and not isinstance(value, _STATELESS)
     if is_compared_by_identity and (getattr(value, "__dict__", None) or _has_slots(kind)):
         raise ModelError(

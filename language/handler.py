@@ -160,7 +160,7 @@ class Handler:
         """E.g. ``Participant.vote``."""
         return f"{self.owner}.{self.name}"
 
-    def call(self, node: Node, now: Now, *arguments: Any) -> Any:
+    def call(self, node: Node, now: Now | None, *arguments: Any) -> Any:
         """Call the method on a node with as many of the arguments as it accepts."""
         named = {"now": now} if self.uses_variables else {}
         return getattr(node, self.name)(*arguments[: self.arguments], **named)

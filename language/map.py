@@ -40,7 +40,7 @@ class Map(Mapping[K, V], Generic[K, V]):
     default: V | None = field(default=None, kw_only=True)
 
     def __attrs_post_init__(self) -> None:
-        if any(value == self.default for _, value in self.entries):
+        if self.default in [value for _, value in self.entries]:
             kept = frozenset(entry for entry in self.entries if entry[1] != self.default)
             object.__setattr__(self, "entries", kept)
 
@@ -66,7 +66,8 @@ class Map(Mapping[K, V], Generic[K, V]):
         return default
 
     def __iter__(self) -> Iterator[K]:
-        return iter(sorted((key for key, _ in self.entries), key=order_key))
+        keys = [key for key, _ in self.entries]
+        return iter(sorted(keys, key=order_key) if len(keys) > 1 else keys)
 
     def __len__(self) -> int:
         return len(self.entries)
@@ -80,7 +81,9 @@ class Map(Mapping[K, V], Generic[K, V]):
 
     def merged(self, other: Mapping[K, V]) -> Map[K, V]:
         """Return the map with the entries of another one, which count where both have some."""
-        return Map({**dict(self.entries), **other}, default=self.default)
+        return (
+            Map(frozenset({**dict(self.entries), **other}.items()), default=self.default) if other else self
+        )
 
     def without(self, *keys: K) -> Map[K, V]:
         """Return the map in which some keys have the default again."""

@@ -84,6 +84,8 @@ def order_key(value: Any) -> tuple[Any, ...]:
     """
     if type(value) is str:  # by far the most
         return (3, *_natural(value))
+    if type(value) is int:
+        return (2, value)
     if value is None:
         return (0,)
     if isinstance(value, bool):
@@ -97,9 +99,9 @@ def order_key(value: Any) -> tuple[Any, ...]:
     if isinstance(value, str):
         return (3, *_natural(value))
     if isinstance(value, (tuple, list)):
-        return (5, tuple(order_key(item) for item in value))
+        return (5, tuple(map(order_key, value)))
     if isinstance(value, (set, frozenset)):
-        return (6, tuple(sorted(order_key(item) for item in value)))
+        return (6, tuple(sorted(map(order_key, value))))
     if attrs.has(type(value)):
         fields = tuple(order_key(getattr(value, field.name)) for field in attrs.fields(type(value)))
         return (7, type(value).__qualname__, fields)

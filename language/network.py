@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import Enum
-from functools import cache
+from functools import cache, cached_property
 from typing import TypeVar, assert_never
 
 from attrs import evolve, frozen
@@ -264,6 +264,8 @@ class Calls:
 
     def content(self) -> tuple[Envelope, ...]:
         """Return all requests and answers on their way. Each can be delivered next."""
+        if self is NO_CALLS:
+            return ()
         waiting = [(number, one) for number, one in enumerate(self.open) if one]
         if len(self.open) > 1:
             waiting = [(number, evolve(one, number=number)) for number, one in waiting]
@@ -354,4 +356,8 @@ class Mailbox:
 
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages in flight, by sender; in a queue the oldest first."""
+        return self._content
+
+    @cached_property
+    def _content(self) -> tuple[Envelope, ...]:  # properties ask in many states that share a mailbox
         return tuple(envelope for link in self._in_order() for envelope in link.content())

@@ -86,7 +86,7 @@ class World:
     def nodes(self, kind: type[N]) -> tuple[N, ...]: ...
     def nodes(self, kind: type[Any] = Node) -> tuple[Any, ...]:
         """Return the nodes of a class, including crashed ones, in the protocol's order."""
-        return tuple(node for node in self.states if isinstance(node, kind))
+        return tuple([node for node in self.states if isinstance(node, kind)])
 
     @overload
     def live(self) -> tuple[Node, ...]: ...

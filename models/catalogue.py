@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from everyway.language.errors import UsageError, did_you_mean
@@ -50,6 +51,8 @@ PLACES: Mapping[str, str] = {
     "load-shedding": "everyway.models.cluster:LoadShedding",
 }
 """Where each model is found: module and class. A model's module is imported only when it is asked for."""
+SUMMARIES = Path(__file__).with_name("summaries.txt")
+"""What ``everyway list`` says of each, without importing them all; ``docs/generate.py summaries`` writes it."""
 
 
 def model(name: str) -> type[Any]:

@@ -11,6 +11,7 @@ import typer
 from everyway.checking import run
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.json_report import exit_code
+from everyway.language import UsageError
 
 from .climb import ClimbOption, ClimbOptions, climbs, run_climb
 from .command import command
@@ -27,6 +28,7 @@ from .options import (
     PictureOptions,
     PropertyOption,
     ReportOptions,
+    SpillOption,
     TestOption,
     TimeOptions,
     limit,
@@ -114,15 +116,7 @@ def check(
             rich_help_panel="Search",
         ),
     ] = None,
-    spill: Annotated[
-        Path | None,
-        typer.Option(
-            help="Keep the states in this folder, for searches that outgrow the memory.",
-            metavar="DIR",
-            show_default=False,
-            rich_help_panel="Search",
-        ),
-    ] = None,
+    spill: SpillOption = None,
     deadlock: DeadlockOption = None,
     climbing: ClimbOptions,
     climb: ClimbOption = False,
@@ -138,27 +132,25 @@ def check(
     """
     refuse_unsavable(pictures)
     refuse_other_pages(page)
-    run_on_several(climbing.on, checkpoint)
+    on = climbing.on
+    run_on_several(on)
+    # With --on mpi the other processes wait for the checks of a climb.
+    ranks = ranks_of_search(checkpoint) if is_started_by_mpi() and on != "mpi" else None
     subject = subject_of(context, model)
     options: Any = {**environment_of(environment), "fairness": fairness or None}
-    on = climbing.on
     is_asked = climb or bool(climbing.within or (on and not on.startswith(SEVERAL)))
-    is_climb = climbs(context, subject, is_asked=is_asked)
-    # With --on mpi the other processes wait for the checks of a climb.
-    ranks = ranks_of_search(climbs=is_climb) if is_started_by_mpi() and on != "mpi" else None
-    if is_climb:
+    if climbs(context, subject, is_asked=is_asked):
+        if ranks is not None:
+            raise UsageError("several processes share a single search: give it bounds, such as --crashes 1.")
         options["properties"] = property or None
         options["deadlock"] = False if property and deadlock is None else deadlock
         return run_climb(context, subject, model, options, climbing, checkpoint, page, report)
+    if max_states is None and not (spill or ranks or on):  # whoever asks for these expects more
+        max_states = DEFAULT_MAX_STATES
     options |= {
         "timing": timing_of(time),
         "search": search,
-        "limits": Limits(
-            max_depth,
-            DEFAULT_MAX_STATES if max_states is None else max_states,
-            max_seconds,
-            memory_of(memory),
-        ),
+        "limits": Limits(max_depth, max_states, max_seconds, memory_of(memory)),
         "engine": engine,
         "symmetry": symmetry,
         "spill": spill,

@@ -17,7 +17,7 @@ from everyway.language.naming import hyphenated, shown
 from everyway.language.node import is_given, survives
 from everyway.language.shared import action_names
 from everyway.language.variables import describe_first
-from everyway.models.catalogue import PLACES, model
+from everyway.models.catalogue import PLACES, SUMMARIES, model
 
 from .parameters import default_instance
 from .terminal import say
@@ -50,14 +50,20 @@ def first_sentence(kind: type) -> str:
     return " ".join(docstring(kind).split("\n\n")[0].split())
 
 
-def print_list(console: Console) -> None:
-    """Print all models of the library, a line each."""
-    rows = []
+def summaries() -> str:
+    """Return a line for each model of the library: its name, and what it is."""
+    lines = []
     for name in PLACES:
         kind = model(name)
         count = len(kind.variants())
         variants = f" ({count} variant{'' if count == 1 else 's'})" if count else ""
-        rows.append((name, first_sentence(kind) + variants))
+        lines.append(f"{name}: {first_sentence(kind)}{variants}\n")
+    return "".join(lines)
+
+
+def print_list(console: Console) -> None:
+    """Print all models of the library, a line each."""
+    rows = [line.partition(": ")[::2] for line in SUMMARIES.read_text(encoding="utf-8").splitlines()]
     _print_rows(console, rows, indent=0, lead_style="bold")
     console.print()
     say(console, "`everyway show MODEL` tells more, `everyway check MODEL` checks one.", "dim")

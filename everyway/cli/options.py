@@ -186,6 +186,15 @@ class TimeOptions:
 
 MaxStatesOption = Annotated[int | None, limit("Most states to visit (default 20,000,000).")]
 MaxSecondsOption = Annotated[float | None, limit("Longest time to search.")]
+SpillOption = Annotated[
+    Path | None,
+    typer.Option(
+        help="Keep the states in this folder, for searches that outgrow the memory.",
+        metavar="DIR",
+        show_default=False,
+        rich_help_panel="Search",
+    ),
+]
 MemoryOption = Annotated[
     str,
     typer.Option(

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import atexit
 import os
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import typer
 
-from everyway.language import EverywayError, UsageError
+from everyway.language import UsageError
+
+from .command import MISUSE
 
 if TYPE_CHECKING:
     from everyway.explorer.large.ranks import Ranks
@@ -30,16 +35,10 @@ def is_started_by_mpi() -> bool:
     return any(name in os.environ for name in STARTED_BY)
 
 
-def run_on_several(on: str, checkpoint: Path | None) -> None:
+def run_on_several(on: str) -> None:
     """If ``--on mpi:N`` asks for processes, start them with the same command, and exit as they do.
 
-    Args:
-        on: what ``--on`` says.
-        checkpoint: the folder in which the search is kept, if it is.
-
-    Raises:
-        UsageError: if that cannot be.
-        EverywayError: if one of them dies.
+    Raises ``UsageError`` if that cannot be.
     """
     if not on.startswith(SEVERAL) or is_started_by_mpi():
         return
@@ -50,32 +49,47 @@ def run_on_several(on: str, checkpoint: Path | None) -> None:
         return
     beside = Path(sys.executable).with_name("mpiexec")
     program = str(beside) if beside.exists() else shutil.which("mpiexec")
-    if program is None:
+    if program is None or find_spec("mpi4py") is None:
         raise UsageError("MPI is not installed: pip install 'everyway[mpi]'.")
     command = [program, "-n", count, sys.executable, "-m", "everyway", *sys.argv[1:]]
-    code = subprocess.run(command, check=False).returncode
-    if code in EXIT_CODES:
-        raise typer.Exit(code)
-    what = "one of the processes died, perhaps for want of memory, and the search ended with it."
-    if checkpoint is None:
-        raise EverywayError(f"{what} With --checkpoint DIR it could go on.")
-    raise EverywayError(f"{what} Go on with it:\neveryway resume {shlex.quote(str(checkpoint))}")
+    # In a session of its own, MPI hears of Ctrl-C only from here, and once: a second one would make it kill them all.
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as started:
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            if signal.getsignal(number) is not signal.SIG_IGN:
+                signal.signal(number, lambda *_: started.terminate())
+    raise typer.Exit(started.returncode if started.returncode in EXIT_CODES else MISUSE)
 
 
-def ranks_of_search(*, climbs: bool) -> Ranks | None:
+def ranks_of_search(checkpoint: Path | None) -> Ranks | None:
     """Return the processes that search together, if MPI has started several.
 
-    Raises ``UsageError`` if the command ``climbs``, as that is no single search.
+    Args:
+        checkpoint: the folder in which the search is kept, if it is.
     """
     from everyway.explorer.large.ranks import Ranks
 
     ranks = Ranks()
     if ranks.count == 1:
         return None
-    if not ranks.is_first:  # what all would say is said once
-        nowhere = os.open(os.devnull, os.O_WRONLY)
-        os.dup2(nowhere, sys.stdout.fileno())
-        os.dup2(nowhere, sys.stderr.fileno())
-    if climbs:
-        raise UsageError("several processes share a single search: give it bounds, such as --crashes 1.")
+    if ranks.is_first:
+        _leave_last_words(checkpoint)
+        return ranks
+    # What all would say is said once, and the first decides what to do about Ctrl-C.
+    for stream in (1, 2):
+        os.dup2(os.open(os.devnull, os.O_WRONLY), stream)
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.SIG_IGN)
     return ranks
+
+
+def _leave_last_words(checkpoint: Path | None) -> None:
+    """Have a shell say what to do if this process is killed, as MPI kills all when one dies."""
+    words = "error: one of the processes died, perhaps for want of memory, and the search ended with it. "
+    if checkpoint is None:
+        words += "With --checkpoint DIR it could go on."
+    else:
+        words += f"Go on with any number of them:\neveryway resume {shlex.quote(str(checkpoint))}"
+    if shell := shutil.which("sh"):
+        command = [shell, "-c", 'read -r goodbye || printf "%s\\n" "$0" >&2', words]
+        witness = subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True)
+        atexit.register(witness.communicate, b"\n")

@@ -22,6 +22,7 @@ from .options import (
     MaxStatesOption,
     MemoryOption,
     ReportOptions,
+    SpillOption,
     ThemeOption,
 )
 from .trust import Resumption
@@ -59,6 +60,7 @@ def resume(
     max_states: MaxStatesOption = None,
     max_seconds: MaxSecondsOption = None,
     memory: MemoryOption = "",
+    spill: SpillOption = None,
     diagram: DiagramOption = None,
     graph: GraphOption = None,
     theme: ThemeOption | None = None,
@@ -83,6 +85,7 @@ def resume(
         "--max-states": max_states,
         "--max-seconds": max_seconds,
         "--memory": memory or None,
+        "--spill": spill and spill.resolve(),
         **pictures,
         "--theme": theme or None,
         "--checkpoint": folder.resolve(),

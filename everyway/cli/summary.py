@@ -44,7 +44,6 @@ def print_report(
         model: the words that name the model on the command line.
         sections: what stands below the verdicts, if that is not what it is for a check.
     """
-    out = console()
     if options.brief:
         from .brief import report_in_brief
 
@@ -53,6 +52,7 @@ def print_report(
     if options.json:
         print_json(as_json(report), ascii_only=options.ascii)
         return
+    out = console()
     ascii_only = options.ascii or not can_show_all(out)
     say(out, subject(report.system), "bold", ascii_only=ascii_only)
     if isinstance(report.system, System):
@@ -174,9 +174,9 @@ def _conditions(report: Report, room: int) -> str:
 
 
 def _print_traces(report: Report, console: Console, ascii_only: bool) -> None:
-    from everyway.counterexamples.terminal import to_terminal
-
     for verdict, names in violations(report):
+        from everyway.counterexamples.terminal import to_terminal
+
         console.print()
         console.rule(style="dim", characters="-" if ascii_only else "─")
         trace = report.trace(verdict)

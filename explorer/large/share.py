@@ -8,6 +8,7 @@ tells each finder which were new; the finders count them.
 from __future__ import annotations
 
 import hashlib
+import math
 from collections.abc import Sequence
 
 import numpy as np
@@ -60,10 +61,14 @@ class Share(LargeStore):
         mine, found, gathered = np.sum(counts, 0).tolist()
         if found > room:
             return False
-        self.make_room(mine)
+        # Shares are nearly equal. If they grew in different rounds, all ranks would wait for each in turn.
+        even = (self.total + gathered + found) // self._ranks.count
+        self.make_room(max(mine, even + 4 * math.isqrt(even) - self.count - self.gathered))
         if self._has_onward:
             self._onward.make_room(1 + (found + gathered) // self._ranks.count, self._memory)
-        for some, places in self._ranks.exchange([(successors.only(places), places) for places in groups]):
+        for some, places in self._ranks.exchange(
+            [(successors.only(places), places.astype(np.int32)) for places in groups]
+        ):
             self._gather(some, places)
         self._spread.append(len(successors.rows))
         return True
@@ -72,9 +77,9 @@ class Share(LargeStore):
         ranks = self._ranks
         for turn, count in enumerate(self._spread):
             fresh = ranks.exchange([places for *_, places in self._gathered[self._of_turn(turn)]])
-            is_new = np.zeros(count, np.int32)
+            is_new = np.zeros(count, np.int8)
             for places in fresh:
-                is_new.put(places, 1)
+                is_new[places] = 1
             counted, new = np.cumsum(is_new, dtype=np.int32), sum(map(len, fresh))
             for among_new, more in ranks.exchange([(counted.take(places), new) for places in fresh]):
                 self.numbers.add(np.add(among_new, self.total - 1, dtype=np.int64))
@@ -136,9 +141,12 @@ def dealt(numbers: Numbers, among: int) -> list[Numbers]:
 
 def merged(places: Sequence[Numbers], *columns: Sequence[Array]) -> list[Array]:
     """Return whole columns, given from each rank some positions and what the columns have there."""
-    order = np.empty(sum(map(len, places)), np.int64)
-    order[np.concatenate(places)] = np.arange(len(order))
-    return [np.concatenate(parts).take(order, 0) for parts in columns]
+    found = [np.empty((sum(map(len, places)), *parts[0].shape[1:]), parts[0].dtype) for parts in columns]
+    for whole, parts in zip(found, columns, strict=True):
+        for at, part in zip(places, parts, strict=True):
+            for line, values in zip(np.atleast_2d(whole.T), np.atleast_2d(part.T), strict=True):
+                line[at] = values  # word by word, as NumPy takes many times as long for rows
+    return found
 
 
 def _hashes(layout: Layout) -> Numbers:

@@ -21,6 +21,8 @@ FOR_A_BLOCK = 16 << 20
 """Bytes left for the work on a block of states."""
 LEAST_BATCH, LARGEST_BATCH = 1 << 14, 1 << 27
 """Number of rows that are gathered before the disk is read: as many as fit, within these bounds."""
+IN_MEMORY = 100_000
+"""The same without a disk, where it only saves processes some meetings."""
 LOW_BITS = 8
 
 
@@ -61,11 +63,12 @@ class Ascending:
         highs = (numbers >> LOW_BITS) + np.array([[0], [1]])
         bounds, is_known = np.full(highs.shape, self.lows.count), highs < self._begins.count
         bounds[is_known] = self._begins.read(highs[is_known])
-        while len(at := np.flatnonzero(bounds[0] < bounds[1])):
-            middle = bounds[:, at].sum(0) // 2
-            is_less = self.lows.read(middle) < numbers[at].astype(np.uint8)
-            bounds[1 - is_less, at] = middle + is_less
-        return np.asarray(bounds[0])
+        sizes = bounds[1] - bounds[0]
+        whose = np.repeat(np.arange(len(numbers)), sizes)
+        at = np.arange(len(whose)) + (bounds[1] - np.cumsum(sizes)).take(whose)
+        is_less = self.lows.read(at) < numbers.astype(np.uint8).take(whose)
+        found: Numbers = bounds[0] + np.bincount(whose[is_less], minlength=len(numbers))
+        return found
 
 
 class LargeStore:
@@ -93,7 +96,7 @@ class LargeStore:
     def batch(self) -> int:
         """How many rows are worth gathering before they are looked up: on a disk, as many as there is memory for."""
         if isinstance(self._rows, RowSet):
-            return 0
+            return min(IN_MEMORY, self.count // 8)
         room = self._memory.left + self._rows.nbytes + self._waiting_bytes - FOR_A_BLOCK
         return min(max(room // (8 * self._rows.column.width + BESIDE_A_ROW), LEAST_BATCH), LARGEST_BATCH)
 
@@ -135,7 +138,7 @@ class LargeStore:
 
     def flush(self, *, are_new: bool = False) -> None:
         """Look up what was gathered, unless it is known to be new, and number the new states."""
-        is_large = self.gathered > LEAST_BATCH and self.batch and not are_new
+        is_large = self.gathered > LEAST_BATCH and isinstance(self._rows, FiledRows) and not are_new
         if isinstance(self._rows, FiledRows):
             self._keep_new(self._rows.look_up(are_new=are_new))
         self._file()

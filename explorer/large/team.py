@@ -33,9 +33,9 @@ from .disk import Disk
 from .ranks import LeftError, Ranks
 from .share import Share, dealt, merged
 
-BLOCKS = 4
-"""Each rank takes so many times the states that one process takes at once, as all wait for each other afterwards."""
-DENSE = 16
+STEPS_AT_ONCE = 1 << 18
+"""Each rank takes about so many steps at once: more than one process does, as all wait for each other afterwards."""
+DENSE = 64
 """Where one state in so many is wanted, reading all of them is quicker than looking for each."""
 TABLES = -1
 """Who is asked, if it is not one of the properties."""
@@ -284,8 +284,10 @@ class TeamSearch(TableSearch):
 
     @property
     def _block_size(self) -> int:
-        alone = super()._block_size
-        return max(alone, min(self.order.passed // BLOCKS, alone * BLOCKS * self._member.ranks.count))
+        each = STEPS_AT_ONCE // self.model.fan_out
+        if self.limits.max_memory is not None:
+            each = min(each, self.limits.max_memory >> 14)  # so that its steps take a small part of that
+        return max(super()._block_size, min(self.order.passed // 8, each * self._member.ranks.count))
 
     def _expand(self, numbers: Numbers, room: float) -> Tally | None:
         self.model.settle()

@@ -103,9 +103,8 @@ class Expander:
     def _from(self, rows: Rows, sources: Sequence[Source], found_by: Numbers | None = None) -> Steps:
         """Return the steps that some sources offer."""
         looks = np.array([source.look for source in sources], np.int64)
-        return Steps(
-            *kernel.steps(self.model, rows, looks, found_by, None if found_by is None else self._sleeps)
-        )
+        (at, after, moves, source), skipped = kernel.steps(self.model, rows, looks, found_by, self._sleeps)
+        return Steps(at, after, moves, source, skipped)
 
     def found_by(self, steps: Steps) -> Numbers:
         """Return for each step the number of its source, by which later steps may sleep; 0 if none do."""

@@ -111,13 +111,14 @@ void everyway_fill(const RowSet *set) { BY_WIDTH(set->words, fill, *set); }
 /* The tables of model.py. */
 
 typedef struct {
-  int32_t part, word, shift;
+  int32_t number, part, word, shift;
   int64_t mask, first;
 } Look;
 
 typedef struct {
   int32_t run, then, put, puts, awaits;
   _Bool is_fault, is_repair, is_cut, writes, may_sleep;
+  _Bool is_skipped[2]; /* Whether its list is only counted, where the source is awake and where it sleeps. */
 } Move;
 
 /* Questions that the model has not answered yet; the same one may be there many times. */
@@ -140,13 +141,13 @@ typedef struct {
 
 #define UNKNOWN INT32_MIN /* Answers are stored with this bit flipped, so that fresh memory says "unknown". */
 
-static int32_t rare_answer(const Tables *tables, const Look *look, int64_t value, int64_t at) {
-  int64_t question = (int64_t)(look - tables->looks) << 32 | value, found = -1;
-  if (look->first < 0) find(*tables->pairs, &question, 1, &found, 1);
+__attribute__((noinline)) static int32_t rare_answer(const Tables *tables, int64_t look, int64_t value, int64_t at) {
+  int64_t question = look << 32 | value, found = -1;
+  if (tables->looks[look].first < 0) find(*tables->pairs, &question, 1, &found, 1);
   if (found >= 0) return tables->of_pairs[found] ^ UNKNOWN;
   Lacking *lacking = tables->lacking;
-  if (lacking->count < lacking->room) lacking->questions[lacking->count++] = question;
-  lacking->rows[at] = 1;
+  if (lacking->count < lacking->room) lacking->questions[lacking->count] = question;
+  lacking->count++, lacking->rows[at] = 1;
   return 0;
 }
 
@@ -154,7 +155,7 @@ static int32_t rare_answer(const Tables *tables, const Look *look, int64_t value
 INLINE int32_t answer(const Tables *tables, const Look *look, const int64_t *row, int64_t at, int64_t words) {
   int64_t value = row[words == 1 ? 0 : look->word] >> look->shift & look->mask;
   int32_t stored = __builtin_expect(look->first >= 0, 1) ? tables->answers[look->first + value] : 0;
-  return __builtin_expect(stored != 0, 1) ? stored ^ UNKNOWN : rare_answer(tables, look, value, at);
+  return __builtin_expect(stored != 0, 1) ? stored ^ UNKNOWN : rare_answer(tables, look->number, value, at);
 }
 
 /* Steps. */
@@ -171,7 +172,25 @@ typedef struct {
   const int64_t *row;
   int64_t at, source;
   _Bool sleeps;
+  int counts; /* What a step that is skipped counts for: 1, or -1 to take it back. */
 } Origin;
+
+/* Return the list of moves that a look leads to, through those that only look further; 0 if there is none. */
+INLINE int32_t list_of(const Tables *tables, const Look *look, const int64_t *row, int64_t at, int64_t words) {
+  int32_t list = answer(tables, look, row, at, words);
+  while (list < 0) list = answer(tables, tables->looks - list, row, at, words);
+  return list;
+}
+
+/* The first of some puts lacks its answer; note what the first put into each other part lacks, too. Else a new
+   broadcast would have all rows rewritten once for each of its channels. */
+static void note_others(const Tables *tables, const int32_t *puts, int32_t count, const int64_t *row, int64_t at) {
+  for (int32_t k = 1; k < count; k++) {
+    int32_t first = 0;
+    while (tables->looks[puts[first]].part != tables->looks[puts[k]].part) first++;
+    if (first == k) answer(tables, tables->looks + puts[k], row, at, tables->words);
+  }
+}
 
 /* Write the row after a move; return whether all answers for it are known. */
 INLINE int make(const Tables *tables, int32_t number, const int64_t *before, int64_t at, int64_t *row, int64_t words) {
@@ -180,13 +199,17 @@ INLINE int make(const Tables *tables, int32_t number, const int64_t *before, int
   for (int32_t k = 0; k < move->puts; k++) {
     const Look *look = tables->looks + tables->puts[move->put + k];
     int64_t lacked = tables->lacking->count, value = answer(tables, look, row, at, words);
-    if (tables->lacking->count > lacked) return 0;
-    row[look->word] = (row[look->word] & ~(look->mask << look->shift)) | value << look->shift;
+    if (tables->lacking->count > lacked) {
+      note_others(tables, tables->puts + move->put + k, move->puts - k, row, at);
+      return 0;
+    }
+    int64_t *word = row + (words == 1 ? 0 : look->word);
+    *word = (*word & ~(look->mask << look->shift)) | value << look->shift;
   }
   return 1;
 }
 
-static void follow_further(const Tables *tables, Steps *steps, Origin from, const int64_t *before, int32_t look);
+static void follow_further(const Tables *tables, Steps *steps, const Origin *from, const int64_t *before, int32_t list);
 
 /* Take every move of a list, and look further until each is done. `row` is room for one row. */
 INLINE void follow(const Tables *restrict tables, Steps *restrict steps, Origin from, const int64_t *before,
@@ -195,54 +218,66 @@ INLINE void follow(const Tables *restrict tables, Steps *restrict steps, Origin 
     const Move *move = tables->moves + number;
     if (!make(tables, number, before, from.at, row, words)) continue;
     if (move->then) {
-      follow_further(tables, steps, from, row, move->then);
+      int32_t next = list_of(tables, tables->looks + move->then, row, from.at, words);
+      if (next) follow_further(tables, steps, &from, row, next);
       continue;
     }
-    /* Every step is written, and overwritten if it is skipped: a branch would be mispredicted all the time. */
-    int64_t at = steps->count < steps->room ? steps->count : steps->room, is_skipped = 0;
-    if (steps->skipped) {
-      int is_same = is_equal(row, from.row, words);
-      is_skipped = (from.sleeps & move->may_sleep) | (is_same & !move->writes);
-      steps->skipped[number] += is_skipped;
-      steps->busy[from.at] |= is_skipped & !is_same;
+    int is_same = is_equal(row, from.row, words);
+    if (steps->skipped && ((from.sleeps & move->may_sleep) | (is_same & !move->writes))) {
+      steps->skipped[number] += from.counts;
+      steps->busy[from.at] |= !is_same;
+    } else if (steps->count++ < steps->room) {
+      int64_t at = steps->count - 1;
+      copy(steps->rows + at * words, row, words);
+      steps->at[at] = from.at, steps->moves[at] = number, steps->sources[at] = from.source;
     }
-    copy(steps->rows + at * words, row, words);
-    steps->at[at] = from.at, steps->moves[at] = number, steps->sources[at] = from.source;
-    steps->count += !is_skipped;
   }
 }
 
-static void follow_further(const Tables *tables, Steps *steps, Origin from, const int64_t *before, int32_t look) {
+static void follow_further(const Tables *tables, Steps *steps, const Origin *from, const int64_t *before, int32_t list) {
   int64_t row[tables->words];
-  int32_t list = -look;
-  while (list < 0) list = answer(tables, tables->looks - list, before, from.at, tables->words);
-  if (list) BY_WIDTH(tables->words, follow, tables, steps, from, before, list, row);
+  BY_WIDTH(tables->words, follow, tables, steps, *from, before, list, row);
+}
+
+/* Take the lists of moves that the sources offer in a state. Most are only counted, where `asleep` is given. */
+INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin from, const int32_t *lists,
+                 int64_t sources, const _Bool *asleep, int64_t *after, int64_t words) {
+  _Bool is_busy = 0;
+  for (from.source = 0; from.source < sources; from.source++) {
+    int32_t list = lists[from.source];
+    if (!list) continue;
+    from.sleeps = asleep && asleep[from.source];
+    if (asleep && tables->moves[list].is_skipped[from.sleeps]) {
+      steps->skipped[list] += from.counts;
+      is_busy |= !tables->moves[list].is_skipped[0];
+    } else {
+      follow(tables, steps, from, from.row, list, after, words);
+    }
+  }
+  if (is_busy) steps->busy[from.at] = 1;
 }
 
 INLINE void expand(const Tables *restrict tables, Steps *restrict steps, const int64_t *rows, int64_t count,
                    const int64_t *looks, int64_t sources, const uint16_t *by, const _Bool *sleeps, int64_t words) {
   int64_t after[words];
-  struct { int32_t source, list; } offers[sources + 1];
+  int32_t lists[sources + 1];
   for (int64_t at = 0; at < count; at++) {
-    const int64_t *row = rows + at * words;
-    int64_t offered = 0;
-    for (int64_t source = 0; source < sources; source++) {
-      int32_t list = answer(tables, tables->looks + looks[source], row, at, words);
-      while (list < 0) list = answer(tables, tables->looks - list, row, at, words);
-      offers[offered].source = source, offers[offered].list = list;
-      offered += list != 0;
-    }
-    for (int64_t k = 0; k < offered; k++) {
-      Origin from = {row, at, offers[k].source, sleeps && sleeps[by[at] * sources + offers[k].source]};
-      follow(tables, steps, from, row, offers[k].list, after, words);
+    const int64_t *row = rows + at * words, written = steps->count;
+    const _Bool *asleep = by ? sleeps + by[at] * sources : 0;
+    for (int64_t source = 0; source < sources; source++)
+      lists[source] = list_of(tables, tables->looks + looks[source], row, at, words);
+    take(tables, steps, (Origin){.row = row, .at = at, .counts = 1}, lists, sources, asleep, after, words);
+    if (__builtin_expect(tables->lacking->rows[at], 0)) {
+      if (by) take(tables, steps, (Origin){.row = row, .at = at, .counts = -1}, lists, sources, asleep, after, words);
+      steps->count = written;
     }
   }
 }
 
-/* Write all steps that some sources, each given by its look, offer in some states.
+/* Write all steps that some sources, each given by its look, offer in some states; none of a state that lacks answers.
 
    `sleeps` has a line for each way to find a state, which is `by` for each of these, and there whether each source
-   sleeps. It is null if none does. */
+   sleeps. `by` is null if no step is skipped. */
 void everyway_steps(const Tables *tables, const int64_t *rows, int64_t count, Steps *steps, const int64_t *looks,
                     int64_t sources, const uint16_t *by, const _Bool *sleeps) {
   BY_WIDTH(tables->words, expand, tables, steps, rows, count, looks, sources, by, sleeps);
@@ -317,20 +352,17 @@ void everyway_keys(const Sight *sights, int64_t seen, int64_t *restrict keys, in
 
 /* Searches on several processes. */
 
-/* Write the owner of each row, one of `among`. `hashes` has a hash for each value of each byte of a row. */
-void everyway_owners(const int64_t *rows, int64_t count, int64_t words, const int64_t *hashes, int64_t among,
-                     uint16_t *owners) {
-  for (int64_t at = 0; at < count; at++) {
-    int64_t sum = 0;
-    for (int64_t word = 0; word < words; word++)
-      for (int byte = 0; byte < 8; byte++)
-        sum ^= hashes[(8 * word + byte) * 256 + (rows[at * words + word] >> 8 * byte & 255)];
-    owners[at] = (hash_of(&sum, 1) >> 32) * among >> 32;
-  }
-}
+/* Write the positions of some rows in the order of their owners, and into `ends`, all 0, where those of each end.
 
-/* Write the positions of some items in the order of their owners, and into `ends`, all 0, where those of each end. */
-void everyway_group(const uint16_t *owners, int64_t count, int64_t among, int64_t *ends, int32_t *positions) {
+   `hashes` has a hash for each value of each byte of a row; `owners` is room for the owner of each row. */
+void everyway_by_owner(const uint8_t *rows, int64_t count, int64_t words, const int64_t *hashes, int64_t among,
+                       uint16_t *owners, int64_t *ends, int64_t *positions) {
+  for (int64_t at = 0; at < count; at++) {
+    uint64_t sum = 0;
+    for (const int64_t *of_word = hashes; of_word < hashes + words * 8 * 256; of_word += 8 * 256)
+      for (int byte = 0; byte < 8; byte++) sum ^= of_word[byte * 256 + *rows++];
+    owners[at] = (sum * 0x9E3779B97F4A7C15u >> 32) * among >> 32;
+  }
   for (int64_t at = 0; at < count; at++) ends[owners[at]]++;
   for (int64_t owner = 0, begin = 0; owner < among; owner++) {
     int64_t size = ends[owner];

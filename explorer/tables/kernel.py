@@ -124,7 +124,7 @@ class Skipped(NamedTuple):
 
 def steps(
     model: Model, rows: Rows, looks: Numbers, by: Numbers | None = None, sleeps: Mask | None = None
-) -> tuple[Numbers, Rows, Numbers, Numbers, Skipped | None]:
+) -> tuple[list[Array], Skipped | None]:
     """Return the steps that some looks lead to.
 
     Args:
@@ -132,35 +132,49 @@ def steps(
         rows: the states.
         looks: one for each source.
         by: for each state a line of ``sleeps``, as ``uint16``; None if no step may be skipped.
-        sleeps: which sources sleep, if any do.
+        sleeps: in each line which sources sleep.
 
     Returns as columns the position of the state before each step, the row after it, its move, and the position of its
     source; and the steps that are skipped.
 
     Raises ``OutgrownError`` if an answer that is new has no room in a row.
     """
-    rows = np.ascontiguousarray(rows)
-    if by is not None and sleeps is not None and by.max(initial=0) >= len(sleeps):  # it may come from a file
-        raise IndexError("a state was found by a source that there is not")
+    if by is not None and sleeps is not None and by.max(initial=0) >= len(sleeps):
+        raise IndexError("a state was found by a source that there is not")  # it may come from a file
+    columns, skipped, lacking = _known_steps(model, np.ascontiguousarray(rows), looks, by, sleeps)
+    found = [columns]
+    while len(lacking):  # one answer leads to the next question, mostly in few of the states
+        (at, *others), more, left = _known_steps(
+            model, rows[lacking], looks, None if by is None else by[lacking], sleeps
+        )
+        found.append([lacking.take(at), *others])
+        if skipped is not None and more is not None:
+            more.moves[: len(skipped.moves)] += skipped.moves
+            skipped.busy[lacking] = more.busy
+            skipped = Skipped(more.moves, skipped.busy)
+        lacking = lacking[left]
+    if len(found) > 1:
+        columns = [np.concatenate(column) for column in zip(*found, strict=True)]
+        order = np.argsort(columns[0], kind="stable")
+        columns = [column.take(order, 0) for column in columns]
+    return columns, skipped
+
+
+def _known_steps(
+    model: Model, rows: Rows, looks: Numbers, by: Numbers | None, sleeps: Mask | None
+) -> tuple[list[Array], Skipped | None, Numbers]:
+    """Return the same of the states that lack no answer, and the positions of the others."""
     while True:
         room = model.fan_out * len(rows) + 64
-        at, moves, sources = np.empty((3, room + 1), np.int64)
-        after = np.empty((room + 1, model.layout.words), np.int64)
-        skipped = None
+        at, moves, sources = np.empty((3, room), np.int64)
+        columns, skipped = [at, np.empty((room, model.layout.words), np.int64), moves, sources], None
         if by is not None:
             skipped = Skipped(np.zeros(model.moves.count, np.int64), np.zeros(len(rows), np.bool_))
-        made = _struct(room, 0, at, after, moves, sources, *(skipped or (None, None)))
-        lacking = rows[_tried(_library.everyway_steps, model, rows, made, looks, len(looks), by, sleeps)]
-        count = made[1]
-        if count > room:
-            model.fan_out = 1 + count // len(rows)
-        elif not len(lacking):
-            return at[:count], after[:count], moves[:count], sources[:count], skipped
-        nowhere = _struct(0, 0, at, after, moves, sources, None, None)
-        while len(lacking):  # one answer leads to the next question, mostly in few of the states
-            lacking = lacking[
-                _tried(_library.everyway_steps, model, lacking, nowhere, looks, len(looks), None, None)
-            ]
+        made = _struct(room, 0, *columns, *(skipped or (None, None)))
+        lacking = _tried(_library.everyway_steps, model, rows, made, looks, len(looks), by, sleeps)
+        if (count := made[1]) <= room:
+            return [column[:count] for column in columns], skipped, lacking
+        model.fan_out = 1 + count // len(rows)
 
 
 def sort(model: Model, rows: Rows, keys: Numbers, swaps: Numbers) -> tuple[Rows, Mask]:
@@ -216,8 +230,8 @@ def keys(sights: Sequence[Sight], count: int, columns: int) -> tuple[Rows, list[
 
 def by_owner(rows: Rows, hashes: Numbers, among: int) -> list[Numbers]:
     """Return for each of so many owners the positions of its rows, given a hash for each value of each byte."""
-    owners, positions = np.empty(len(rows), np.uint16), np.empty(len(rows), np.int32)
+    owners, positions = np.empty(len(rows), np.uint16), np.empty(len(rows), np.int64)
     ends = np.zeros(among, np.int64)
-    _call(_library.everyway_owners, np.ascontiguousarray(rows), *rows.shape, hashes, among, owners)
-    _call(_library.everyway_group, owners, len(rows), among, ends, positions)
+    rows = np.ascontiguousarray(rows, "<i8")
+    _call(_library.everyway_by_owner, rows, *rows.shape, hashes, among, owners, ends, positions)
     return np.split(positions, ends[:-1])

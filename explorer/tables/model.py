@@ -19,7 +19,7 @@ from .states import Growing, RowSet
 
 BITS = 63
 """Bits of a word that are used for parts; the sign is not."""
-MOST_ROOM = 1 << 22
+MOST_ROOM = 1 << 20
 """For so many pairs of a look and a value of one part there is room at most; with more, most pairs never come up."""
 SPARSE = -1
 """Where the answers to a look at a sparse part begin."""
@@ -28,6 +28,7 @@ FLIPPED = -(1 << 31)
 
 LOOK = np.dtype(
     [
+        ("number", np.int32),
         ("part", np.int32),
         ("word", np.int32),  # where the part lies in a row
         ("shift", np.int32),
@@ -49,6 +50,8 @@ MOVE = np.dtype(
         ("is_cut", np.bool_),
         ("writes", np.bool_),  # whether it writes a variable, be it the value that was there
         ("may_sleep", np.bool_),  # whether it changes the node that acts, or sends nothing
+        ("is_idle", np.bool_),  # whether it is a whole step, alone in its list, and changes nothing
+        ("sleeps_alone", np.bool_),  # the same, but it may sleep; the kernel skips both without making them
     ],
     align=True,
 )
@@ -364,10 +367,15 @@ class Model:
         word, shift, mask, words = self.layout
         if len(self.parts) > len(mask) or (mask + 1 < [len(part.values) for part in self.parts]).any():
             raise OutgrownError
-        if parts := self._looked_at[self.looks.count :]:
+        if (first := self.looks.count) < len(self._asks):
+            parts = np.array(self._looked_at[first:])
             new = np.zeros(len(parts), LOOK)
-            new["part"], new["first"] = parts, self._firsts[self.looks.count :]
-            new["word"], new["shift"], new["mask"] = (one.take(new["part"]) for one in (word, shift, mask))
+            new["number"], new["part"], new["first"] = (
+                first + np.arange(len(parts)),
+                parts,
+                self._firsts[first:],
+            )
+            new["word"], new["shift"], new["mask"] = word[parts], shift[parts], mask[parts]
             self.looks.add(new)
         if (first := self.deltas.count) < len(self.made):
             known = self._differences.count if first else 0
@@ -387,16 +395,15 @@ class Model:
         for number in range(self.moves.count, len(self.made)):
             action, changes, puts, then, awaits, is_cut = self.made[number]
             own = [(number, part, after - before) for part, before, after in changes if after != before]
-            records.append(
-                (
-                    *(self._runs[number], then, self.puts.count + len(all_puts), len(puts), awaits),
-                    getattr(action, "is_fault", False),
-                    getattr(action, "is_repair", False),
-                    is_cut,
-                    bool(getattr(action, "writes", ())),
-                    not is_cut and bool(own or not puts),
-                )
-            )
+            run, put = self._runs[number], self.puts.count + len(all_puts)
+            if action is None:
+                flags = (False,) * 7
+            else:
+                is_fault, is_repair = getattr(action, "is_fault", False), getattr(action, "is_repair", False)
+                writes, may_sleep = bool(getattr(action, "writes", ())), not is_cut and bool(own or not puts)
+                is_simple = may_sleep and run == 1 and not writes
+                flags = is_fault, is_repair, is_cut, writes, may_sleep, is_simple and not own, is_simple
+            records.append((run, then, put, len(puts), awaits, *flags))
             all_puts += puts
             differences += own
         self.moves.add(np.array(records, MOVE))

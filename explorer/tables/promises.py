@@ -24,7 +24,7 @@ from .kernel import Numbers, Rows, Sight
 from .model import Layout, Model, Rewriting
 from .protocol import ProtocolTables, attribute
 from .states import Growing, RowSet, distinct
-from .symmetry import WORDING, WORDS, NotSymmetricError
+from .symmetry import WORDING, WORDS, NotSymmetricError, Symmetry
 
 PREMISE, FOUND, RAISED = 1, 2, 4
 """What a property says: its premise is true; it is broken, or for a goal reached; it raises an exception."""
@@ -38,6 +38,9 @@ MOVE = 2
 
 Cases = Sequence[Rows]
 """What a property is asked about, as columns: states; or of steps the states before, those after, and the moves."""
+About = tuple[Sequence[Any], Any, bool]
+"""One of them as worlds and an action, and whether nodes have swapped names there. Such a state may not be reachable,
+so if the property raises, that is only an answer."""
 
 
 def only(cases: Cases, places: Numbers) -> Cases:
@@ -96,8 +99,7 @@ class _Question:
         self.shown: Sights = []
         self.elsewhere: dict[tuple[int, bool], Sights] = {}
         """The same after nodes have swapped names, by these names; see ``Promises._shown_under``."""
-        self.channels = self.noted = 0
-        """How many channels there were, and how many reads its recorder had, when they were last looked at."""
+        self.channels = 0
         self.forget()
 
     def forget(self) -> None:
@@ -121,6 +123,9 @@ class _Question:
             seen: states or steps, each with what is seen of them.
         """
         while True:
+            places = zip(self.shown, self._places, strict=True)
+            if any(len(one.classes) > mask + 1 for (_, _, one), (_, _, mask) in places):
+                self._widen()
             found = [keys for shown, cases in seen if (keys := self._keys(model, shown, cases)) is not None]
             if len(found) == len(seen):
                 return found[0] if len(found) == 1 else np.concatenate(found)
@@ -139,10 +144,6 @@ class _Question:
         for sight, (_, _, seen) in ((sights[at], shown[at]) for at in lacking):
             values = sight.rows[:, sight.word] >> sight.shift & sight.mask
             seen.look(list(set(values[sight.codes.take(values) < 0].tolist())))
-        if any(
-            len(seen.classes) > mask + 1 for (*_, seen), (*_, mask) in zip(shown, self._places, strict=True)
-        ):
-            self._widen()
         return None
 
     def known(self, rows: Rows) -> Numbers:
@@ -164,6 +165,8 @@ class Promises:
     def __init__(self, tables: ProtocolTables) -> None:
         self._tables = tables
         self._questions: dict[Property, _Question] = {}
+        self._shown: dict[Hashable, _Shown] = {}
+        """What is seen of parts is the same for all properties that read the same."""
         self.ask_elsewhere: Callable[[Property, Cases], None] | None = None
         """Where several processes search together: has them share out some questions, and all ``learn`` the answers."""
 
@@ -194,11 +197,12 @@ class Promises:
         lacking = (found < 0).nonzero()[0]
         keys = keys.take(lacking, 0)
         while len(lacking):
-            unlike = lacking.take(distinct(keys)[1])
+            unlike = distinct(keys)[1]
             if self.ask_elsewhere is None or alone:
-                self._ask(question, only(cases, unlike[:ASKED_AT_ONCE]))
+                unlike = unlike[:ASKED_AT_ONCE]
+                self._ask(question, only(cases, lacking[unlike]), keys[unlike])
             else:
-                self.ask_elsewhere(prop, only(cases, unlike))
+                self.ask_elsewhere(prop, only(cases, lacking[unlike]))
             found[lacking] = said = question.known(keys := self._keys(question, only(cases, lacking)))
             lacking, keys = lacking[said < 0], keys[said < 0]
         return found
@@ -228,72 +232,72 @@ class Promises:
             self._cover(question)
         return bool(new)
 
-    def _ask(self, question: _Question, cases: Cases) -> None:
-        """Ask a property about some states or steps, and keep what it says.
+    def _ask(self, question: _Question, cases: Cases, keys: Rows) -> None:
+        """Ask a property about some states or steps that look different, given their keys, and keep what it says."""
+        worlds = zip(*map(self._tables.shown_worlds, cases[:MOVE]), strict=True)
+        moves = cases[MOVE][:, 0].tolist() if len(cases) > MOVE else [0] * len(keys)
+        about = [
+            (some, self._tables.model.actions[move], False) for some, move in zip(worlds, moves, strict=True)
+        ]
+        if self._tables.symmetry is not None:
+            self._ask_under_all_names(question, cases, about, self._tables.symmetry)
+        elif (answers := self._asked(question, about)) is not None:
+            question.learn(keys, answers)
 
-        Where states stand for others, it must say the same under all names. So it is asked about those that come of
-        swapping names, too; but only once about all that look alike to it, as ever.
+    def _ask_under_all_names(
+        self, question: _Question, cases: Cases, about: Sequence[About], symmetry: Symmetry
+    ) -> None:
+        """Ask a property about states that stand for others, and about those that come of swapping names in them.
+
+        It must say the same of all. As ever, it is asked only once about all that look alike to it.
         """
-        model, symmetry, is_of_steps = self._tables.model, self._tables.symmetry, len(cases) > 1
-        turns = [(SAME, False, np.arange(len(cases[0])))]
-        if symmetry is not None:
-            for names, asked in symmetry.turns(len(cases[0])):
-                # An action's messages are once in the order in which they were sent, and once in that of the new names.
-                turns += [(names, in_order, asked) for in_order in (False, True)[: 1 + is_of_steps]]
-        keys = question.keys(
-            model,
-            *(
-                (self._shown_under(question, names, in_order), only(cases, asked))
-                for names, in_order, asked in turns
-            ),
-        )
+        turns = [(SAME, False, np.arange(len(about)))]
+        for names, asked in symmetry.turns(len(about)):
+            # An action's messages are once in the order in which they were sent, and once in that of the new names.
+            turns += [(names, in_order, asked) for in_order in (False, True)[: len(cases)]]
+        seen = [
+            (self._shown_under(question, names, in_order), only(cases, asked))
+            for names, in_order, asked in turns
+        ]
+        keys = question.keys(self._tables.model, *seen)
         turn = np.repeat(np.arange(len(turns)), [len(asked) for _, _, asked in turns])
         place = np.concatenate([asked for _, _, asked in turns])
         lacking = np.flatnonzero(question.known(keys) < 0)
         lacking = lacking[distinct(keys[lacking])[1]]
-        about, numbers = [], [model.layout.unpacked(rows) for rows in cases[:MOVE]]
-        for number, at in zip(turn[lacking].tolist(), place[lacking].tolist(), strict=True):
-            worlds = [self._tables.shown_world(side[at]) for side in numbers]
-            action = model.actions[cases[MOVE].item(at)] if is_of_steps else None
-            names, in_order, _ = turns[number]
-            if symmetry is not None and names is not SAME:
-                worlds = [symmetry.parts_renamed(world, names) for world in worlds]
-                action = None if action is None else symmetry.action_renamed(action, names, in_order=in_order)
-            about.append((worlds, action, names is not SAME))
-        answers = self._asked(question, about)
-        if len(answers) < len(about):
+
+        def renamed(number: int, at: int) -> About:
+            (names, in_order, _), (worlds, action, _) = turns[number], about[at]
+            if names is SAME:
+                return about[at]
+            action = None if action is None else symmetry.action_renamed(action, names, in_order=in_order)
+            return [symmetry.parts_renamed(world, names) for world in worlds], action, True
+
+        answers = self._asked(question, list(map(renamed, turn[lacking].tolist(), place[lacking].tolist())))
+        if answers is None:
             return
-        question.learn(keys[lacking], np.array(answers, np.int8))
+        question.learn(keys[lacking], answers)
         said = question.known(keys)
-        wrong = np.flatnonzero(said != said[place])
-        if len(wrong):
+        if len(wrong := np.flatnonzero(said != said[place])):
             who = enumerated(list(turns[turn[wrong[0]]][0]))
             raise NotSymmetricError(f"'{question.prop.name}' tells {who} apart")
 
-    def _asked(self, question: _Question, about: Sequence[tuple[list[Any], Any, bool]]) -> list[int]:
-        """Return what a property says of some states or steps; less if it reads what it never read before.
-
-        Some of them may not be there, as nodes have swapped names: if it raises about these, that is only an answer.
-        """
-        answers, reads, said = list[int](), question.recorder.reads, partial(self._said, question.prop)
-        for worlds, action, is_elsewhere in about:
-            try:
-                bits = question.recorder.ask(said, worlds, action)
-            except ModelError:
-                if not is_elsewhere:
+    def _asked(self, question: _Question, about: Sequence[About]) -> Numbers | None:
+        """Return what a property says of some states or steps; None if it reads what it never read before."""
+        answers, recorder, said = list[int](), question.recorder, _saying(question.prop)
+        known = len(recorder.reads)
+        with self._tables.time_limit:
+            for worlds, action, is_renamed in about:
+                try:
+                    answers.append(recorder.ask(said, worlds, action))
+                except ModelError:
+                    if not is_renamed:  # it raises the same from the line of the user's own code
+                        plain = [world.world() if isinstance(world, Parts) else world for world in worlds]
+                        said(*plain, *([] if action is None else [action]))
+                        raise
+                    answers.append(RAISED)
+                if len(recorder.reads) > known and not recorder.reads.keys() <= question.reads.keys():
                     break
-                bits = RAISED
-            if len(reads) > question.noted:
-                question.noted = len(reads)
-                if self._note(question, list(reads)):
-                    return []
-            answers.append(bits)
-        else:
-            return answers
-        # It raises the same from the line of the user's own code.
-        plain = [world.world() if isinstance(world, Parts) else world for world in worlds]
-        self._said(question.prop, *plain, *([] if action is None else [action]))
-        return []
+        return None if self._note(question, list(recorder.reads)) else np.array(answers, np.int8)
 
     def _shown_under(self, question: _Question, names: Mapping[str, str], in_order: bool) -> Sights:
         """Return what a question's reads are of, after nodes have swapped names, in terms of the parts before."""
@@ -308,7 +312,9 @@ class Promises:
                 if side != MOVE:
                     before, under = symmetry.part_renamed(part, names)
                     values = model.parts[before].values
-                found.append((side, before, _Shown(values, _through(under, shown.read), shown.classes)))
+                if (key := (shown, id(names), in_order and side == MOVE)) not in self._shown:
+                    self._shown[key] = _Shown(values, _through(under, shown.read), shown.classes)
+                found.append((side, before, self._shown[key]))
         return question.elsewhere[id(names), in_order]
 
     def _cover(self, question: _Question) -> None:
@@ -316,26 +322,29 @@ class Promises:
         model = self._tables.model
         question.shown, question.elsewhere = [], {}
         for read in question.reads:
-            if read.part == "action":
-                question.shown.append((MOVE, 0, _Shown(model.actions, attribute(read.field))))
-            else:
-                question.shown += [
-                    (read.world, part, _Shown(model.parts[part].values, seen))
-                    for part, seen in self._tables.shown(read)
-                ]
+            side = MOVE if read.part == "action" else read.world
+            for part, seen in [(0, attribute(read.field))] if side == MOVE else self._tables.shown(read):
+                if (key := (read._replace(world=0), part)) not in self._shown:
+                    self._shown[key] = _Shown(
+                        model.actions if side == MOVE else model.parts[part].values, seen
+                    )
+                question.shown.append((side, part, self._shown[key]))
         question.forget()
 
-    def _said(self, prop: Property, *arguments: Any) -> int:
-        """Return what a property says of a state, or of a step: the states around it, and the action between them."""
-        if len(arguments) > 1:
-            before, after, action = arguments
-            arguments = before, action, after
-        with self._tables.time_limit:
-            if prop.kind in (PropertyKind.POSSIBLE, PropertyKind.RECOVERABLE, PropertyKind.ATOM):
-                return FOUND if prop.judge(*arguments) is None else 0
-            if not prop.is_premise_met(*arguments):
-                return 0
-            return PREMISE | (FOUND if prop.judge(*arguments) is not None else 0)
+
+def _saying(prop: Property) -> Callable[..., int]:
+    """Return what tells what a property says of a state; or of a step, given the states around it and the action."""
+    if prop.kind in (PropertyKind.POSSIBLE, PropertyKind.RECOVERABLE, PropertyKind.ATOM):
+        return lambda world: FOUND if prop.judge(world) is None else 0
+
+    def said(*arguments: Any) -> int:
+        if not prop.is_premise_met(*arguments):
+            return 0
+        return PREMISE if prop.judge(*arguments) is None else PREMISE | FOUND
+
+    if prop.kind is PropertyKind.EVERY_STEP:
+        return lambda before, after, action: said(before, action, after)
+    return said
 
 
 def _through(under: Callable[[Any], Any], read: Callable[[Any], Hashable]) -> Callable[[Any], Hashable]:

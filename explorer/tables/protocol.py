@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
+from itertools import repeat
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -606,23 +607,33 @@ class ProtocolTables:
 
     def world(self, row: Rows) -> World:
         """Return the world of a row."""
-        return self.shown_world(self.model.layout.unpacked(row[None])[0]).world()
+        return self.shown_worlds(row[None])[0].world()
 
-    def shown_world(self, numbers: Sequence[int]) -> Parts:
-        """Return a world to ask properties about, given the numbers of its parts."""
-        parts = self.model.parts
-        held = [parts[part].values[numbers[part]] for part in self.nodes]
-        return Parts(
-            self.system.roster,
-            tuple([one.state for one in held]),
-            tuple([one.is_up for one in held]),
-            partial(self._in_flight, numbers),
-            parts[self.partition].values[numbers[self.partition]],
-            parts[self.left].values[numbers[self.left]],
-            tuple([parts[part].values[numbers[part]] for part in self.observers]),
-            parts[self.start].values[numbers[self.start]],
-            tuple([parts[part].values[numbers[part]] for part in self.cells]),
+    def shown_worlds(self, rows: Rows) -> list[Parts]:
+        """Return worlds to ask properties about."""
+        numbers = self.model.layout.unpacked(rows)
+        columns = list(zip(*numbers, strict=True))
+
+        def values(part: int) -> list[Any]:
+            return list(map(self.model.parts[part].values.__getitem__, columns[part]))
+
+        def side_by_side(parts: Sequence[Iterable[Any]]) -> Iterator[tuple[Any, ...]]:
+            return zip(*parts, strict=True) if parts else repeat(())
+
+        nodes = [values(part) for part in self.nodes]
+        made = map(
+            Parts,
+            repeat(self.system.roster),
+            side_by_side([[value.state for value in node] for node in nodes]),
+            side_by_side([[value.is_up for value in node] for node in nodes]),
+            [partial(self._in_flight, some) for some in numbers],
+            values(self.partition),
+            values(self.left),
+            side_by_side([values(part) for part in self.observers]),
+            values(self.start),
+            side_by_side([values(part) for part in self.cells]),
         )
+        return list(made)
 
     def _in_flight(self, numbers: Sequence[int]) -> tuple[Mailbox, ...]:
         boxes: list[list[tuple[int, int, int]]] = [[] for _ in self.names]

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol
 
 import numpy as np
 
-from everyway.explorer.memory import Allowance
+from everyway.explorer.memory import Allowance, give_back
 
 from . import kernel
 from .kernel import Array, Mask, Numbers, Rows
@@ -173,6 +173,8 @@ class RowSet:
 
     def _fill_slots(self, size: int) -> None:
         self.slots = np.zeros(size, np.uint32)  # the old ones are freed before these are touched
+        if size > 16 * AT_ONCE:
+            give_back()
         kernel.fill(self)
 
 

@@ -303,8 +303,9 @@ class Symmetry:
             if isinstance(answer, Unread):
                 back = {new: old for old, new in orders[key].items()}
                 raise _MoreToReadError(self._cell_under(answer.place, back))
+        summaries = {key: summary(answer, SAME) for key, answer in answers.items()}
         for key, names, there in swaps:
-            if summary(answers[there], SAME) != summary(answers[key], names):
+            if summaries[there] != summary(answers[key], names):
                 raise NotSymmetricError(complaint(enumerated(list(names))))
         # If all names were tried, none of them needs to be tried again.
         tried = itertools.islice(answers, 1 if self._are_questions_sampled else None)
@@ -333,6 +334,8 @@ class Symmetry:
     def _summary(self, outcomes: Sequence[Outcome], names: Mapping[str, str]) -> Hashable:
         """Return what matters of an answer under other names: not the order in which steps are offered, as names may
         decide it."""
+        if not outcomes:  # as most are
+            return ()
 
         def under(value: Any) -> int:
             return id(self._aliases.of(value, names))
@@ -356,13 +359,13 @@ class Symmetry:
         """Return what a step puts into the mailboxes: in a queue the order of sending matters."""
         system = self._tables.system
         queues: dict[str, tuple[int, ...]] = {}
-        others: Counter[int] = Counter()
+        others = []
         for envelope in action.sent:
             if system.network_between(*envelope.ends).is_ordered:
                 queues[envelope.to] = (*queues.get(envelope.to, ()), under(envelope))
             else:
-                others[under(envelope)] += 1
-        return frozenset(queues.values()), frozenset(others.items())
+                others.append(under(envelope))
+        return frozenset(queues.values()), tuple(sorted(others))
 
     def _event_in_order(self, event: Event) -> Event:
         action = self._in_order(event.action)

@@ -466,14 +466,14 @@ def test_a_search_that_had_not_begun_can_be_resumed_or_replaced(tmp_path):
 
 @pytest.mark.slow
 def test_a_full_disk_leaves_the_checkpoint_before(kept, monkeypatch):
-    whole, before, save = uninterrupted(), newest(kept), np.save
+    whole, before, save = uninterrupted(), newest(kept), checkpoint._write_array
 
-    def save_a_part(file, array):
-        save(file, array[: len(array) // 2])
+    def save_a_part(file, count, read):
+        save(file, count // 2, read)
         raise OSError(errno.ENOSPC, "No space left on device")
 
     with monkeypatch.context() as full:
-        full.setattr(checkpoint.np, "save", save_a_part)
+        full.setattr(checkpoint, "_write_array", save_a_part)
         full.setattr(Checkpoints, "is_due", True)
         went_on = commit(kept, resumes=True)
     assert text(went_on) == whole
