@@ -1,10 +1,11 @@
 """Large searches: in memory, on disk with a quarter of that memory, and on several processes, side by side.
 
-python benchmarks/large.py gray-lamport --managers 9 --no-symmetry
+python benchmarks/large.py gray-lamport --managers 10 --no-symmetry --rounds 3
 """
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import subprocess
@@ -12,14 +13,14 @@ import sys
 import tempfile
 import time
 from collections.abc import Sequence
+from statistics import median
 
 from attrs import frozen
 from rich.console import Console
 from rich.table import Table
 
-RANKS = (2, 4)
-PROGRAM = 100 << 20
-"""What the program takes by itself, in bytes."""
+LEAST_MEMORY = 160 << 20
+"""Bytes that a process is allowed in any case, as Python, MPI and the model's answers take most of these."""
 
 
 @frozen
@@ -52,28 +53,45 @@ def searched(words: Sequence[str]) -> Run:
     return Run(time.monotonic() - begun, usage.ru_utime + usage.ru_stime, usage.ru_maxrss * scale, counts)
 
 
-def main() -> None:
-    """Search in each way, see that all count the same, and print what it took."""
-    words = sys.argv[1:] or ["gray-lamport", "--managers", "9", "--no-symmetry"]
+def one_round(words: Sequence[str]) -> dict[str, Run]:
+    """Search once in each way."""
     runs = {"in memory": searched(words)}
-    with tempfile.TemporaryDirectory() as folder:
-        quarter = PROGRAM + max(0, runs["in memory"].peak - PROGRAM) // 4 >> 20
-        spilled = [*words, "--spill", folder, "--memory", f"{quarter}M"]
-        runs[f"on disk, {quarter} MiB"] = searched(spilled)
-    for ranks in RANKS:
+    for ranks in (2, 4):
         runs[f"{ranks} processes"] = searched([*words, "--on", f"mpi:{ranks}"])
-    if len({run.counts for run in runs.values()}) > 1:
-        sys.exit(f"they count differently: { {name: run.counts for name, run in runs.items()} }")
-    states, transitions, _ = runs["in memory"].counts
-    table = Table(
-        "",
-        "seconds",
-        "CPU seconds",
-        "largest process, MiB",
-        title=f"{states:,} states, {transitions:,} transitions",
-    )
-    for name, run in runs.items():
-        table.add_row(name, f"{run.seconds:.1f}", f"{run.cpu:.1f}", f"{run.peak >> 20:,}")
+    with tempfile.TemporaryDirectory(
+        dir="."
+    ) as folder:  # the system's folder for such files may be in memory
+        for name, ranks in (("on disk", 1), ("2 on disk", 2)):
+            memory = max(runs["in memory"].peak // 4 // ranks, LEAST_MEMORY)
+            runs[name] = searched(
+                [*words, "--spill", folder, "--memory", str(memory), "--on", f"mpi:{ranks}"]
+            )
+    return runs
+
+
+def main() -> None:
+    """Search in each way, see that all count the same, and print the medians of what it took."""
+    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0], allow_abbrev=False)
+    parser.add_argument("--rounds", type=int, default=1, help="how often; other words are for everyway check")
+    options, words = parser.parse_known_args()
+    words = words or ["gray-lamport", "--managers", "9", "--no-symmetry"]
+    rounds = [one_round(words) for _ in range(options.rounds)]
+    counts = {run.counts: name for runs in rounds for name, run in runs.items()}
+    if len(counts) > 1:
+        sys.exit(f"they count differently: {counts}")
+    [(states, transitions, depth)] = counts
+    title = f"{states:,} states, {transitions:,} transitions, depth {depth}"
+    table = Table("", "seconds", "ratio", "CPU s", "largest, MiB", "ratio", title=title, box=None)
+    for name in rounds[0]:
+        times = [runs[name].seconds / runs["in memory"].seconds for runs in rounds]
+        table.add_row(
+            name,
+            f"{median(runs[name].seconds for runs in rounds):.1f}",
+            f"{median(times):.2f} ({min(times):.2f}-{max(times):.2f})",
+            f"{median(runs[name].cpu for runs in rounds):.1f}",
+            f"{median(runs[name].peak for runs in rounds) / 2**20:,.0f}",
+            f"{median(runs[name].peak / runs['in memory'].peak for runs in rounds):.2f}",
+        )
     Console().print(table)
 
 

@@ -21,7 +21,7 @@ from math import exp, log
 from pathlib import Path
 from statistics import median
 
-from attrs import frozen
+from attrs import evolve, frozen
 from rich.console import Console
 from rich.table import Table
 
@@ -46,6 +46,16 @@ SUITE: Mapping[str, str] = {
     "gray-lamport": "gray-lamport --managers 8 --no-symmetry",
 }
 """What is measured, and the words that follow ``everyway check``; without any bounds it would make many checks."""
+WITHOUT_SKIPS = (
+    "import os; os.environ['OPENBLAS_NUM_THREADS'] = '1'; from everyway.explorer.tables import worker; "
+    "worker.SKIPS = False; from everyway.cli import main; main()"
+)
+SWITCHED = {
+    "reference": {"options": ("--engine", "reference")},
+    "no-symmetry": {"options": ("--no-symmetry",)},
+    "no-skips": {"program": ("-c", WITHOUT_SKIPS)},
+}
+"""This version with something switched off."""
 
 
 @frozen
@@ -68,6 +78,7 @@ class Version:
     folder: Path
     options: tuple[str, ...] = ()
     """What ``check`` needs so that it does all in one thread."""
+    program: tuple[str, ...] = ("-m", "everyway")
 
     @classmethod
     def installed(cls, commit: str, place: Path) -> Version:
@@ -89,8 +100,7 @@ class Version:
         command = [
             sys.executable,
             "-P",
-            "-m",
-            "everyway",
+            *self.program,
             "check",
             *words.split(),
             "--json",
@@ -176,14 +186,19 @@ def show(found: Mapping[str, list[list[Run]]], versions: Sequence[Version]) -> N
 def main() -> None:
     """Run the suite."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument("--against", default="", help="a commit to compare with")
+    parser.add_argument(
+        "--against", default="", help=f"a commit to compare with, or one of {', '.join(SWITCHED)}"
+    )
     parser.add_argument("--rounds", type=int, default=3, help="how often each check runs (default 3)")
     parser.add_argument("--only", nargs="*", default=[], choices=list(SUITE), help="only these checks")
     parser.add_argument("--limit", type=int, default=300, help="CPU seconds at which a check is given up")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as place:
-        commits = ["", options.against] if options.against else [""]
-        versions = [Version.installed(commit, Path(place)) for commit in commits]
+        versions = [Version.installed("", Path(place))]
+        if options.against in SWITCHED:
+            versions.append(evolve(versions[0], name=options.against, **SWITCHED[options.against]))
+        elif options.against:
+            versions.append(Version.installed(options.against, Path(place)))
         show(measured(versions, options.rounds, options.only, options.limit), versions)
 
 

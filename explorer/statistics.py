@@ -61,6 +61,8 @@ class Statistics:
     """Memory for the states, in bytes, if the engine knows."""
     peak: int = field(default=0, eq=False)
     """Peak memory of the process, in bytes."""
+    processes: int = field(default=1, eq=False)
+    """How many processes searched together."""
     alike: str = field(default="", eq=False)
     """The interchangeable nodes, as text, if symmetry reduction was used."""
     sample: str = field(default="", eq=False)

@@ -155,7 +155,11 @@ def check(
         "symmetry": symmetry,
         "spill": spill,
     }
-    asked = check_of(subject, property, deadlock, options)
+    asked, request = check_of(subject, property, deadlock, options), request_of(context)
+    if spill is not None:
+        request["spill"] = str(spill.resolve())
+    if ranks is not None and not on:  # so that it has the same limits if it goes on without MPI
+        request["words"] = [*request["words"], "--on", f"{SEVERAL}1"]
     with interruptible() as heeding:
         with progress(is_wanted=not report.quiet) as shower:
             found = run(
@@ -163,7 +167,7 @@ def check(
                 on_progress=heeding(shower),
                 checkpoints=checkpoint,
                 resumes=context.obj is not None,
-                request=request_of(context),
+                request=request,
                 ranks=ranks,
             )
         if found.stopped_by == "decided":

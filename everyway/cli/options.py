@@ -184,7 +184,9 @@ class TimeOptions:
 
 # How to search.
 
-MaxStatesOption = Annotated[int | None, limit("Most states to visit (default 20,000,000).")]
+MaxStatesOption = Annotated[
+    int | None, limit("Most states to visit (default 20,000,000; none with --spill or MPI).")
+]
 MaxSecondsOption = Annotated[float | None, limit("Longest time to search.")]
 SpillOption = Annotated[
     Path | None,

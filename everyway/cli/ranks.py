@@ -26,13 +26,17 @@ EXIT_CODES = (0, 1, 2, 3, 130)
 """Those of a check that ended by itself."""
 SEVERAL = "mpi:"
 """What ``--on`` begins with if so many processes are to be started for one search."""
-STARTED_BY = ("PMI_SIZE", "OMPI_COMM_WORLD_SIZE", "PMIX_RANK")
-"""What MPICH and its kin, Open MPI and Slurm tell the processes that they start."""
+SIZES = ("PMI_SIZE", "OMPI_COMM_WORLD_SIZE")
+"""Where MPICH and its kin, Slurm, and Open MPI tell their processes how many they are. PMIx does not."""
 
 
 def is_started_by_mpi() -> bool:
-    """Return whether MPI has started this process; it may be the only one."""
-    return any(name in os.environ for name in STARTED_BY)
+    """Return whether MPI has started this process, and perhaps others with it."""
+    return _are_several() or "PMIX_RANK" in os.environ
+
+
+def _are_several() -> bool:
+    return any(os.environ.get(name, "1") != "1" for name in SIZES)
 
 
 def run_on_several(on: str) -> None:
@@ -54,7 +58,8 @@ def run_on_several(on: str) -> None:
     command = [program, "-n", count, sys.executable, "-m", "everyway", *sys.argv[1:]]
     # In a session of its own, MPI hears of Ctrl-C only from here, and once: a second one would make it kill them all.
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as started:
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        _if_killed('kill "$0"', str(started.pid))
+        for number in (signal.SIGINT, signal.SIGTERM):
             if signal.getsignal(number) is not signal.SIG_IGN:
                 signal.signal(number, lambda *_: started.terminate())
     raise typer.Exit(started.returncode if started.returncode in EXIT_CODES else MISUSE)
@@ -69,6 +74,11 @@ def ranks_of_search(checkpoint: Path | None) -> Ranks | None:
     from everyway.explorer.large.ranks import Ranks
 
     ranks = Ranks()
+    if ranks.count == 1 and _are_several():
+        raise UsageError(
+            "the processes cannot find each other: mpi4py uses another MPI than the one that started them. Start them "
+            "with the mpiexec beside everyway, or 'pip uninstall mpich' to use the system's."
+        )
     if ranks.count == 1:
         return None
     if ranks.is_first:
@@ -83,13 +93,18 @@ def ranks_of_search(checkpoint: Path | None) -> Ranks | None:
 
 
 def _leave_last_words(checkpoint: Path | None) -> None:
-    """Have a shell say what to do if this process is killed, as MPI kills all when one dies."""
-    words = "error: one of the processes died, perhaps for want of memory, and the search ended with it. "
+    """Say what to do if this process is killed, as MPI kills all when one dies."""
+    words = "error: a process died, perhaps for want of memory, and the search with it.\n"
     if checkpoint is None:
         words += "With --checkpoint DIR it could go on."
     else:
-        words += f"Go on with any number of them:\neveryway resume {shlex.quote(str(checkpoint))}"
+        words += f"Go on with any number of processes:\neveryway resume {shlex.quote(str(checkpoint))}"
+    _if_killed('printf "%s\\n" "$0" >&2', words)
+
+
+def _if_killed(script: str, argument: str) -> None:
+    """Have a shell run a script if this process ends without saying goodbye."""
     if shell := shutil.which("sh"):
-        command = [shell, "-c", 'read -r goodbye || printf "%s\\n" "$0" >&2', words]
+        command = [shell, "-c", f"read -r goodbye || {script}", argument]
         witness = subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True)
         atexit.register(witness.communicate, b"\n")

@@ -21,8 +21,10 @@ from .options import (
     MaxSecondsOption,
     MaxStatesOption,
     MemoryOption,
+    PageOption,
     ReportOptions,
     SpillOption,
+    TestOption,
     ThemeOption,
 )
 from .trust import Resumption
@@ -36,7 +38,7 @@ from .trust import Resumption
         "everyway resume kept/ my_model.py:MyProtocol",
     ],
     notes=[
-        "Options replace those that the check was started with; what is checked, and how deep, remains. Pictures "
+        "Options replace those that the check was started with; what is checked, and how deep, remains. Files "
         "are saved if they are asked for here.",
         "To go on with a model that is not of the library is to run its code. Name it, or you are asked whether to "
         "run the file that the folder names.",
@@ -64,6 +66,8 @@ def resume(
     diagram: DiagramOption = None,
     graph: GraphOption = None,
     theme: ThemeOption | None = None,
+    page: PageOption = None,
+    as_test: TestOption = None,
     report: ReportOptions,
 ) -> None:
     """Go on with a check that was kept by --checkpoint, whether it was interrupted, killed or stopped by a limit.
@@ -75,10 +79,17 @@ def resume(
     words = list(request.get("words", []))
     if not words:
         raise UsageError(f"the check in {folder} was not started from the command line; go on with it there.")
-    pictures = {"--diagram": diagram, "--graph": graph}
-    for option, picture in pictures.items():
-        if picture is None and words != (words := _without(words, option)):
-            typer.echo(f"{option} must be given again, or that picture is not saved.", err=True)
+    files = {"--diagram": diagram, "--graph": graph, "--report": page, "--as-test": as_test}
+    for option, file in files.items():
+        if file is None and words != (words := _without(words, option)):
+            typer.echo(f"{option} must be given again, or that file is not saved.", err=True)
+    if spill is None and request.get("spill"):
+        spill = Path(request["spill"])
+        if not spill.is_dir():  # none is made that only the checkpoint names
+            raise UsageError(
+                f"the states were kept in {spill}, which is gone; name a folder for them by --spill."
+            )
+    words = _without(words, "--spill")
     values = {
         "--within": within or None,
         "--on": on or None,
@@ -86,7 +97,7 @@ def resume(
         "--max-seconds": max_seconds,
         "--memory": memory or None,
         "--spill": spill and spill.resolve(),
-        **pictures,
+        **files,
         "--theme": theme or None,
         "--checkpoint": folder.resolve(),
     }

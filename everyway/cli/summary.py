@@ -206,7 +206,9 @@ def _visited(report: Report) -> Iterator[str]:
     if statistics.memory and statistics.states > MANY_STATES:
         held = format_size(statistics.memory)
         each = f"{statistics.memory / statistics.states:,.1f} bytes each"
-        yield f"{held} for the states, {each}; {format_size(statistics.peak)} at most in all"
+        kept = "the states on disk" if report.check.spill else f"{held} for the states, {each}"
+        where = f"the first of {statistics.processes} processes" if statistics.processes > 1 else "all"
+        yield f"{kept}; {format_size(statistics.peak)} at most in {where}"
     if statistics.alike:
         yield f"states that differ only in the names of {statistics.alike} count as one"
         if statistics.sample:
@@ -234,7 +236,11 @@ def _coverage(report: Report) -> Iterator[str]:
         if report.growth:
             yield str(report.growth)
         raised = {"max_states": "--max-states", "max_seconds": "--max-seconds", "max_memory": "--memory"}
-        if report.stopped_by in raised:
+        if report.stopped_by == "max_disk":
+            yield "make room there, or name another disk by --spill, to see more"
+        elif report.stopped_by == "max_memory" and report.check.search == "bfs" and not report.check.spill:
+            yield "raise --memory to see more, or keep the states on disk: --spill DIR"
+        elif report.stopped_by in raised:
             yield f"raise {raised[report.stopped_by]} to see more"
         elif report.statistics.cut:
             yield "raise --max-depth to see more"

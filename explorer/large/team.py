@@ -110,6 +110,7 @@ class Member:
             self.worker = Worker(check.system, check.properties, TimeLimit(), symmetry=symmetry)
             for start in check.system.initial():
                 self.worker.tables.numbers_of(start)
+        self.worker.model.memory = self.memory
         disk = Disk(check.spill, checkpoints, ranks.count) if check.spill else None
         self.share = Share(ranks, layout, self.memory, has_onward=bool(self.worker.tables.late), disk=disk)
 
@@ -271,7 +272,7 @@ class TeamSearch(TableSearch):
     def __init__(self, ranks: Ranks, check: Check, **options: Any) -> None:
         self._member = Member(ranks, check)
         super().__init__(check.system, check.properties, store=self._team_store, **options)
-        self.memory = self._member.memory
+        self.memory, self.statistics.processes = self._member.memory, ranks.count
 
     def _team_store(self, *_: Any, **__: Any) -> TeamStore:
         self._member.worker = self.worker
@@ -285,8 +286,6 @@ class TeamSearch(TableSearch):
     @property
     def _block_size(self) -> int:
         each = STEPS_AT_ONCE // self.model.fan_out
-        if self.limits.max_memory is not None:
-            each = min(each, self.limits.max_memory >> 14)  # so that its steps take a small part of that
         return max(super()._block_size, min(self.order.passed // 8, each * self._member.ranks.count))
 
     def _expand(self, numbers: Numbers, room: float) -> Tally | None:

@@ -46,8 +46,8 @@ FOLDERS = ("a", "b")
 CONTENTS = "contents.json"
 """What a checkpoint says of itself, with the digests of its arrays; without it, it does not count."""
 LOCK = "lock"
-EVERY = 120.0
-"""Seconds between two checkpoints."""
+SOONEST, EVERY = 10.0, 120.0
+"""Seconds between two checkpoints: as long as the search has taken, within these bounds."""
 SHARE = 20
 """Writing them takes at most a twentieth of the time."""
 COLUMNS: tuple[Column, ...] = ("rows", "parents", "found_by", "onward")
@@ -167,7 +167,7 @@ class Checkpoints:
 
     Args:
         folder: the folder; it is made if there is none.
-        every: how many seconds to search between two checkpoints.
+        every: how many seconds to search between two checkpoints, once it has gone on for a while.
         request: how the check was asked for, in the words of whoever did; given back by ``requested``.
     """
 
@@ -241,7 +241,8 @@ class Checkpoints:
         else:
             self._newest, self._failure = self._next.name, ""
         took = time.monotonic() - begun
-        self._due = time.monotonic() + max(self.every, SHARE * took)
+        pause = min(max(begun - search.started, SOONEST), self.every)
+        self._due = time.monotonic() + max(pause, SHARE * took)
 
     @property
     def _next(self) -> Path:

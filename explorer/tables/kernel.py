@@ -30,6 +30,10 @@ Mask: TypeAlias = Array
 
 MOST_LACKING = 1 << 14
 """Number of answers that may be lacking, the same one many times, before the model is asked for them."""
+MOST_FAN_OUT = 32
+"""For more steps out of each state there is only room once it is known that they are there."""
+FEW_STEPS, COPIES = 1 << 14, 4
+"""For more steps than these, memory is claimed: for so many copies, which are made on their way into the store."""
 
 
 def _loaded() -> ctypes.CDLL:
@@ -164,17 +168,19 @@ def _known_steps(
     model: Model, rows: Rows, looks: Numbers, by: Numbers | None, sleeps: Mask | None
 ) -> tuple[list[Array], Skipped | None, Numbers]:
     """Return the same of the states that lack no answer, and the positions of the others."""
+    room = model.fan_out * len(rows) + 64
     while True:
-        room = model.fan_out * len(rows) + 64
         at, moves, sources = np.empty((3, room), np.int64)
         columns, skipped = [at, np.empty((room, model.layout.words), np.int64), moves, sources], None
         if by is not None:
             skipped = Skipped(np.zeros(model.moves.count, np.int64), np.zeros(len(rows), np.bool_))
         made = _struct(room, 0, *columns, *(skipped or (None, None)))
         lacking = _tried(_library.everyway_steps, model, rows, made, looks, len(looks), by, sleeps)
-        if (count := made[1]) <= room:
+        if (count := made[1]) > FEW_STEPS:
+            model.memory.claim(count * COPIES * 8 * (3 + model.layout.words))
+        if count <= room:
             return [column[:count] for column in columns], skipped, lacking
-        model.fan_out = 1 + count // len(rows)
+        room, model.fan_out = count, min(1 + count // len(rows), MOST_FAN_OUT)
 
 
 def sort(model: Model, rows: Rows, keys: Numbers, swaps: Numbers) -> tuple[Rows, Mask]:

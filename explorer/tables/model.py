@@ -14,13 +14,17 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from everyway.explorer.memory import Allowance
+
 from .kernel import Numbers, Rows
-from .states import Growing, RowSet
+from .states import Growing, RowSet, stretches
 
 BITS = 63
 """Bits of a word that are used for parts; the sign is not."""
 MOST_ROOM = 1 << 20
 """For so many pairs of a look and a value of one part there is room at most; with more, most pairs never come up."""
+ASKED_AT_ONCE, BYTES_OF_AN_ANSWER = 256, 1 << 10
+"""After so many questions it is seen whether there is memory for as many answers again."""
 SPARSE = -1
 """Where the answers to a look at a sparse part begin."""
 FLIPPED = -(1 << 31)
@@ -208,6 +212,7 @@ class Model:
         """Every question, in order, with how many states were visited then. ``replay`` makes the same tables of it."""
         self.ask_elsewhere: Callable[[list[Question]], None] | None = None
         """Where several processes need the same tables: has them all ask some questions, this one too."""
+        self.memory = Allowance()
         self.fan_out = 4
         """For so many steps out of each state there is room from the start, as nothing is done twice then."""
         self.made = [Move()]
@@ -312,7 +317,9 @@ class Model:
         if self.ask_elsewhere is not None:
             self.ask_elsewhere(questions)
         else:
-            self.replay([(*question, self.now) for question in questions])
+            for some in stretches(len(questions), ASKED_AT_ONCE):
+                self.replay([(*question, self.now) for question in questions[some]])
+                self.memory.claim((some.stop - some.start) * BYTES_OF_AN_ANSWER)
         self.settle()
 
     def journaled(self, do: Callable[[int], object]) -> Callable[..., None]:

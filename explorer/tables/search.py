@@ -17,7 +17,7 @@ import numpy as np
 
 from everyway.explorer.growth import Growth, growing_part
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import DiskFullError
+from everyway.explorer.memory import DiskFullError, give_back
 from everyway.explorer.searching import BoundedSearch, explain
 from everyway.explorer.time_limit import Ended, ProgressCallback
 from everyway.explorer.verdict import Path, Verdict, Visit
@@ -42,6 +42,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 FIRST_BLOCK, LARGEST_BLOCK = 1 << 8, 1 << 13
 """Number of states expanded at once: as many as were before, within these bounds."""
+LEAST_BLOCK = 32
+"""Where there is no room for the steps of a block, fewer states are tried, down to these."""
 LOOPS_FROM, LOOPS_EVERY = 1_000, 8
 """Loops are looked for at this number of states, and again whenever there are this many times as many."""
 
@@ -101,6 +103,9 @@ class TableSearch(BoundedSearch):
         )
         self.tables, self.model, self.symmetry = worker.tables, worker.model, worker.symmetry
         self._width, self._block, self._new_store, self._checkpoints = width, block, store, checkpoints
+        self.model.memory = self.memory
+        self._fits = math.inf
+        """How many states there is thought to be memory to expand at once."""
         self._verdicts: tuple[Verdict, ...] | None = None
         self._forget()
 
@@ -177,7 +182,17 @@ class TableSearch(BoundedSearch):
             self._close(self.order)
             return
         most = math.inf if self.limits.max_states is None else self.limits.max_states
-        if not self._advance(numbers, most - self.store.count - self.store.gathered):
+        numbers, self._fits = numbers[: int(min(self._fits, len(numbers)))], 1.1 * self._fits
+        try:
+            has_room = self._advance(numbers, most - self.store.count - self.store.gathered)
+        except MemoryError:
+            if len(numbers) <= LEAST_BLOCK:
+                raise
+            self._fits = len(numbers) // 4
+            self._take_over()
+            give_back()
+            return
+        if not has_room:
             self._take_over()
             self._fill(numbers[:LARGEST_BLOCK], max(0, int(most) - self.store.count))
         if self.order.is_waiting or self.store.gathered >= self.store.batch:

@@ -27,7 +27,7 @@ from .states import Successors
 from .symmetry import symmetry_of
 
 SKIPS = True
-"""Whether steps that sleep or change nothing are only counted; ``benchmarks/tricks.py`` measures what that is worth."""
+"""Whether steps that sleep or change nothing are only counted; ``docs/engine.md`` says what that is worth."""
 
 
 @define(eq=False)

@@ -89,9 +89,27 @@ def test_pictures_are_saved_only_if_they_are_asked_for_again(everyway, tmp_path)
     picture.write_text("mine")
     done = everyway("resume", folder, STATES, 1000)
     assert (done.exit_code, picture.read_text()) == (1, "mine")
-    assert done.stderr == "--diagram must be given again, or that picture is not saved.\n"
+    assert done.stderr == "--diagram must be given again, or that file is not saved.\n"
     assert everyway("resume", folder, STATES, 1000, "--diagram", other).exit_code == 1
     assert other.exists()
+
+
+@pytest.mark.parametrize(("option", "name"), [("--report", "run.html"), ("--as-test", "test_it.py")])
+def test_no_file_is_written_that_only_the_folder_names(everyway, tmp_path, option, name):
+    file, folder = tmp_path / name, tmp_path / "kept"
+    everyway("check", "2pc", "--crashes", 1, STATES, 5, option, file, "--checkpoint", folder)
+    file.unlink(missing_ok=True)
+    assert everyway("resume", folder, STATES, 1000).exit_code == 1
+    assert not file.exists()
+
+
+def test_a_search_in_memory_goes_on_on_disk_and_stays_there(everyway, tmp_path):
+    folder, disk = tmp_path / "kept", tmp_path / "states"
+    everyway("check", "gray-lamport", "--managers", 4, STATES, 50, "--json", "--checkpoint", folder)
+    assert states(everyway("resume", folder, STATES, 100, "--spill", disk)) == 100
+    assert states(everyway("resume", folder, STATES, 1000)) == 166
+    disk.rmdir()
+    assert "name a folder for them by --spill" in everyway.complaint("resume", folder)
 
 
 def test_a_climb_goes_on_as_a_climb(everyway, tmp_path):

@@ -9,6 +9,7 @@ from everyway import Limits, Message, Node, Outcome, Protocol, always, check, ch
 from everyway.explorer import memory
 from everyway.explorer.tables import deciding
 from everyway.models.duel import Duel
+from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 @frozen
@@ -86,3 +87,15 @@ def test_a_promise_over_time_that_would_not_fit_is_unknown_and_the_rest_is_decid
     assert text == [("holds", ""), ("unknown", needed), ("unknown", needed), ("holds", ""), ("holds", "")]
     assert report.outcome is Outcome.UNKNOWN
     assert report.is_complete
+
+
+def test_what_is_trapped_is_found_without_memory_for_the_steps(monkeypatch):
+    def trapped():
+        return [set(verdict.trapped) for verdict in check(TwoPhaseCommit(), crashes=1, losses=1).verdicts]
+
+    expected = trapped()
+    monkeypatch.setattr(deciding, "LARGEST_BLOCK", 7)
+    monkeypatch.setattr(memory.Allowance, "allows", lambda allowance, more: False)
+    monkeypatch.setattr(memory.Allowance, "claim", lambda allowance, more: None)
+    assert any(expected)
+    assert trapped() == expected

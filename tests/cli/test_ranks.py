@@ -1,0 +1,89 @@
+"""``everyway check`` on several processes: what is said, and what happens when one fails."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+pytest.importorskip("mpi4py")
+pytestmark = pytest.mark.slow
+
+MODEL = """
+import os, signal
+from attrs import frozen
+from everyway import Node, Protocol, always, choice, volatile
+from everyway.explorer.tables.checkpoint import Checkpoints
+
+Checkpoints.is_due = True
+MISHAP = os.environ.get("MISHAP") if os.environ.get("PMI_RANK") == "1" else None
+if MISHAP == "cannot start":
+    raise OSError("not on this machine")
+
+
+@frozen
+class Counter(Node):
+    count: int = volatile(0)
+
+    @choice
+    def count_on(self):
+        if self.count == 6 and MISHAP == "dies":
+            os.kill(os.getpid(), signal.SIGKILL)
+        if self.count == 6 and MISHAP == "raises":
+            raise ValueError("six")
+        if self.count < 9:
+            return self.become(count=self.count + 1)
+
+
+class Counters(Protocol):
+    def nodes(self):
+        return {name: Counter() for name in "ABC"}
+
+    def promises(self):
+        return [always(lambda world: world["A"].count < 10, name="small")]
+"""
+
+
+@pytest.fixture
+def run(tmp_path):
+    (tmp_path / "counters.py").write_text(MODEL)
+
+    def run(words):
+        command = [sys.executable, "-m", "everyway", *words.split()]
+        return subprocess.run(command, capture_output=True, text=True, cwd=tmp_path, timeout=120, check=False)
+
+    return run
+
+
+def test_everything_is_said_once(run):
+    alone, together = run("check 2pc --crashes 1"), run("check 2pc --crashes 1 --on mpi:2")
+    assert together.returncode == alone.returncode == 1
+    assert together.stdout.startswith(alone.stdout.partition("visited")[0].partition("what broke it")[0])
+    refused = run("check 2pc --on mpi:2")
+    assert (refused.returncode, refused.stderr.count("give it bounds")) == (2, 1)
+
+
+def test_after_one_has_died_any_number_go_on(run, monkeypatch):
+    monkeypatch.setenv("MISHAP", "dies")
+    died = run("check counters.py --crashes 0 --on mpi:2 --checkpoint kept")
+    assert died.returncode == 2
+    assert "a process died" in died.stderr
+    assert "everyway resume kept" in died.stderr
+    monkeypatch.delenv("MISHAP")
+    for words, states in (
+        ("mpi:1 --max-states 1", 84),
+        ("mpi:3 --max-states 500", 500),
+        ("mpi:2 --max-states 5000", 1000),
+    ):
+        report = json.loads(run(f"resume kept counters.py --json --on {words}").stdout)
+        assert report["statistics"]["states"] == states
+    assert (report["outcome"], report["statistics"]["transitions"]) == ("holds", 2700)
+
+
+@pytest.mark.parametrize(
+    ("mishap", "said"), [("raises", "ValueError: six"), ("cannot start", "has ended too soon")]
+)
+def test_a_failure_of_one_is_told_by_the_first(run, monkeypatch, mishap, said):
+    monkeypatch.setenv("MISHAP", mishap)
+    failed = run("check counters.py --crashes 0 --on mpi:2")
+    assert (failed.returncode, failed.stderr.count(said)) == (2, 1)
