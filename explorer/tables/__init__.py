@@ -1,12 +1,15 @@
-"""The table engine: states as rows of integers, and answers of the model as tables. Start with ``model.py``.
+"""The table engine: states as rows of integers, and answers of the model as tables. ``docs/engine.md`` explains it.
 
-``model.py`` holds what is known of a model: parts, looks at them, moves, and how a row is laid out. ``protocol.py``
-says which looks and moves a protocol has under its faults, ``shared.py`` those of a model with shared variables.
-``expansion.py`` finds the steps out of many states at once; ``observing.py`` has what observers remember of them, and
-``rounds.py`` where late timeouts fire although something still happens. ``promises.py`` has what properties say,
-``symmetry.py`` which rows stand for others, and ``states.py`` is the set of states. The loops that run for every state
-are in ``kernel.c``. ``search.py`` goes through all states with these, ``beam.py`` through a sample, ``walks.py`` at
-random; ``deciding.py`` gives the verdicts, and ``checkpoint.py`` keeps a search on disk. Large searches have their
-states on disk (``spill.py``) or on several processes (``ranks.py``). ``docs/engine.md`` explains how it works, and why
-it is right.
+What is known of a model:
+    ``model.py`` has parts, looks at them, moves, and the layout of rows; start there. ``protocol.py`` says which looks
+    and moves a protocol has under its faults, ``shared.py`` those of a model with shared variables.
+
+The work on a block of states:
+    ``worker.py`` does it. ``expansion.py`` finds the steps, with ``observing.py`` for observers and ``rounds.py`` for
+    late timeouts. ``symmetry.py`` finds the rows that stand for others, ``promises.py`` what properties say. The loops
+    that run for every state are in ``kernel.c``.
+
+The search:
+    ``search.py`` takes block after block in some ``order.py``, and keeps what is new in ``states.py``. ``deciding.py``
+    gives the verdicts, and ``checkpoint.py`` keeps a search on disk. ``walks.py`` goes at random instead.
 """

@@ -107,7 +107,7 @@ def _tried(function: Any, model: Model, rows: Rows, *arguments: Any) -> Numbers:
     questions, lacks = np.empty(MOST_LACKING, np.int64), np.zeros(len(rows), np.bool_)
     lacking = _struct(MOST_LACKING, 0, questions, lacks)
     tables = _struct(
-        *(model.looks.items, model.moves.items, model.puts.items, model.answers, model.deltas.items),
+        *(model.looks.items, model.moves.items, model.puts.items, model.answers.items, model.deltas.items),
         *(model.layout.words, _set(model.pairs), model.of_pairs.items, lacking),
     )
     _call(function, tables, rows, len(rows), *arguments)

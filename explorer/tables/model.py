@@ -21,14 +21,14 @@ from .states import Growing, RowSet, stretches
 
 BITS = 63
 """Bits of a word that are used for parts; the sign is not."""
-MOST_ROOM = 1 << 20
+MOST_ROOM = 1 << 18
 """For so many pairs of a look and a value of one part there is room at most; with more, most pairs never come up."""
 ASKED_AT_ONCE, BYTES_OF_AN_ANSWER = 256, 1 << 10
 """After so many questions it is seen whether there is memory for as many answers again."""
 SPARSE = -1
 """Where the answers to a look at a sparse part begin."""
 FLIPPED = -(1 << 31)
-"""The bit that is flipped in answers that are stored, so that 0 is none: memory that is never written takes no room."""
+"""The bit that is flipped in answers that are stored, so that 0 stands for none yet."""
 
 LOOK = np.dtype(
     [
@@ -224,7 +224,6 @@ class Model:
         self._looked_at, self._firsts = [0], [0]
         self._journaled: list[Callable[[int], object]] = []
         self._sets: weakref.WeakSet[RowSet] = weakref.WeakSet()
-        self._used = 0
         self._is_settled = False
 
         # What the kernel reads; ``settle`` brings it up to date.
@@ -233,7 +232,7 @@ class Model:
         """What each move adds to a row."""
         self._differences = Growing(np.int64, 3)
         """The same in any layout: a move, a part, and what is added to its number."""
-        self.answers = np.zeros(1 << 12, np.int32)
+        self.answers = Growing(np.int32)
         self.pairs, self.of_pairs = RowSet(1), Growing(np.int32)
         """The questions about sparse parts that have an answer, and these answers."""
         self._new_pairs: dict[int, int] = {}
@@ -261,22 +260,19 @@ class Model:
     def _make_room(self, part: Part) -> None:
         """See that there is room for an answer to every look at a part, for each of its values."""
         first, looks, values = part.room
-        old = self.answers[first : first + looks * values].reshape(looks, values)
+        old = self.answers.read(slice(first, first + looks * values)).reshape(looks, values)
         more_looks = looks if len(part.looks) <= looks else max(4, 2 * looks)
         more_values = values if len(part.values) <= values else max(4, 2 * values, len(part.values))
-        begin, size = self._used, more_looks * more_values
+        begin, size = self.answers.count, more_looks * more_values
         if size > MOST_ROOM:
             look, value = np.nonzero(old)
             pairs = np.array(part.looks, np.int64)[look] << 32 | value
             self._new_pairs.update(zip(pairs.tolist(), old[look, value].tolist(), strict=True))
             part.is_sparse, part.room = True, (SPARSE, 0, 0)
         else:
-            if begin + size > len(self.answers):
-                grown = np.zeros(max(2 * len(self.answers), begin + size), np.int32)
-                grown[:begin] = self.answers[:begin]
-                self.answers = grown
-            self.answers[begin : begin + size].reshape(more_looks, more_values)[:looks, :values] = old
-            self._used += size
+            new = np.zeros((more_looks, more_values), np.int32)
+            new[:looks, :values] = old
+            self.answers.add(new.ravel())
             part.room = (begin, more_looks, more_values)
         for line, number in enumerate(part.looks):
             self._firsts[number] = part.room[0] + line * part.room[2]
@@ -343,7 +339,7 @@ class Model:
                 if self._firsts[what] == SPARSE:
                     self._new_pairs[what << 32 | about] = answer
                 else:
-                    self.answers[self._firsts[what] + about] = answer
+                    self.answers.items[self._firsts[what] + about] = answer
             self.journal.append((what, about, self.now))
 
     # Rows.

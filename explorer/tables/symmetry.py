@@ -32,7 +32,7 @@ from everyway.language.world import World
 
 from . import kernel
 from .kernel import Numbers, Rows
-from .states import Growing, distinct
+from .states import NONE, Growing, distinct
 
 if TYPE_CHECKING:
     from .protocol import ProtocolTables
@@ -519,10 +519,17 @@ class Symmetry:
         for part, held in enumerate(self._model.parts):
             if part == len(self._shown):
                 self._shown.append(Growing(np.int64, nodes))
-            shown = self._shown[part]
-            if new := held.values[shown.count :]:
-                shown.add(np.array([self._views(part, column, new) for column in range(nodes)]).T)
-            found += shown.read(self._model.layout.column(rows, part))
+            shown, values = self._shown[part], self._model.layout.column(rows, part)
+            if shown.count < len(held.values):
+                shown.add(np.full((len(held.values) - shown.count, nodes), NONE))
+            views = shown.read(values)
+            if new := list(set(values[views[:, 0] == NONE].tolist())):
+                for column in range(nodes):
+                    shown.items[new, column] = self._views(
+                        part, column, [held.values[value] for value in new]
+                    )
+                views = shown.read(values)
+            found += views
         return found
 
     def _look_at_parts(self) -> None:
