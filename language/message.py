@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from enum import Enum
-from functools import cache
+from functools import lru_cache
 from typing import Any, TypeAlias
 
 import attrs
@@ -72,7 +72,7 @@ class Envelope:
         return f"{self.message} from {self.sender} to {self.to}"
 
 
-@cache
+@lru_cache(maxsize=1 << 12)
 def envelope_order(envelope: Envelope) -> tuple[Any, ...]:
     """Sort key of an envelope, the same in every process."""
     return (order_key(envelope.sender), order_key(envelope.to), order_key(envelope.message))

@@ -50,6 +50,8 @@ def decide(
         return Verdict(prop, Outcome.UNKNOWN, why=limit) if limit else Verdict(prop, Outcome.HOLDS)
     path, loop = _run(lasso_of(component), graph, state_of, system, class_of)
     path, loop = _shortened(path, loop)
+    if limit and unfairness(system, [(visit.action, visit.state) for visit in path], loop, class_of):
+        return Verdict(prop, Outcome.UNKNOWN, why=limit)  # late timeouts in rounds are found last
     return violated(prop, path, loop, system, class_of)
 
 

@@ -113,8 +113,10 @@ def trapped(search: TableSearch, prop: Property) -> Mask:
     search.memory.claim(2 * search.store.count)
     is_trapped = search.order.is_expanded()  # a state that was not expanded may lead anywhere
     is_trapped[search.marked(prop)] = False
-    while not _sweep(search, prop, is_trapped):
-        pass
+    _free(search, prop, is_trapped)
+    if search.stopped_by and len(unsure := search.lacking_timeouts(is_trapped)):
+        is_trapped[unsure] = False
+        _free(search, prop, is_trapped)
     for premise in premises_of(prop):
         concerned = search.marked(premise)
         search.statistics.premises[prop.name] = int(np.count_nonzero(concerned))
@@ -138,6 +140,11 @@ def _recoverability(search: TableSearch, prop: Property) -> Verdict:
         why=f"{np.count_nonzero(is_trapped):,} of {search.store.count:,} states are trapped",
         trapped=Trapped(search, is_trapped),
     )
+
+
+def _free(search: TableSearch, prop: Property, is_trapped: Mask) -> None:
+    while not _sweep(search, prop, is_trapped):
+        pass
 
 
 def _sweep(search: TableSearch, prop: Property, is_trapped: Mask) -> bool:
@@ -201,12 +208,15 @@ def _lasting_violation(search: TableSearch, prop: Property, trapped: Any) -> Bro
 
 def violated_so_far(search: TableSearch, prop: Property) -> Verdict | None:
     """Return that a promise over time is violated, if what was explored so far shows it."""
-    verdict = over_time(search, prop, [])
+    verdict = over_time(search, prop, [], "the search goes on")
     return verdict if verdict.outcome is Outcome.VIOLATED else None
 
 
-def over_time(search: TableSearch, prop: Property, graph: list[StateGraph]) -> Verdict:
-    """Return the verdict on a promise over time; ``graph`` keeps the graph of the states for the next one."""
+def over_time(search: TableSearch, prop: Property, graph: list[StateGraph], limit: str = "") -> Verdict:
+    """Return the verdict on a promise over time; ``graph`` keeps the graph of the states for the next one.
+
+    ``limit`` is why that graph is incomplete, if the search does not say so.
+    """
     from everyway.explorer.liveness.deciding import decide  # small checks rarely need it
 
     if prop in search.lassos:
@@ -226,7 +236,7 @@ def over_time(search: TableSearch, prop: Property, graph: list[StateGraph]) -> V
             search.world,
             search.system,
             class_of,
-            limit="" if search.is_complete else search.limit_description,
+            limit=limit or search.limit_description,
         )
 
 

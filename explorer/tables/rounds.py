@@ -15,6 +15,7 @@ from .states import NONE, RowSet, Store, stretches
 
 if TYPE_CHECKING:
     from .expansion import Expander, Steps
+    from .symmetry import Symmetry
 
 AT_ONCE = 1 << 13
 """Number of states expanded at once."""
@@ -38,6 +39,8 @@ class RoundTable:
         """States from which ``look_ahead`` found a way to an end."""
         self._round_of = np.zeros(0, np.int64)
         """The round that each is in; -1 for none."""
+        self._fingerprints, self._fingerprinted = RowSet(1), (0, 0)
+        """With symmetry, those of all states in rounds; and how many rounds and parts there were then."""
         nodes = len(self._tables.names)
         self.heard = np.zeros((0, nodes, nodes), np.bool_)
         """For each round which node takes messages of which other."""
@@ -62,7 +65,19 @@ class RoundTable:
         """Return the number of the round that each state is in; -1 for none that is known."""
         if not len(self):
             return np.full(len(rows), NONE)
-        return np.append(self._round_of, NONE)[self._states.find(self._blank(rows))]
+        rows = self._blank(rows)
+        if self._tables.symmetry is not None:
+            self._learn_renamed(rows, self._tables.symmetry)
+        return np.append(self._round_of, NONE)[self._states.find(rows)]
+
+    def _learn_renamed(self, rows: Rows, symmetry: Symmetry) -> None:
+        """Find the rounds of states that stand for those of a known round: each may be in a copy with other names."""
+        theirs = symmetry.fingerprints(rows)
+        if self._fingerprinted != (now := (len(self), len(self._model.parts))):
+            self._fingerprints = RowSet(1)
+            self._fingerprints.add(symmetry.fingerprints(self.rows[self._round_of != NONE]))
+            self._fingerprinted = now
+        self.learn(rows[self._fingerprints.find(theirs) != NONE])
 
     def _blank(self, rows: Rows) -> Rows:
         return rows & ~self._model.layout.bits_of(self._tables.observers)

@@ -7,6 +7,8 @@ consistent: so there a search ends, and there it is kept.
 
 from __future__ import annotations
 
+import heapq
+import itertools
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -17,7 +19,7 @@ import numpy as np
 
 from everyway.explorer.growth import Growth, growing_part
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import DiskFullError, give_back
+from everyway.explorer.memory import Allowance, DiskFullError, give_back
 from everyway.explorer.searching import BoundedSearch, explain
 from everyway.explorer.time_limit import Ended, ProgressCallback
 from everyway.explorer.verdict import Path, Verdict, Visit
@@ -26,7 +28,7 @@ from everyway.language.errors import EverywayError, ModelError
 from everyway.language.rounds import MOST_WORLDS
 from everyway.language.system import System
 
-from .expansion import Steps
+from .expansion import Expander, Steps
 from .kernel import Mask, Numbers, Rows
 from .model import OutgrownError, Rewriting
 from .order import Beam, BreadthFirst, DepthFirst
@@ -383,19 +385,19 @@ class TableSearch(BoundedSearch):
         with suppress(Ended, MemoryError):  # the search stops, and is kept, where it always does
             for prop in left:
                 verdict = violated_so_far(self, prop)
-                if verdict is not None and not self._misses_timeouts(verdict):
+                if verdict is not None:
                     self.lassos[prop] = verdict
 
-    def _misses_timeouts(self, verdict: Verdict) -> bool:
-        """Return whether a loop goes on only as no late timeout fired in it so far; see ``_finds_rounds``."""
-        if not self.tables.late or verdict.path is None or verdict.loop is None:
-            return False
-        for visit in verdict.path[verdict.loop :]:
-            state: Any = visit.state
-            steps = [action for action, after in self.system.steps(state) if after != state]
-            if len({action.is_late for action in steps if not action.is_fault}) > 1:
-                return True
-        return False
+    def lacking_timeouts(self, among: Mask) -> Numbers:
+        """Return a state of each round among some that lead nowhere else, if late timeouts were missed in any.
+
+        That happens where a search stops before it has looked for rounds.
+        """
+        numbers = on_cycles(self.store) if self.stopped_by == "large_round" else self._going_round()
+        numbers = numbers[among[numbers]]
+        rounds = Expander(self.tables).rounds  # not those of the search, whose steps must stay as they were
+        is_due = len(numbers) and self._fitting(lambda: rounds.learn(self.store.read("rows", numbers)))
+        return numbers if is_due else numbers[:0]
 
     # Results.
 
@@ -439,8 +441,8 @@ class TableSearch(BoundedSearch):
     def growth(self) -> Growth | None:
         """Return the part of the state that kept growing, if any did."""
         late, parts = self.store.count // 2, self.model.parts
-        met = sorted(
-            (when, k, number) for k, part in enumerate(parts) for number, when in enumerate(part.met)
+        met = heapq.merge(
+            *(zip(part.met, itertools.repeat(k), itertools.count()) for k, part in enumerate(parts))
         )
         return growing_part(
             (name, value, when >= late)
@@ -493,7 +495,7 @@ class TableSearch(BoundedSearch):
 
     def _are_alike(self, world: Any, others: Sequence[Any]) -> Mask:
         """Return which worlds differ from one only in names. The store keeps its layout, as memory may be used up."""
-        layout = self.model.layout
+        layout, self.model.memory = self.model.layout, Allowance()
         try:
             while True:
                 with suppress(OutgrownError):
@@ -501,6 +503,7 @@ class TableSearch(BoundedSearch):
                     return equal(rows[1:], rows[:1])
                 self.model.lay_out(self.model.wider())
         finally:
+            self.model.memory = self.memory
             if self.model.layout is not layout:
                 self.model.lay_out(Rewriting(self.model.layout, layout))
 

@@ -501,9 +501,7 @@ class Symmetry:
         Raises ``OutgrownError`` if rows must be written anew first.
         """
         model = self._model
-        if self._swaps.shape[1] < len(model.parts):
-            self._cover(0)
-        model.settle()
+        self._settle()
         which, first = distinct(rows)
         rows = rows.take(first, 0)
         rows, is_tied = kernel.sort(model, rows, self._signatures(rows), self._swaps)
@@ -511,6 +509,16 @@ class Symmetry:
             tied = model.layout.unpacked(rows[is_tied])
             rows[is_tied] = model.layout.packed([self._resolved(tuple(values)) for values in tied])
         return rows.take(which, 0)
+
+    def fingerprints(self, rows: Rows) -> Rows:
+        """Return a word for each row that is the same under all names, and seldom else. New parts change it."""
+        self._settle()
+        return np.asarray(self._signatures(rows).sum(1, keepdims=True))
+
+    def _settle(self) -> None:
+        if self._swaps.shape[1] < len(self._model.parts):
+            self._cover(0)
+        self._model.settle()
 
     def _signatures(self, rows: Rows) -> Numbers:
         """Return the signatures of the nodes that may swap names."""

@@ -8,7 +8,9 @@ from attrs import frozen
 from everyway import Limits, Message, Node, Outcome, Protocol, always, check, choice, on, volatile
 from everyway.explorer import memory
 from everyway.explorer.tables import deciding
+from everyway.explorer.tables.states import MemoryStore
 from everyway.models.duel import Duel
+from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -55,12 +57,18 @@ class Tellers(Protocol):
 @pytest.fixture
 def full(monkeypatch):
     """Have a search believe that there is no room for more than a few states."""
-    monkeypatch.setattr(memory.Allowance, "allows", lambda allowance, more: more < 4_000)
+
+    def add(store, successors, add=MemoryStore.add):
+        if store.count > 500:
+            monkeypatch.setattr(memory, "in_use", lambda: 1 << 60)
+        add(store, successors)
+
+    monkeypatch.setattr(MemoryStore, "add", add)
 
 
 @pytest.mark.usefixtures("full")
 def test_tables_that_outgrow_the_memory_end_the_search_and_not_the_program():
-    report = check(Tellers(), counts, limits=Limits(max_states=100_000))
+    report = check(Tellers(), counts, limits=Limits(max_states=100_000, max_memory=1 << 50))
     assert report.outcome is Outcome.UNKNOWN
     assert report.stopped_by == "max_memory"
     assert 0 < report.statistics.states < 100_000
@@ -73,9 +81,16 @@ def test_what_was_found_before_is_still_told():
         """Nobody counts to three."""
         return all(node.count < 3 for node in world)
 
-    report = check(Tellers(), [below_three, counts], limits=Limits(max_states=100_000))
+    report = check(Tellers(), [below_three, counts], limits=Limits(max_states=100_000, max_memory=1 << 50))
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.VIOLATED, Outcome.UNKNOWN]
     assert "counts to three" in report.trace(report.verdicts[0]).promise
+
+
+@pytest.mark.usefixtures("full")
+def test_runs_get_real_names_although_the_memory_is_used_up():
+    report = check(Raft(), limits=Limits(max_memory=1 << 50))
+    assert report.stopped_by == "max_memory"
+    assert len(report.search.path_to(report.statistics.states - 1)) == report.statistics.depth + 1
 
 
 def test_a_promise_over_time_that_would_not_fit_is_unknown_and_the_rest_is_decided(monkeypatch):

@@ -3,7 +3,21 @@
 import pytest
 from attrs import frozen
 
-from everyway import Limits, Message, Node, Outcome, Protocol, check, choice, never, on, timeout, volatile
+from everyway import (
+    Limits,
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    check,
+    choice,
+    eventually,
+    never,
+    on,
+    recoverable,
+    timeout,
+    volatile,
+)
 
 
 class Ball(Message): ...
@@ -56,3 +70,77 @@ def test_a_timeout_fires_in_a_round(options, outcome):
     bored = never(lambda world: world["T"].is_bored, name="bored")
     assert check(Game(), bored, engine="reference", **options).outcome is outcome
     assert check(Game(), bored, **options).outcome is outcome
+
+
+PHASES = 8
+
+
+@frozen
+class Poller(Node):
+    phase: int = volatile(-1)
+    has_given_up: bool = volatile(False)
+
+    @choice
+    def take(self, now):
+        if not now.is_taken:
+            now.is_taken = True
+            return self.become(phase=0)
+
+    @choice
+    def poll(self):
+        if self.phase >= 0 and not self.has_given_up:
+            return [self.become(phase=phase) for phase in range(PHASES)]
+
+    @timeout
+    def give_up(self):
+        if self.phase >= 0:
+            return self.become(has_given_up=True)
+
+
+class Pollers(Protocol):
+    def variables(self):
+        return {"is_taken": False}
+
+    def nodes(self):
+        return {"A": Poller(), "B": Poller(), "C": Poller()}
+
+    def interchangeable(self):
+        return [["A", "B", "C"]]
+
+
+def test_timeouts_fire_in_all_states_of_a_round_whichever_names_stand_for_them():
+    assert check(Pollers(), []).statistics.states == 1 + 2 * PHASES
+
+
+@frozen
+class Waiter(Node):
+    """Polls in 1 and 2 until it gives up, or takes a long way; both end in 50."""
+
+    place: int = volatile(0)
+
+    @choice
+    def poll(self):
+        if self.place < 3:
+            return self.become(place=self.place % 2 + 1)
+
+    @choice
+    def work(self):
+        if self.place not in (1, 2, 50):
+            return self.become(place=max(3, self.place + 1))
+
+    @timeout
+    def give_up(self):
+        if self.place in (1, 2):
+            return self.become(place=50)
+
+
+class Waiting(Protocol):
+    def nodes(self):
+        return {"A": Waiter()}
+
+
+@pytest.mark.parametrize("kind", [recoverable, eventually])
+def test_a_search_that_stops_before_it_finds_a_round_does_not_call_it_endless(kind):
+    done = kind(lambda world: world["A"].place == 50, name="done")
+    assert check(Waiting(), done).outcome is Outcome.HOLDS
+    assert check(Waiting(), done, limits=Limits(max_states=20)).outcome is Outcome.UNKNOWN
