@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import signal
+import sys
 import threading
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import FrameType
@@ -16,7 +18,9 @@ if TYPE_CHECKING:
 ECHO = 0.2
 """Two signals within so many seconds are one: `timeout` sends SIGTERM to the program and to all of its group."""
 LAST_RESORT = 10
-"""Seconds after a signal at which the program ends in any case; a model that never begins hears of none."""
+"""Seconds after a signal at which the program is ended; a model that never begins hears of none."""
+WAITED_FOR = ("everyway.explorer.tables.", "everyway.explorer.large.", "everyway.explorer.sources")
+"""Modules that are not interrupted then: to look up and save a billion states takes minutes."""
 _last = -ECHO
 """When the last signal came."""
 
@@ -25,6 +29,17 @@ def interrupt(number: int, frame: FrameType | None) -> None:
     """Handle a signal as Python handles Ctrl-C: raise ``KeyboardInterrupt``."""
     if not _is_echo():
         raise KeyboardInterrupt
+
+
+def _last_resort(number: int, frame: FrameType | None) -> None:
+    """Raise ``KeyboardInterrupt``, unless the engine is busy ending its search."""
+    libraries = {"numpy", "psutil", *sys.stdlib_module_names}
+    modules = (str(caller.f_globals.get("__name__")) for caller, _ in traceback.walk_stack(frame))
+    if not next((name for name in modules if name.partition(".")[0] not in libraries), "").startswith(
+        WAITED_FOR
+    ):
+        raise KeyboardInterrupt
+    signal.alarm(LAST_RESORT)
 
 
 def _is_echo() -> bool:
@@ -58,7 +73,7 @@ def interruptible() -> Iterator[Callable[[ProgressCallback | None], ProgressCall
             raise KeyboardInterrupt
         is_asked = True
         if hasattr(signal, "alarm"):  # not on Windows
-            usual.setdefault(signal.SIGALRM, signal.signal(signal.SIGALRM, signal.default_int_handler))
+            usual.setdefault(signal.SIGALRM, signal.signal(signal.SIGALRM, _last_resort))
             signal.alarm(LAST_RESORT)
 
     def heeding(on_progress: ProgressCallback | None) -> ProgressCallback:

@@ -33,7 +33,7 @@ from .disk import Disk
 from .ranks import LeftError, Ranks
 from .share import Share, dealt, merged
 
-STEPS_AT_ONCE = 1 << 18
+STEPS_AT_ONCE = 1 << 19
 """Each rank takes about so many steps at once: more than one process does, as all wait for each other afterwards."""
 DENSE = 64
 """Where one state in so many is wanted, reading all of them is quicker than looking for each."""
@@ -285,7 +285,7 @@ class TeamSearch(TableSearch):
 
     @property
     def _block_size(self) -> int:
-        each = STEPS_AT_ONCE // self.model.fan_out
+        each = STEPS_AT_ONCE // max(8, self.tally.transitions // (1 + self.order.passed))
         return max(super()._block_size, min(self.order.passed // 8, each * self._member.ranks.count))
 
     def _expand(self, numbers: Numbers, room: float) -> Tally | None:

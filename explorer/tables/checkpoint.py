@@ -13,11 +13,9 @@ import hashlib
 import json
 import os
 import shutil
-import signal
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -233,8 +231,7 @@ class Checkpoints:
         """Save a search. If it cannot be written, the checkpoint before remains, and ``problem`` says why."""
         begun = time.monotonic()
         try:
-            with _alarm_put_off():
-                self._write(search)
+            self._write(search)
         except (OSError, MemoryError) as error:
             self._failure = f"no checkpoint could be written to {self.folder}: {_reason(error)}"
             shutil.rmtree(self._next, ignore_errors=True)  # a part of it would only take up room
@@ -379,17 +376,6 @@ def identity(search: TableSearch) -> dict[str, Any]:
     }
 
 
-@contextmanager
-def _alarm_put_off() -> Iterator[None]:
-    """Stop the alarm that ends the program soon after Ctrl-C: a large checkpoint takes longer."""
-    left = signal.alarm(0) if hasattr(signal, "alarm") else 0
-    try:
-        yield
-    finally:
-        if left:
-            signal.alarm(left)
-
-
 def _described(search: TableSearch) -> tuple[dict[str, tuple[int, Callable[[slice], Array]]], dict[str, Any]]:
     """Return what to keep of a search: arrays, by their length and what reads them; and values that JSON can hold."""
     model, store, tally = search.model, search.store, search.tally
@@ -411,6 +397,7 @@ def _described(search: TableSearch) -> tuple[dict[str, tuple[int, Callable[[slic
         "cut": search.statistics.cut,
         "seconds": time.monotonic() - search.started,
         "ends": tally.ends,
+        "spent": dict(tally.spent),
         "premises": list(tally.premises.items()),
         "found": list(tally.found.items()),
     }
@@ -443,9 +430,9 @@ def _put_back(search: TableSearch, kept: Kept) -> bool:
     search.worker.expander.rounds.learn_again(rewritten(kept.array("rounds")))
     search.order.restore({name: kept.array(name) for name in search.order.arrays()})
     found = {position: (number, is_step) for position, (number, is_step) in values["found"]}
-    search.tally = Tally(
-        np.array(kept.array("moves")), values["ends"], Counter(dict(values["premises"])), found
-    )
+    search.tally = Tally(ends=values["ends"], premises=Counter(dict(values["premises"])), found=found)
+    search.tally.spent.update(values["spent"])
+    search.tally.count(np.array(kept.array("moves")))
     search.judged, search.statistics.cut = values["judged"], values["cut"]
     search.started -= values["seconds"]
     return True

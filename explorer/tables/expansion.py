@@ -108,7 +108,7 @@ class Expander:
 
     def found_by(self, steps: Steps) -> Numbers:
         """Return for each step the number of its source, by which later steps may sleep; 0 if none do."""
-        found: Numbers = self._lines.take(steps.sources) * ~self.model.moves.items["is_cut"].take(steps.moves)
+        found: Numbers = self._lines.take(steps.sources) * ~self.model.moves.items["is_cut"][steps.moves]
         return found
 
     def changes(self, rows: Rows, steps: Steps) -> Mask:
@@ -118,13 +118,13 @@ class Expander:
         found = np.zeros(len(steps), np.bool_)
         for word, mask in enumerate(bits[0].tolist()):
             found |= (steps.rows[:, word] ^ rows[:, word].take(steps.at)) & mask != 0
-        found &= ~model.moves.items["is_cut"].take(steps.moves)
+        found &= ~model.moves.items["is_cut"][steps.moves]
         return found
 
     def _is_news(self, rows: Rows, steps: Steps) -> Mask:
         """Return which steps change something or write a variable, be it the value that was there."""
         moves = self.model.moves.items
-        found: Mask = self.changes(rows, steps) | (moves["writes"] & ~moves["is_cut"]).take(steps.moves)
+        found: Mask = self.changes(rows, steps) | moves["writes"][steps.moves] & ~moves["is_cut"][steps.moves]
         return found
 
     def own_steps(self, rows: Rows) -> Steps:

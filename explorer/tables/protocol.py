@@ -18,7 +18,6 @@ from attrs import evolve, frozen
 from everyway.explorer.growth import component_parts
 from everyway.explorer.reads import Parts, Read
 from everyway.explorer.recording import Recorder
-from everyway.explorer.statistics import Statistics
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.action import Action, Kind
 from everyway.language.behaviour import NOTHING, Answer, Outcome, Seen, Unread
@@ -32,7 +31,7 @@ from everyway.language.node import Node, Process, after_crash
 from everyway.language.system import System
 from everyway.language.world import World
 
-from .kernel import Numbers, Rows
+from .kernel import Rows
 from .model import Model, Move, look_further
 from .observing import Observing
 
@@ -650,22 +649,15 @@ class ProtocolTables:
             self._mailboxes[links] = Mailbox(frozenset(held))
         return self._mailboxes[links]
 
-    def _spent(self, left: int) -> Iterator[str]:
-        """Yield the fault budgets that are used up, given the number of what is left."""
-        numbers = self.model.parts[self.left].values[left]
-        for kind, budget, number in zip(FAULT_KINDS, self.system._budgets(), numbers, strict=True):
-            if budget and not number:
-                yield kind
-
-    def summarize(self, statistics: Statistics, made: Numbers, blocks: Iterable[Rows]) -> None:
-        """Tell how often each move was made, and in how many states a fault budget was used up."""
-        model = self.model
-        summarize_moves(model, statistics, made)
-        for rows in blocks if any(self.system._budgets()) else ():
-            in_states = np.bincount(model.layout.column(rows, self.left))
-            for number in np.flatnonzero(in_states).tolist():
-                for kind in self._spent(number):
-                    statistics.spent[kind] += int(in_states[number])
+    def spent(self, rows: Rows) -> Counter[str]:
+        """Return in how many of some states each fault budget is used up."""
+        found, budgets = Counter[str](), list(self.system._budgets())
+        counts = np.bincount(self.model.layout.column(rows, self.left)).tolist() if any(budgets) else []
+        for left, count in zip(self.model.parts[self.left].values, counts, strict=False):
+            for kind, budget, number in zip(FAULT_KINDS, budgets, left, strict=True):
+                if count and budget and not number:
+                    found[kind] += count
+        return found
 
     # What properties read.
 
@@ -705,15 +697,6 @@ class ProtocolTables:
         yield from component_parts(
             self.model.parts[part].name, value.state if isinstance(value, NodeValue) else value
         )
-
-
-def summarize_moves(model: Model, statistics: Statistics, made: Numbers) -> None:
-    """Tell how often each move was made, and how many values each part took."""
-    for move in np.flatnonzero(made).tolist():
-        statistics.count(model.actions[move], int(made[move]))
-    in_order = sorted(statistics.action_counts.items(), key=lambda item: str(item[0]))
-    statistics.action_counts = Counter(dict(in_order))
-    statistics.values = {part.name: len(part.values) for part in model.parts}
 
 
 def attribute(name: str) -> Callable[[Any], Hashable]:

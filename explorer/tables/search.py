@@ -409,7 +409,7 @@ class TableSearch(BoundedSearch):
             len(self.starts),
             self.order.depth,
         )
-        statistics.transitions, statistics.ends = int(tally.moves.sum()), tally.ends
+        statistics.transitions, statistics.ends = tally.transitions, tally.ends
         statistics.memory = self.store.nbytes
         self.found = {self.properties[position]: where for position, where in tally.found.items()}
         self.found |= dict.fromkeys(self.lassos, (0, False))
@@ -417,8 +417,9 @@ class TableSearch(BoundedSearch):
     def _finish(self) -> None:
         """Turn what was counted in numbers into statistics."""
         self._sum_up()
-        rows = (self.store.read("rows", some) for some in stretches(self.store.count))
-        self.tables.summarize(self.statistics, self.tally.moves, rows)
+        self.tally.summarize(self.model, self.statistics)
+        for some in stretches(self.store.count, first=self.judged):
+            self.statistics.spent += self.tables.spent(self.store.read("rows", some))
         for position, count in (+self.tally.premises).items():
             self.statistics.premises[self.properties[position].name] += count
         self.statistics.alike = self.symmetry.description if self.symmetry is not None else ""

@@ -203,6 +203,7 @@ class TableWalks(Walks):
     def _finish(self) -> None:
         """Turn what was counted in numbers into statistics."""
         if self._start_rows is not None:
-            self._tables.summarize(self.statistics, self._tally.moves, [self._seen.rows])
+            self._tally.spent = self._tables.spent(self._seen.rows)
+            self._tally.summarize(self._model, self.statistics)
             self.statistics.memory = self._seen.nbytes
         super()._finish()

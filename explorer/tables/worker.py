@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 from attrs import define, field
 
+from everyway.explorer.statistics import Statistics
 from everyway.explorer.time_limit import TimeLimit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.shared import Shared
@@ -20,39 +21,66 @@ from everyway.language.system import System
 
 from .expansion import Expander, Steps
 from .kernel import Mask, Numbers, Rows
+from .model import Model
 from .promises import FOUND, OF_STATES, PREMISE, Promises
 from .protocol import ProtocolTables
 from .shared import SharedTables
 from .states import Successors
 from .symmetry import symmetry_of
 
+MOST_APART = 32
+"""Number of counts that a tally keeps apart before it adds them up."""
 SKIPS = True
-"""Whether steps that sleep or change nothing are only counted; ``docs/engine.md`` says what that is worth."""
+"""Whether steps that sleep or change nothing are only counted. Gray & Lamport's two-phase commit is 1.5
+times as fast by it, and others gain little (``benchmarks/suite.py --against no-skips``)."""
 
 
 @define(eq=False)
 class Tally:
     """What was counted and found in some states. Properties are given by their positions."""
 
-    moves: Numbers = field(factory=lambda: np.zeros(0, np.int64))
-    """How often each move was made."""
+    transitions: int = 0
     ends: int = 0
+    spent: Counter[str] = field(factory=Counter)
     premises: Counter[int] = field(factory=Counter)
     found: dict[int, tuple[int, bool]] = field(factory=dict)
     """For each property that is decided the state; and whether it is a step out of that state."""
+    _made: list[tuple[Numbers, Numbers]] = field(factory=list, init=False)
+    """Moves, and how often each was made. A block makes few of all there are, which may be millions."""
+
+    @property
+    def moves(self) -> Numbers:
+        """How often each move was made."""
+        found = np.zeros(1 + max((moves.max(initial=0) for moves, _ in self._made), default=0), np.int64)
+        for moves, times in self._made:
+            found[moves] += times
+        return found
 
     def add(self, later: Tally) -> None:
         """Add what was counted and found after it."""
-        self.count(later.moves)
+        self._extend(later._made)
         self.ends += later.ends
+        self.spent.update(later.spent)
         self.premises.update(later.premises)
         self.found = later.found | self.found
 
     def count(self, moves: Numbers) -> None:
         """Add how often each move was made."""
-        if len(moves) > len(self.moves):
-            self.moves, moves = moves.copy(), self.moves
-        self.moves[: len(moves)] += moves
+        self._extend([_sparse(moves)])
+
+    def _extend(self, made: Sequence[tuple[Numbers, Numbers]]) -> None:
+        self.transitions += sum(int(times.sum()) for _, times in made)
+        self._made += made
+        if len(self._made) > MOST_APART:
+            self._made = [_sparse(self.moves)]
+
+    def summarize(self, model: Model, statistics: Statistics) -> None:
+        """Tell how often each action was taken and each budget used up, and how many values each part took."""
+        for move, times in zip(*(column.tolist() for column in _sparse(self.moves)), strict=True):
+            statistics.count(model.actions[move], times)
+        in_order = sorted(statistics.action_counts.items(), key=lambda item: str(item[0]))
+        statistics.action_counts, statistics.spent = Counter(dict(in_order)), self.spent.copy()
+        statistics.values = {part.name: len(part.values) for part in model.parts}
 
     def note(self, position: int, said: Numbers, numbers: Numbers, *, is_step: bool = False) -> None:
         """Note the first of some states in which a property is broken, or a goal reached."""
@@ -114,9 +142,7 @@ class Worker:
         successors = self.successors(numbers, rows, steps)
         tally = self.count(numbers, rows, steps, decided)
         is_end = np.ones(len(rows), np.bool_) if steps.skipped is None else ~steps.skipped.busy
-        is_end[steps.at.compress(steps.changed & ~self.model.moves.items["is_fault"].take(steps.moves))] = (
-            False
-        )
+        is_end[steps.at.compress(steps.changed & ~self.model.moves.items["is_fault"][steps.moves])] = False
         tally.ends = int(np.count_nonzero(is_end))
         for position, prop in self._asked(PropertyKind.NO_DEADLOCK):
             if tally.ends and position not in decided:
@@ -145,7 +171,8 @@ class Worker:
 
     def count(self, numbers: Numbers, rows: Rows, steps: Steps, decided: Container[int]) -> Tally:
         """Count some steps, and ask the properties of steps about them."""
-        tally = Tally(np.bincount(steps.moves))
+        tally = Tally()
+        tally.count(np.bincount(steps.moves))
         if steps.skipped is not None:
             tally.count(steps.skipped.moves)
         for position, prop in self._asked(PropertyKind.EVERY_STEP):
@@ -159,7 +186,7 @@ class Worker:
 
     def judge(self, numbers: Numbers, rows: Rows, decided: Container[int]) -> Tally:
         """Ask the properties of states about some."""
-        tally = Tally()
+        tally = Tally(spent=self.tables.spent(rows))
         for position, prop in self._asked(*OF_STATES):
             if position in decided and prop.when is None:
                 tally.premises[position] = 0 if prop.kind is PropertyKind.POSSIBLE else len(rows)
@@ -168,6 +195,11 @@ class Worker:
             tally.premises[position] = int(np.count_nonzero(said & PREMISE))
             tally.note(position, said, numbers)
         return tally
+
+
+def _sparse(times: Numbers) -> tuple[Numbers, Numbers]:
+    moves = np.flatnonzero(times != 0)
+    return moves, times.take(moves)
 
 
 def _is_last(at: Numbers) -> Mask:

@@ -185,3 +185,30 @@ def test_a_module_that_the_model_imports_counts_as_its_source(counting):
     assert "(small/sizes.py)" in refused.stderr
     (package / "sizes.py").write_text("WIDTH = 1\n")
     assert run(package.parent, "-m", "everyway", "resume", "kept", counting, STATES, 60).returncode == 3
+
+
+SLOW_TO_SAVE = """
+import functools, os, signal
+from everyway.cli import main
+from everyway.explorer.tables import checkpoint
+def save(self, search, save=checkpoint.Checkpoints.save):
+    if search.store.count and not search.stopped_by:
+        os.kill(os.getpid(), signal.SIGTERM)
+        search.time_limit.reason = "interrupt"
+    elif search.stopped_by:
+        # The alarm rings in every fsync, without a Python function of this script being at work.
+        os.fsync = functools.partial(next, map(signal.raise_signal, iter(lambda: signal.SIGALRM, None)))
+    save(self, search)
+checkpoint.Checkpoints.save = save
+checkpoint.Checkpoints.is_due = True
+main()
+"""
+
+
+@pytest.mark.slow
+def test_the_alarm_after_a_signal_does_not_cut_a_checkpoint_short(tmp_path):
+    ended = run(
+        tmp_path, "-c", SLOW_TO_SAVE, "check", "2pc", "--crashes", 1, "--json", "--checkpoint", "kept"
+    )
+    assert ended.returncode == 130
+    assert checkpoint.kept_in(tmp_path / "kept")[0][0].contents["values"]["states"] == states(ended) > 1
