@@ -25,6 +25,7 @@ from everyway.explorer import (
 from everyway.explorer.check import Properties, SystemOptions, as_system, find_property
 from everyway.explorer.memory import peak
 from everyway.explorer.purity import UNCONFIRMED, Purity
+from everyway.explorer.searching import RAN_OUT
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language import UsageError
 from everyway.language.errors import exits_refused
@@ -233,7 +234,7 @@ def run(
         check, on_progress=on_progress, checkpoints=checkpoints, resumes=resumes, request=request, ranks=ranks
     )
     verdicts = exploration.verdicts()
-    ran_out = exploration.stopped_by in ("max_states", "max_seconds", "max_memory", "max_disk", "interrupt")
+    ran_out = exploration.stopped_by in RAN_OUT
     growth = exploration.time_limit.tried(exploration.growth) if ran_out else None
     statistics = exploration.statistics
     return Report(

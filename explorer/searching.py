@@ -15,6 +15,8 @@ from .statistics import Statistics, describe_limit
 from .time_limit import Ended, ProgressCallback, TimeLimit
 from .verdict import Path
 
+RAN_OUT = ("max_states", "max_seconds", "max_memory", "max_disk", "interrupt")
+"""What stops a search that could go on with more room or time."""
 MEMORY_CHECKED_EVERY = 0.2
 """Seconds between two looks at how much memory the process uses."""
 

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import Annotated, Any
 
 import attrs
 import typer
 
-from everyway.checking import run
+from everyway.checking import Report, run
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.explorer.searching import RAN_OUT
 from everyway.json_report import exit_code
 from everyway.language import UsageError
+from everyway.language.printable import printable
 
 from .climb import ClimbOption, ClimbOptions, climbs, run_climb
 from .command import command
@@ -47,6 +50,7 @@ from .preparation import (
 from .progress import progress
 from .ranks import SEVERAL, is_started_by_mpi, ranks_of_search, run_on_several
 from .summary import print_report
+from .terminal import results
 from .time_bounds import timing_of
 
 
@@ -176,4 +180,13 @@ def check(
         save_pictures(found, pictures, silent=report.json or report.quiet)
         save_test(found, as_test, silent=report.json or report.quiet)
         save_page(found, page, context.meta.get(WORDS, []), silent=report.json or report.quiet)
+        if checkpoint is not None and not (report.json or report.quiet):
+            _tell_how_to_go_on(found, checkpoint)
     return exit_code(found)
+
+
+def _tell_how_to_go_on(report: Report, checkpoint: Path) -> None:
+    """Say that a search was kept, if it was stopped and has more to find."""
+    if report.stopped_by in RAN_OUT and not report.statistics.checkpoint_error:
+        again = shlex.join(["everyway", "resume", str(checkpoint)])
+        typer.echo(printable(f"saved the search; to go on: {again}"), file=results())

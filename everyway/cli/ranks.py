@@ -82,7 +82,7 @@ def ranks_of_search(checkpoint: Path | None) -> Ranks | None:
     if ranks.count == 1:
         return None
     if ranks.is_first:
-        _leave_last_words(checkpoint)
+        _leave_last_words(checkpoint, may_be_lost=ranks.here < ranks.count or "SLURM_STEP_ID" in os.environ)
         return ranks
     # What all would say is said once, and the first decides what to do about Ctrl-C.
     for stream in (1, 2):
@@ -92,13 +92,19 @@ def ranks_of_search(checkpoint: Path | None) -> Ranks | None:
     return ranks
 
 
-def _leave_last_words(checkpoint: Path | None) -> None:
-    """Say what to do if this process is killed, as MPI kills all when one dies."""
-    words = "error: a process died, perhaps for want of memory, and the search with it.\n"
-    if checkpoint is None:
-        words += "With --checkpoint DIR it could go on."
-    else:
-        words += f"Go on with any number of processes:\neveryway resume {shlex.quote(str(checkpoint))}"
+def _leave_last_words(checkpoint: Path | None, *, may_be_lost: bool) -> None:
+    """Say what to do if this process is killed, as MPI kills all when one dies.
+
+    Args:
+        checkpoint: the folder in which the search is kept, if it is.
+        may_be_lost: say it now, too. Launchers on clusters stop passing output on before they kill.
+    """
+    advice = "With --checkpoint DIR it could go on."
+    if checkpoint is not None:
+        advice = f"Go on with any number of processes:\neveryway resume {shlex.quote(str(checkpoint))}"
+    if may_be_lost:
+        typer.echo(f"If one process dies, the search ends. {advice}", err=True)
+    words = f"error: a process died, perhaps for want of memory, and the search with it.\n{advice}"
     _if_killed('printf "%s\\n" "$0" >&2', words)
 
 

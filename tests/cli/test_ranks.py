@@ -80,6 +80,12 @@ def test_after_one_has_died_any_number_go_on(run, monkeypatch):
     assert (report["outcome"], report["statistics"]["transitions"]) == ("holds", 2700)
 
 
+def test_on_a_cluster_it_tells_beforehand_how_to_go_on(run, monkeypatch):
+    monkeypatch.setenv("SLURM_STEP_ID", "0")
+    done = run("check counters.py --crashes 0 --on mpi:2 --checkpoint kept")
+    assert (done.returncode, done.stderr.count("everyway resume kept")) == (0, 1)
+
+
 @pytest.mark.parametrize(
     ("mishap", "said"), [("raises", "ValueError: six"), ("cannot start", "has ended too soon")]
 )

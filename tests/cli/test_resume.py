@@ -51,6 +51,15 @@ def test_a_model_of_the_library_needs_no_question(everyway, tmp_path, asked, cou
     assert (done.exit_code, states(done), done.stderr) == (0, count, "")
 
 
+def test_a_search_that_is_stopped_tells_how_to_go_on(everyway, tmp_path):
+    folder = tmp_path / "kept here"
+    stopped = everyway("check", "gray-lamport", STATES, 20, "--checkpoint", folder)
+    assert stopped.stdout.endswith(f"to go on: everyway resume '{folder}'\n")
+    assert "to go on" not in everyway("resume", folder, STATES, 1000).stdout
+    shallow = everyway("check", "gray-lamport", "--max-depth", 2, "--checkpoint", tmp_path / "shallow")
+    assert "to go on" not in shallow.stdout  # the depth remains
+
+
 def test_without_a_terminal_the_model_must_be_named(everyway, mine, kept):
     refused = everyway.complaint("resume", kept)
     assert f"{kept} holds a check of {mine}" in refused
