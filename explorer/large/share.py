@@ -25,7 +25,7 @@ from .store import Ascending, LargeStore
 
 
 class Share(LargeStore):
-    """The states of one rank. ``spread``, ``flush``, ``fetch`` and ``rewrite`` are called by all ranks at once.
+    """The states of one rank. ``spread``, ``flush``, ``fetch``, ``look_up`` and ``rewrite`` are called by all at once.
 
     What it inherits goes by the positions of states in this share. Only ``onward`` is not kept by the owner of a state,
     but dealt out by its number, as it is not known who owns a number.
@@ -102,11 +102,15 @@ class Share(LargeStore):
             ):
                 self.note_onward(*way)
 
-    def numbers_of(self, rows: Rows) -> Numbers:
-        """Return the numbers of some states that are this rank's if anybody's; ``NONE`` for unknown ones."""
-        found = self.find(rows)
-        found[found != NONE] = self.numbers.read(found[found != NONE])
-        return found
+    def look_up(self, rows: Rows) -> Numbers:
+        """Return the numbers of some states, from their owners; ``NONE`` for unknown ones."""
+        groups = self.by_owner(rows)
+        asked = self._ranks.exchange([rows.take(places, 0) for places in groups])
+        found = self.find(np.concatenate(asked))
+        is_known = found != NONE
+        found[is_known] = self.numbers.read(found[is_known])
+        answers = np.split(found, np.cumsum([len(some) for some in asked[:-1]]))
+        return merged(groups, self._ranks.exchange(answers))[0]
 
     def among(self, numbers: Numbers, column: Column) -> tuple[Numbers, Array]:
         """Return which of some states are this rank's, by their positions among these, and what is kept of them."""

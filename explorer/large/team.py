@@ -1,7 +1,7 @@
 """One search on several processes.
 
 The first rank runs the search of ``tables/``, with its limits, checkpoints and verdicts. Its store asks the owners of
-the states, and it has all ranks expand and judge each block together. The others only do what they are told.
+the states, and it has all ranks work on each block together. The others only do what they are told.
 
 Rows must mean the same everywhere, so all ranks ask the model's handlers the same questions in the same order, and no
 value of the model is ever sent. Questions to properties are shared out, as their answers are only bits.
@@ -10,8 +10,10 @@ value of the model is ever sent. Questions to properties are shared out, as thei
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
+from functools import partial
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -25,8 +27,9 @@ from everyway.explorer.tables.model import Layout, Question, Rewriting
 from everyway.explorer.tables.promises import Cases
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.states import Column, Successors
-from everyway.explorer.tables.worker import Tally, Worker
+from everyway.explorer.tables.worker import Edges, Gathering, Tally, Worker
 from everyway.explorer.time_limit import Ended, TimeLimit
+from everyway.invariants.property import Property
 from everyway.language.errors import ModelError, UsageError
 
 from .disk import Disk
@@ -65,6 +68,8 @@ class Member:
 
     worker: Worker
     share: Share
+    _gathering: Gathering
+    _edges: Iterator[Edges]
 
     def __init__(self, ranks: Ranks, check: Check) -> None:
         self.ranks, self._check, ranks.on_calls = ranks, check, self._attend
@@ -136,6 +141,32 @@ class Member:
     def flush(self, are_new: bool) -> None:
         """Number the states that are new."""
         self.share.flush(are_new=are_new)
+
+    def ask(self, briefing: Briefing, position: int, rows: Rows) -> Numbers:
+        """Return what one of the properties says of some states."""
+        with self._briefed(briefing):
+            said = self.worker.promises.of_states(self.worker.properties[position], rows)
+            self.ranks.all(None)
+        return said
+
+    def begin_gathering(self) -> None:
+        """Forget the steps that were gathered."""
+        self._gathering, self._edges = Gathering(self.worker.model), iter(())
+
+    def gather(self, briefing: Briefing, block: Numbers, rows: Rows, are_all: bool) -> bool:
+        """Find the steps out of some states again; return whether it is time to ``look_up`` where they lead."""
+        with self._briefed(briefing):
+            steps = self.worker.leading_on(rows, are_all=are_all)
+            self.ranks.all(None)  # if any rank must do it again, all do
+        return self._gathering.add(block, steps) >= self.share.batch
+
+    def look_up(self) -> None:
+        """Look up where the steps lead that were gathered."""
+        self._edges = self._gathering.looked_up(self.share.look_up)
+
+    def edges(self) -> Edges:
+        """Return the next block of them. The first rank would have no room for those of all ranks at once."""
+        return next(self._edges)
 
     @contextmanager
     def _briefed(self, briefing: Briefing) -> Iterator[None]:
@@ -236,8 +267,8 @@ class TeamStore:
 
     def find(self, rows: Rows) -> Numbers:
         """Return the number of each row's state."""
-        groups = self._member.share.by_owner(rows)
-        return merged(groups, self.each("share.numbers_of", [(rows.take(at, 0),) for at in groups]))[0]
+        found: Numbers = self.each("share.look_up", [(rows,), *[(rows[:0],)] * (self._among - 1)])[0]
+        return found
 
     def add(self, successors: Successors) -> None:
         """Give successors that the first rank has found alone to their owners."""
@@ -270,7 +301,9 @@ class TeamSearch(TableSearch):
     store: TeamStore
 
     def __init__(self, ranks: Ranks, check: Check, **options: Any) -> None:
-        self._member = Member(ranks, check)
+        self._member, self._among = Member(ranks, check), ranks.count
+        self._has_strayed = False
+        """Whether the tables of this rank hold what the others cannot catch up with."""
         super().__init__(check.system, check.properties, store=self._team_store, **options)
         self.memory, self.statistics.processes = self._member.memory, ranks.count
 
@@ -286,20 +319,67 @@ class TeamSearch(TableSearch):
     @property
     def _block_size(self) -> int:
         each = STEPS_AT_ONCE // max(8, self.tally.transitions // (1 + self.order.passed))
-        return max(super()._block_size, min(self.order.passed // 8, each * self._member.ranks.count))
+        return max(super()._block_size, min(self.order.passed // 8, each * self._among))
 
     def _expand(self, numbers: Numbers, room: float) -> Tally | None:
         self.model.settle()
-        tallies = self._together("expand", int(numbers[0]), int(numbers[-1]) + 1, room)
+        tallies = self._together("expand", [(int(numbers[0]), int(numbers[-1]) + 1, room)] * self._among)
         return None if None in tallies else _summed(tallies)
 
     def _judge(self, some: slice) -> Tally:
-        if self.stopped_by:  # the ranks may have been interrupted in different questions
+        if self._is_alone:
             return super()._judge(some)
-        return _summed(self._together("judge", some.start, some.stop))
+        return _summed(self._together("judge", [(some.start, some.stop)] * self._among))
 
-    def _together(self, method: str, *arguments: Any) -> list[Any]:
-        """Have all ranks do some work for which they need the same tables."""
+    def _said(self, prop: Property, rows: Rows) -> Numbers:
+        if self._is_alone or prop not in self.properties:
+            return super()._said(prop, rows)
+        shares = [(self.properties.index(prop), some) for some in np.array_split(rows, self._among)]
+        return np.concatenate(self._together("ask", shares))
+
+    def edges_of(self, blocks: Iterable[Numbers], *, are_all: bool = False) -> Iterator[Edges]:
+        """Yield the steps out of each block of states; the ranks take the blocks in turn."""
+        if self._is_alone:
+            yield from super().edges_of(blocks, are_all=are_all)
+            return
+        left = iter(blocks)
+        while turns := self._gathered(left, are_all):
+            self.store.all("look_up")
+            for count in turns:
+                yield from self.store.all("edges")[:count]
+
+    def _gathered(self, blocks: Iterator[Numbers], are_all: bool) -> list[int]:
+        """Have the ranks gather a batch of steps; return for each turn how many of them got a block."""
+        self.store.all("begin_gathering")
+        turns, is_full = [], False
+        while not is_full and (turn := list(islice(blocks, self._among))):
+            self.time_limit.check()
+            is_full = self._fitting(partial(self._gather, turn, are_all), chain(*turn))
+            turns.append(len(turn))
+        return turns
+
+    def _gather(self, blocks: list[Numbers], are_all: bool) -> bool:
+        self.model.settle()
+        blocks = blocks + [blocks[0][:0]] * (self._among - len(blocks))
+        ends = np.cumsum([len(block) for block in blocks[:-1]])
+        rows = np.split(self.store.read("rows", np.concatenate(blocks)), ends)
+        return any(self._together("gather", [(*some, are_all) for some in zip(blocks, rows, strict=True)]))
+
+    def _rows_of(self, worlds: Sequence[Any]) -> Rows:
+        """Return the rows of some worlds. Values that only get numbers here are in no journal."""
+        size = _size(self.worker)
+        for world in worlds if self.starts else ():  # every rank knows the starts
+            self.tables.numbers_of(world)
+        self._has_strayed |= size != _size(self.worker)
+        return super()._rows_of(worlds)
+
+    @property
+    def _is_alone(self) -> bool:
+        """Whether the others can only look states up, as their tables may differ."""
+        return self._has_strayed or bool(self.stopped_by or self.time_limit.reason)
+
+    def _together(self, method: str, arguments: Sequence[Sequence[Any]]) -> list[Any]:
+        """Have each rank do some work, with its own arguments, for which they need the same tables."""
         journal, rounds = self.model.journal, self.worker.expander.rounds
         briefing = Briefing(
             journal[self._asked :],
@@ -309,7 +389,10 @@ class TeamSearch(TableSearch):
             self.time_limit.left,
         )
         try:
-            return self.store.all(method, briefing, *arguments)
+            return self.store.each(method, [(briefing, *some) for some in arguments])
+        except Ended:  # the ranks may have been interrupted in different questions
+            self._has_strayed = True
+            raise
         finally:
             self._asked, self._rounds = len(journal), len(rounds.rows)
 

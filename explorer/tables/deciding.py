@@ -34,10 +34,15 @@ BYTES_PER_STEP, BYTES_PER_STATE = 28, 80
 
 def verdicts(search: TableSearch) -> tuple[Verdict, ...]:
     """Return what a search found out about each of its properties."""
-    found = {prop: _verdict(search, prop) for prop in search.properties if prop.kind not in ON_THE_GRAPH}
     graph: list[StateGraph] = []
+    # These come first: once a path has been traced, other processes may no longer be able to help.
     with search.time_limit.extended():
-        return tuple(found.get(prop) or _on_the_graph(search, prop, graph) for prop in search.properties)
+        found = {
+            prop: _on_the_graph(search, prop, graph)
+            for prop in search.properties
+            if prop.kind in ON_THE_GRAPH
+        }
+    return tuple(found.get(prop) or _verdict(search, prop) for prop in search.properties)
 
 
 def _on_the_graph(search: TableSearch, prop: Property, graph: list[StateGraph]) -> Verdict:

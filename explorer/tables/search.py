@@ -13,7 +13,7 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import numpy as np
 
@@ -36,7 +36,7 @@ from .promises import FOUND
 from .rounds import on_cycles
 from .states import NONE, MemoryStore, Store, Successors, distinct, equal, stretches
 from .symmetry import NotSymmetricError
-from .worker import Tally, Worker
+from .worker import Edges, Gathering, Tally, Worker
 
 if TYPE_CHECKING:
     from .checkpoint import Checkpoints
@@ -48,16 +48,6 @@ LEAST_BLOCK = 32
 """Where there is no room for the steps of a block, fewer states are tried, down to these."""
 LOOPS_FROM, LOOPS_EVERY = 1_000, 8
 """Loops are looked for at this number of states, and again whenever there are this many times as many."""
-
-
-class Edges(NamedTuple):
-    """The steps out of a block of states, as columns."""
-
-    block: Numbers
-    before: Numbers
-    after: Numbers
-    """The number of the state after each; ``NONE`` if that was not found."""
-    moves: Numbers
 
 
 class TableSearch(BoundedSearch):
@@ -529,35 +519,26 @@ class TableSearch(BoundedSearch):
         found = np.empty(self.store.count, np.bool_)
         for some in stretches(self.store.count):
             self.time_limit.check()
-            found[some] = self.worker.promises.of_states(prop, self.store.read("rows", some)) & FOUND
+            found[some] = self._said(prop, self.store.read("rows", some)) & FOUND
         return found
+
+    def _said(self, prop: Property, rows: Rows) -> Numbers:
+        return self.worker.promises.of_states(prop, rows)
 
     def edges_of(self, blocks: Iterable[Numbers], *, are_all: bool = False) -> Iterator[Edges]:
         """Yield the steps out of each block of states; only those that change anything, unless ``are_all``."""
-        gathered, waiting, size = self.model.row_set(), list[Edges](), 0
-
-        def looked_up() -> Iterator[Edges]:
-            numbers = self.store.find(gathered.rows)
-            for block, at, after, moves in waiting:
-                yield Edges(block, block.take(at), numbers.take(after), moves)
-
+        gathering = Gathering(self.model)
         for block in blocks:
             self.time_limit.check()
-            _, steps, reached = self._steps(block)
-            if not are_all:
-                steps, reached = steps.only(steps.changed), reached.compress(steps.changed, 0)
+            steps = self._fitting(partial(self._leading_on, block, are_all), block)
             if not self.store.batch:
-                yield Edges(block, block.take(steps.at), self.store.find(reached), steps.moves)
-                continue
-            at, after, moves = (
-                one.astype(np.int32) for one in (steps.at, gathered.add(reached)[0], steps.moves)
-            )
-            waiting.append(Edges(block, at, after, moves))
-            size += len(block) + len(steps)
-            if gathered.count + size // 3 >= self.store.batch:  # a step takes a third of the memory of a row
-                yield from looked_up()
-                gathered, waiting, size = self.model.row_set(), [], 0
-        yield from looked_up()
+                yield Edges(block, block.take(steps.at), self.store.find(steps.rows), steps.moves)
+            elif gathering.add(block, steps) >= self.store.batch:
+                yield from gathering.looked_up(self.store.find)
+        yield from gathering.looked_up(self.store.find)
+
+    def _leading_on(self, numbers: Numbers, are_all: bool) -> Steps:
+        return self.worker.leading_on(self.store.read("rows", numbers), are_all=are_all)
 
     def steps(self, numbers: Numbers, *, are_all: bool = False) -> Iterator[tuple[Numbers, Numbers, Numbers]]:
         """Yield the steps out of some states, a block at a time: the states before and after each, and its move."""

@@ -7,11 +7,11 @@ any process can work on any block.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Sequence
-from typing import Any
+from collections.abc import Callable, Container, Iterator, Sequence
+from typing import Any, NamedTuple
 
 import numpy as np
-from attrs import define, field
+from attrs import define, evolve, field
 
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.time_limit import TimeLimit
@@ -88,6 +88,44 @@ class Tally:
             self.found[position] = int(numbers[found[0]]), is_step
 
 
+class Edges(NamedTuple):
+    """The steps out of a block of states, as columns."""
+
+    block: Numbers
+    before: Numbers
+    after: Numbers
+    """The number of the state after each; ``NONE`` if that was not found."""
+    moves: Numbers
+
+
+class Gathering:
+    """Steps that wait until what they lead to is looked up, for stores in which that is best done in batches.
+
+    Args:
+        model: rewrites what was gathered if the layout changes.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self._model = model
+        self._clear()
+
+    def _clear(self) -> None:
+        self._reached, self._waiting, self._steps = self._model.row_set(), list[tuple[Numbers, ...]](), 0
+
+    def add(self, block: Numbers, steps: Steps) -> int:
+        """Add the steps out of some states; return how many rows would take the memory of all that waits."""
+        columns = steps.at, self._reached.add(steps.rows)[0], steps.moves
+        self._waiting.append((block, *(column.astype(np.int32) for column in columns)))
+        self._steps += len(block) + len(steps)
+        return self._reached.count + self._steps // 3
+
+    def looked_up(self, find: Callable[[Rows], Numbers]) -> Iterator[Edges]:
+        """Take out all that waits, block by block, given what finds the numbers of states."""
+        numbers, waiting = find(self._reached.rows), self._waiting
+        self._clear()
+        return (Edges(block, block.take(at), numbers.take(to), moves) for block, at, to, moves in waiting)
+
+
 class Worker:
     """Expands and judges blocks of states.
 
@@ -122,6 +160,12 @@ class Worker:
     def canonical(self, rows: Rows) -> Rows:
         """Return the rows by which some states are known: with symmetry, those that stand for all alike."""
         return rows if self.symmetry is None else self.symmetry.canonical(rows)
+
+    def leading_on(self, rows: Rows, *, are_all: bool) -> Steps:
+        """Return the steps out of some states, to canonical rows; see ``TableSearch.edges_of``."""
+        steps = self.expander.steps(rows)
+        steps = steps if are_all else steps.only(steps.changed)
+        return evolve(steps, rows=self.canonical(steps.rows))
 
     def expand(
         self, numbers: Numbers, rows: Rows, found_by: Numbers | None, decided: Container[int]
