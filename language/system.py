@@ -240,11 +240,10 @@ class System:
             if not action.crashed and (action.writes or _changes_state(world, after)):
                 is_quiet = False
             yield action, after
-        due = list(self._timeouts(world, is_quiet))
-        for outcome in due:
+        for outcome in self._timeouts(world, is_quiet):
             yield from self._apply_outcome(world, outcome)
         if not is_quiet:
-            yield from self._premature_timeouts(world, {_actor(outcome) for outcome in due})
+            yield from self._premature_timeouts(world)
         yield from self._repairs(world)
         yield from self._faults(world)
 
@@ -352,11 +351,15 @@ class System:
             if is_up:
                 yield from self._on_occasion(world, Occasion.TIMEOUT, state)
 
-    def _premature_timeouts(self, world: World, due: Collection[NodeId]) -> Iterator[tuple[Action, World]]:
-        """Yield the late timeouts that may fire too soon, of nodes for which none is due."""
+    def _premature_timeouts(self, world: World) -> Iterator[tuple[Action, World]]:
+        """Yield the late timeouts that may fire too soon.
+
+        They may in a round, too, beside those that are due. So a search that has not found that round yet lacks steps,
+        but has no wrong ones.
+        """
         if self._has_left(world, "premature"):
             for name, state, is_up in self._nodes_with_status(world):
-                if is_up and name not in due and self._concerns(self.faults.premature, name):
+                if is_up and self._concerns(self.faults.premature, name):
                     for handlers in asked_together(type(state), Occasion.TIMEOUT):
                         ask = partial(self._behaviour.on_premature_timeout, handlers=handlers)
                         for outcome in self._given(world, ask, state):

@@ -150,7 +150,8 @@ class Expander:
         late = self._late(rows, is_quiet)
         if not self.tables.premature or is_quiet.all():
             return [late]
-        return [late, self._hasty(rows, np.flatnonzero(~is_quiet), late)]
+        too_soon = self._from(rows[~is_quiet], self.tables.premature)
+        return [late, evolve(too_soon, at=np.flatnonzero(~is_quiet).take(too_soon.at))]
 
     def timeouts(self, rows: Rows, sources: Sequence[Source]) -> Steps:
         """Return what happens if timeouts fire, whether they are due or not; ``sources`` are the nodes."""
@@ -202,14 +203,6 @@ class Expander:
             writers[np.arange(len(steps)), steps.sources] = False  # a node does not wait for itself
             found |= (listened & writers).any(axis=1)
         return found
-
-    def _hasty(self, rows: Rows, busy: Numbers, late: Steps) -> Steps:
-        """Return the timeouts that may fire too soon, of nodes for which none is due."""
-        is_due = np.zeros((len(rows), len(self.tables.names)), np.bool_)
-        is_due[late.at, late.sources] = True
-        steps = self.timeouts(rows[busy], self.tables.premature)
-        steps = steps.only(~is_due[busy.take(steps.at), steps.sources])
-        return Steps(busy.take(steps.at), steps.rows, steps.moves, steps.sources)
 
 
 def _sleeping(sources: Sequence[Source]) -> tuple[Numbers, Mask]:

@@ -126,14 +126,9 @@ class Model:
         if self.timeouts == "early":
             moves += [move for name in self.names for _, _, move in self.timeouts_of(state, name)]
         elif self.timeouts == "late":
-            due = self.late_timeouts(state)
-            moves += due
+            moves += self.late_timeouts(state)
             if any(self.is_news(state, move) for move in self.own_moves(state)):
-                moves += [
-                    move
-                    for move in self.premature_timeouts(state)
-                    if move.who not in {other.who for other in due}
-                ]
+                moves += self.premature_timeouts(state)
         moves += self.restarts(state)
         moves += self.heals(state)
         moves += self.suspicions(state, are_true=False)

@@ -144,3 +144,30 @@ def test_a_search_that_stops_before_it_finds_a_round_does_not_call_it_endless(ki
     done = kind(lambda world: world["A"].place == 50, name="done")
     assert check(Waiting(), done).outcome is Outcome.HOLDS
     assert check(Waiting(), done, limits=Limits(max_states=20)).outcome is Outcome.UNKNOWN
+
+
+@frozen
+class Impatient(Node):
+    """Polls until it gives up."""
+
+    asks: bool = volatile(False)
+    has_given_up: bool = volatile(False)
+
+    @choice
+    def poll(self):
+        return self.become(asks=not self.asks)
+
+    @timeout
+    def give_up(self):
+        return self.become(has_given_up=True)
+
+
+class GivingUp(Protocol):
+    def nodes(self):
+        return {"A": Impatient()}
+
+
+def test_a_premature_timeout_in_a_round_that_was_not_found_yet_can_be_replayed():
+    patient = never(lambda world: world["A"].has_given_up, name="patient")
+    report = check(GivingUp(), patient, premature=1, limits=Limits(max_states=3))
+    assert (report.outcome, report["patient"].length) == (Outcome.VIOLATED, 1)
