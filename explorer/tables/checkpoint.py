@@ -38,7 +38,7 @@ from .states import Column, Successors, stretches
 from .symmetry import NotSymmetricError
 from .worker import Tally
 
-FORMAT = "everyway-checkpoint/5"
+FORMAT = "everyway-checkpoint/6"
 FOLDERS = ("a", "b")
 """Where the newest two are, in turn."""
 CONTENTS = "contents.json"
