@@ -189,4 +189,7 @@ def _tell_how_to_go_on(report: Report, checkpoint: Path) -> None:
     """Say that a search was kept, if it was stopped and has more to find."""
     if report.stopped_by in RAN_OUT and not report.statistics.checkpoint_error:
         again = shlex.join(["everyway", "resume", str(checkpoint)])
-        typer.echo(printable(f"saved the search; to go on: {again}"), file=results())
+        # These limits remain, and would stop it again at once; the time begins anew.
+        option = {"max_states": "--max-states", "max_memory": "--memory"}.get(report.stopped_by)
+        how = f", add a greater {option} to" if option else ""
+        typer.echo(f"saved the search; to go on{how}:\n{printable(again)}", file=results())

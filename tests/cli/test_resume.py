@@ -54,7 +54,7 @@ def test_a_model_of_the_library_needs_no_question(everyway, tmp_path, asked, cou
 def test_a_search_that_is_stopped_tells_how_to_go_on(everyway, tmp_path):
     folder = tmp_path / "kept here"
     stopped = everyway("check", "gray-lamport", STATES, 20, "--checkpoint", folder)
-    assert stopped.stdout.endswith(f"to go on: everyway resume '{folder}'\n")
+    assert stopped.stdout.endswith(f"to go on, add a greater --max-states to:\neveryway resume '{folder}'\n")
     assert "to go on" not in everyway("resume", folder, STATES, 1000).stdout
     shallow = everyway("check", "gray-lamport", "--max-depth", 2, "--checkpoint", tmp_path / "shallow")
     assert "to go on" not in shallow.stdout  # the depth remains
