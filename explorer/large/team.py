@@ -146,7 +146,7 @@ class Member:
         """Return what one of the properties says of some states."""
         with self._briefed(briefing):
             said = self.worker.promises.of_states(self.worker.properties[position], rows)
-            self.ranks.all(None)
+            self.ranks.all(None)  # others may still have questions
         return said
 
     def begin_gathering(self) -> None:
@@ -156,7 +156,7 @@ class Member:
     def gather(self, briefing: Briefing, block: Numbers, rows: Rows, are_all: bool) -> bool:
         """Find the steps out of some states again; return whether it is time to ``look_up`` where they lead."""
         with self._briefed(briefing):
-            steps = self.worker.leading_on(rows, are_all=are_all)
+            steps = self.worker.canonical_steps(rows, are_all=are_all)
             self.ranks.all(None)  # if any rank must do it again, all do
         return self._gathering.add(block, steps) >= self.share.batch
 

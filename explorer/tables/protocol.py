@@ -148,7 +148,7 @@ class ProtocolTables:
             self.late = [Source(look, i) for i in timeouts for look in self._timeouts(i)]
             if faults.premature:
                 struck = [i for i in timeouts if self._strikes("premature", i)]
-                self.premature = [Source(look, i) for i in struck for look in self._too_soon(i)]
+                self.premature = [Source(look) for i in struck for look in self._too_soon(i)]
         self.ordinary = ordinary
 
         others: list[int] = []

@@ -530,15 +530,15 @@ class TableSearch(BoundedSearch):
         gathering = Gathering(self.model)
         for block in blocks:
             self.time_limit.check()
-            steps = self._fitting(partial(self._leading_on, block, are_all), block)
+            steps = self._fitting(partial(self._canonical_steps, block, are_all), block)
             if not self.store.batch:
                 yield Edges(block, block.take(steps.at), self.store.find(steps.rows), steps.moves)
             elif gathering.add(block, steps) >= self.store.batch:
                 yield from gathering.looked_up(self.store.find)
         yield from gathering.looked_up(self.store.find)
 
-    def _leading_on(self, numbers: Numbers, are_all: bool) -> Steps:
-        return self.worker.leading_on(self.store.read("rows", numbers), are_all=are_all)
+    def _canonical_steps(self, numbers: Numbers, are_all: bool) -> Steps:
+        return self.worker.canonical_steps(self.store.read("rows", numbers), are_all=are_all)
 
     def steps(self, numbers: Numbers, *, are_all: bool = False) -> Iterator[tuple[Numbers, Numbers, Numbers]]:
         """Yield the steps out of some states, a block at a time: the states before and after each, and its move."""

@@ -117,7 +117,7 @@ class Gathering:
         columns = steps.at, self._reached.add(steps.rows)[0], steps.moves
         self._waiting.append((block, *(column.astype(np.int32) for column in columns)))
         self._steps += len(block) + len(steps)
-        return self._reached.count + self._steps // 3
+        return self._reached.count + self._steps // 3  # a step takes a third of the memory of a row
 
     def looked_up(self, find: Callable[[Rows], Numbers]) -> Iterator[Edges]:
         """Take out all that waits, block by block, given what finds the numbers of states."""
@@ -161,7 +161,7 @@ class Worker:
         """Return the rows by which some states are known: with symmetry, those that stand for all alike."""
         return rows if self.symmetry is None else self.symmetry.canonical(rows)
 
-    def leading_on(self, rows: Rows, *, are_all: bool) -> Steps:
+    def canonical_steps(self, rows: Rows, *, are_all: bool) -> Steps:
         """Return the steps out of some states, to canonical rows; see ``TableSearch.edges_of``."""
         steps = self.expander.steps(rows)
         steps = steps if are_all else steps.only(steps.changed)
