@@ -13,8 +13,8 @@ from typing import Any
 
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
-TRIFLE = 1 << 20
-"""So many bytes may be taken between two looks at how much is in use; small checks never look."""
+TRIFLE = 16 << 20
+"""Unless a limit is given, so many bytes may be taken between two looks at how much is in use; small checks never look."""
 GC_THRESHOLD = 100_000
 """Threshold of the youngest garbage collection generation during a search."""
 

@@ -97,7 +97,7 @@ class Recorder:
             return original
         copy = object.__new__(kind)
         _put(copy, "_watch", Watch(self.reads, whole, original))
-        if hasattr(original, _HASH):
+        if hasattr(kind, _HASH) or (kind.__dictoffset__ and _HASH in vars(original)):
             _put(copy, _HASH, None)
         if whole.part == "node":
             _put(copy, "id", original.id)

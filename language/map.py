@@ -57,10 +57,8 @@ class Map(Mapping[K, V], Generic[K, V]):
     def get(self, key: K, default: V | D) -> V | D: ...
     def get(self, key: Any, default: Any = None) -> Any:
         """Return the value of an entry; where there is none, what is given here, not the map's own default."""
-        for (
-            one,
-            value,
-        ) in self.entries:  # a dict beside it would take longer to make, for the few that there are
+        # A dict beside them would take longer to make, for the few entries that there are.
+        for one, value in self.entries:
             if one == key:
                 return value
         return default

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from enum import Enum
 from functools import lru_cache
 from typing import Any, TypeAlias
@@ -70,6 +71,11 @@ class Envelope:
 
     def __str__(self) -> str:
         return f"{self.message} from {self.sender} to {self.to}"
+
+
+def in_order(envelopes: Collection[Envelope]) -> tuple[Envelope, ...]:
+    """Return some envelopes in an order that is the same in every process."""
+    return tuple(sorted(envelopes, key=envelope_order) if len(envelopes) > 1 else envelopes)
 
 
 @lru_cache(maxsize=1 << 12)

@@ -5,8 +5,10 @@ from __future__ import annotations
 import ast
 import linecache
 import re
+from collections.abc import Callable
 from enum import Enum, Flag
 from functools import lru_cache
+from types import NoneType
 from typing import Any
 
 import attrs
@@ -82,38 +84,43 @@ def order_key(value: Any) -> tuple[Any, ...]:
 
     Set order depends on the hash seed, so every enumeration that can affect a trace or a count must use this key.
     """
-    if type(value) is str:  # by far the most
-        return (3, *_natural(value))
-    if type(value) is int:
-        return (2, value)
-    if value is None:
-        return (0,)
-    if isinstance(value, bool):
-        return (1, int(value))
-    if isinstance(value, Flag):
-        return (4, type(value).__qualname__, value.value)
-    if isinstance(value, Enum):
-        return (4, type(value).__qualname__, list(type(value)).index(value))
-    if isinstance(value, (int, float)):
-        return (2, value)
-    if isinstance(value, str):
-        return (3, *_natural(value))
-    if isinstance(value, (tuple, list)):
-        return (5, tuple(map(order_key, value)))
-    if isinstance(value, (set, frozenset)):
-        return (6, tuple(sorted(map(order_key, value))))
-    if attrs.has(type(value)):
-        fields = tuple(order_key(getattr(value, field.name)) for field in attrs.fields(type(value)))
-        return (7, type(value).__qualname__, fields)
-    return (8, type(value).__qualname__, repr(value))
+    kind: Any = type(value)
+    return _order_of(kind)(value)
+
+
+@lru_cache(maxsize=1 << 10)
+def _order_of(kind: Any) -> Callable[[Any], tuple[Any, ...]]:
+    """Return what gives the sort keys of a type's values."""
+    name = kind.__qualname__
+    if kind is NoneType:
+        return lambda _: (0,)
+    if kind is bool:
+        return lambda value: (1, int(value))
+    if issubclass(kind, Flag):
+        return lambda value: (4, name, value.value)
+    if issubclass(kind, Enum):
+        members = list(kind)
+        return lambda value: (4, name, members.index(value))
+    if issubclass(kind, (int, float)):
+        return lambda value: (2, value)
+    if issubclass(kind, str):
+        return _natural
+    if issubclass(kind, (tuple, list)):
+        return lambda value: (5, tuple(map(order_key, value)))
+    if issubclass(kind, (set, frozenset)):
+        return lambda value: (6, tuple(sorted(map(order_key, value))))
+    if attrs.has(kind):
+        fields = [field.name for field in attrs.fields(kind)]
+        return lambda value: (7, name, tuple([order_key(getattr(value, field)) for field in fields]))
+    return lambda value: (8, name, repr(value))
 
 
 @lru_cache(maxsize=1 << 14)
-def _natural(text: str) -> tuple[tuple[Any, ...], ...]:
+def _natural(text: str) -> tuple[Any, ...]:
     """Return a sort key that puts P2 before P10 and is unique per name."""
     parts = [part.lstrip("0") if place % 2 else part for place, part in enumerate(re.split(r"(\d+)", text))]
     keys = [(1, len(part), part) if place % 2 else (0, part) for place, part in enumerate(parts)]
-    return (*keys, (0, text))
+    return (3, *keys, (0, text))
 
 
 def function_name(function: Any) -> str:

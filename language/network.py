@@ -22,7 +22,7 @@ from typing import TypeVar, assert_never
 
 from attrs import evolve, frozen
 
-from .message import Call, Envelope, NodeId, envelope_order
+from .message import Call, Envelope, NodeId, in_order
 from .naming import order_key
 
 T = TypeVar("T")
@@ -92,7 +92,7 @@ class Bag:
 
     def deliverable(self) -> tuple[Envelope, ...]:
         """Return the messages that can be delivered next; equal copies count as one."""
-        return tuple(sorted((envelope for envelope, _ in self.counts), key=envelope_order))
+        return in_order([envelope for envelope, _ in self.counts])
 
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages in flight, including copies."""
@@ -124,7 +124,7 @@ class MessageSet:
 
     def deliverable(self) -> tuple[Envelope, ...]:
         """Return all messages; each can be delivered next."""
-        return tuple(sorted(self.sent, key=envelope_order))
+        return in_order(self.sent)
 
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages ever sent."""
@@ -269,7 +269,7 @@ class Calls:
         waiting = [(number, one) for number, one in enumerate(self.open) if one]
         if len(self.open) > 1:
             waiting = [(number, evolve(one, number=number)) for number, one in waiting]
-        return (*sorted(self.forgotten, key=envelope_order), *[one for _, one in waiting])
+        return (*in_order(self.forgotten), *[one for _, one in waiting])
 
 
 def _inserted(items: tuple[T, ...], place: int, item: T) -> tuple[T, ...]:

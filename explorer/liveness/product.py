@@ -50,7 +50,7 @@ class Product:
     def _reach(self) -> None:
         states = self.graph.states
         begin = [q * states + self.graph.starts for q in sorted(self.automaton.starts)]
-        frontier = np.unique(np.concatenate([np.zeros(0, np.int64), *begin]))
+        frontier = np.sort(np.concatenate([np.zeros(0, np.int64), *begin]))
         q, s = self.split(frontier)
         frontier = frontier[self._are_allowed(q, s)]
         self.distance[frontier] = 0
