@@ -7,23 +7,52 @@ import gc
 import os
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import cache, cached_property
+from pathlib import Path
 from typing import Any
 
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
 TRIFLE = 16 << 20
 """Unless a limit is given, so many bytes may be taken between two looks at how much is in use; small checks never look."""
+RESERVE = 8 << 20
+"""Bytes of a limit that a search leaves for what it does not claim: the model's own objects, traces and the report."""
 GC_THRESHOLD = 100_000
 """Threshold of the youngest garbage collection generation during a search."""
+_CONTROL_GROUPS = {
+    "": ("memory.max", "memory.current", ""),
+    "memory": ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_"),
+}
+"""For versions 2 and 1 of Linux's control groups: the files of the limit and of what is used, and how the entries of
+``memory.stat`` begin that count subgroups too."""
 
 
-def free() -> int:
-    """Return the memory available without swapping, in bytes."""
+def free(root: Path = Path("/")) -> int:
+    """Return the memory available without swapping, in bytes; in a container or a job, at most what that has left.
+
+    Args:
+        root: the folder that has ``proc`` and ``sys``.
+    """
     import psutil
 
-    return int(psutil.virtual_memory().available)
+    return min([int(psutil.virtual_memory().available), *_left_in_groups(root)])
+
+
+def _left_in_groups(root: Path) -> Iterator[int]:
+    """Yield how many bytes are left in each control group around this process. Cached files would give way."""
+    try:
+        groups = dict(line.split(":", 2)[1:] for line in (root / "proc/self/cgroup").read_text().splitlines())
+    except (OSError, ValueError):
+        return
+    for controller, (limit, usage, prefix) in _CONTROL_GROUPS.items():
+        own = Path(groups.get(controller, "").lstrip("/"))
+        for group in (own, *own.parents):
+            folder = root / "sys/fs/cgroup" / controller / group
+            with suppress(OSError, ValueError):  # it is hidden from a container, or its limit is "max"
+                left = int((folder / limit).read_text()) - int((folder / usage).read_text())
+                used = dict(line.split() for line in (folder / "memory.stat").read_text().splitlines())
+                yield left + sum(int(used.get(f"{prefix}{age}_file", 0)) for age in ("active", "inactive"))
 
 
 def in_use() -> int:
@@ -75,8 +104,8 @@ class Allowance:
 
     @property
     def left(self) -> int:
-        """What is left of it, in bytes; below 0 if it is exceeded."""
-        return self.limit - in_use()
+        """What is left of it beside the reserve, in bytes; it may be below 0."""
+        return self.limit - RESERVE - in_use()
 
     def allows(self, more: int) -> bool:
         """Return whether the process may take so many bytes more."""

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
+
 import pytest
 from attrs import frozen
 
@@ -114,3 +117,45 @@ def test_what_is_trapped_is_found_without_memory_for_the_steps(monkeypatch):
     monkeypatch.setattr(memory.Allowance, "claim", lambda allowance, more: None)
     assert any(expected)
     assert trapped() == expected
+
+
+UNTIL_FULL = """
+import re
+from everyway import Limits, check
+from everyway.explorer.memory import in_use
+from everyway.models.raft import Raft
+
+check(Raft(), limits=Limits(max_states=10))
+limit = in_use() + (24 << 20)
+report = check(Raft(entries=2), symmetry=False, limits=Limits(max_memory=limit))
+peak = int(re.search(r"VmHWM:\\s*(\\d+)", open("/proc/self/status").read())[1]) << 10
+print(report.stopped_by, peak <= limit)
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory as Linux tells it")
+def test_the_process_stays_within_its_limit():
+    assert subprocess.check_output([sys.executable, "-c", UNTIL_FULL], text=True) == "max_memory True\n"
+
+
+VERSION_1 = {"limit_in_bytes": "1000", "usage_in_bytes": "700", "stat": "active_file 1\ntotal_active_file 50"}
+VERSION_2 = {"max": "1000", "current": "700", "stat": "anon 650\nactive_file 20\ninactive_file 30"}
+
+
+@pytest.mark.parametrize(
+    ("member_of", "groups"),
+    [
+        pytest.param("0::/", {"": VERSION_2}, id="container"),
+        pytest.param("0::/job/task", {"job": VERSION_2, "job/task": VERSION_2 | {"max": "max"}}, id="job"),
+        pytest.param("4:memory:/docker/1\n0::/", {"memory": VERSION_1}, id="container of version 1"),
+    ],
+)
+def test_what_is_free_is_at_most_what_a_container_or_a_job_has_left(tmp_path, member_of, groups):
+    assert memory.free(tmp_path) > 1000
+    files = {"proc/self/cgroup": member_of}
+    for group, content in groups.items():
+        files |= {f"sys/fs/cgroup/{group}/memory.{name}": text for name, text in content.items()}
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(f"{text}\n")
+    assert memory.free(tmp_path) == 350
