@@ -15,7 +15,7 @@ from typing import Any
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
 TRIFLE = 16 << 20
-"""Unless a limit is given, so many bytes may be taken between two looks at how much is in use; small checks never look."""
+"""Unless a limit is given, so many bytes may be taken between two looks at what is in use; small checks never look."""
 RESERVE = 8 << 20
 """Bytes of a limit that a search leaves for what it does not claim: the model's own objects, traces and the report."""
 GC_THRESHOLD = 100_000

@@ -73,6 +73,10 @@ class Ranks:
         """Return what each rank gives."""
         return self.exchange([value] * self.count)
 
+    def meet(self) -> None:
+        """Wait for the others, and attend to their calls."""
+        self.all(None)
+
     def call(self, request: object) -> None:
         """Have all ranks, this one too, attend to something."""
         self._attend(self._swap([request] * self.count, is_call=True)[0])

@@ -23,6 +23,9 @@ from .disk import Disk
 from .ranks import Ranks
 from .store import Ascending, LargeStore
 
+DENSE = 64
+"""Where one state in so many is wanted, going through all of them is quicker than looking for each."""
+
 
 class Share(LargeStore):
     """The states of one rank. ``spread``, ``flush``, ``fetch``, ``look_up`` and ``rewrite`` are called by all at once.
@@ -112,27 +115,41 @@ class Share(LargeStore):
         answers = np.split(found, np.cumsum([len(some) for some in asked[:-1]]))
         return merged(groups, self._ranks.exchange(answers))[0]
 
-    def among(self, numbers: Numbers, column: Column) -> tuple[Numbers, Array]:
-        """Return which of some states are this rank's, by their positions among these, and what is kept of them."""
-        mine = self.numbers.below(numbers)
-        places = np.flatnonzero(mine < self.count)
-        places = places[self.numbers.read(mine[places]) == numbers[places]]
-        return places, self.read(column, mine[places])
+    def owned(self, some: slice) -> slice:
+        """Return the positions in this share of its states among some."""
+        return slice(*self.numbers.below(np.array([some.start, some.stop])).tolist())
 
-    def fetch(self, ends: Sequence[int], *columns: Column) -> list[Array]:
-        """Return what is kept of a stretch of states, given where that of each rank begins, and where the last ends."""
-        mine, parcels = self.numbers.below(np.array(ends)).tolist(), []
-        for first, some in zip(ends, map(slice, mine, mine[1:]), strict=False):
-            parcels.append(
-                [self.numbers.read(some) - first, *(self.read(column, some) for column in columns)]
-            )
+    def fetch(self, wanted: Sequence[Numbers | slice], *columns: Column) -> list[Array]:
+        """Return what is kept of the states that this rank wants, given those that each does."""
+        parcels = [
+            [places, *(self.read(column, mine) for column in columns)]
+            for places, mine in map(self._among, wanted)
+        ]
         places, *came = zip(*self._ranks.exchange(parcels), strict=True)
         return merged(places, *came)
+
+    def _among(self, numbers: Numbers | slice) -> tuple[Numbers, Numbers | slice]:
+        """Return which of some states are this rank's: their positions among these, and in this share."""
+        if isinstance(numbers, slice):
+            return self.numbers.read(owned := self.owned(numbers)) - numbers.start, owned
+        if not len(numbers):
+            return numbers, numbers
+        first, end = int(numbers.min()), int(numbers.max()) + 1
+        if end - first < DENSE * len(numbers):
+            owned, positions = self.owned(slice(first, end)), np.full(end - first, NONE)
+            positions[self.numbers.read(owned) - first] = np.arange(owned.start, owned.stop)
+            mine = positions.take(numbers - first)
+            places = np.flatnonzero(mine != NONE)
+        else:
+            mine = self.numbers.below(numbers)
+            places = np.flatnonzero(mine < self.count)
+            places = places[self.numbers.read(mine[places]) == numbers[places]]
+        return places, mine.take(places)
 
     def rewrite(self, rewritten: Rewriting) -> None:
         """Replace all rows by the same in another layout, if there is room on all ranks."""
         self.make_room(0, rewritten.new.words)
-        self._ranks.all(None)
+        self._ranks.meet()
         self._rows.rewrite(rewritten)
         self.layout, self._hashes = rewritten.new, _hashes(rewritten.new)
 

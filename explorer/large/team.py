@@ -22,13 +22,14 @@ import numpy as np
 from everyway.explorer.check import Check
 from everyway.explorer.memory import Allowance
 from everyway.explorer.sources import sources
-from everyway.explorer.tables.kernel import Array, Numbers, Rows
+from everyway.explorer.tables.kernel import Array, Mask, Numbers, Rows
 from everyway.explorer.tables.model import Layout, Question, Rewriting
-from everyway.explorer.tables.promises import Cases
+from everyway.explorer.tables.promises import FOUND, Cases
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.states import Column, Successors
 from everyway.explorer.tables.worker import Edges, Gathering, Tally, Worker
 from everyway.explorer.time_limit import Ended, TimeLimit
+from everyway.invariants.fair_runs import asked_of
 from everyway.invariants.property import Property
 from everyway.language.errors import ModelError, UsageError
 
@@ -36,10 +37,9 @@ from .disk import Disk
 from .ranks import LeftError, Ranks
 from .share import Share, dealt, merged
 
-STEPS_AT_ONCE = 1 << 19
-"""Each rank takes about so many steps at once: more than one process does, as all wait for each other afterwards."""
-DENSE = 64
-"""Where one state in so many is wanted, reading all of them is quicker than looking for each."""
+WORDS_AT_ONCE, LARGEST_STRETCH = 1 << 18, 1 << 15
+"""Each rank expands as many states at once as lead to rows of so many words, but at most so many states. With fewer the
+ranks meet too often, and more do not fit the processor's cache."""
 TABLES = -1
 """Who is asked, if it is not one of the properties."""
 
@@ -74,6 +74,8 @@ class Member:
     def __init__(self, ranks: Ranks, check: Check) -> None:
         self.ranks, self._check, ranks.on_calls = ranks, check, self._attend
         self.memory = Allowance(check.limits.max_memory, ranks.here)
+        self.asked = asked_of(check.properties)
+        """The properties that ranks can ask together; they name them by their positions here."""
         self._is_dismissed = False
 
     def order(self, method: str, arguments: Sequence[Sequence[Any]]) -> list[Any]:
@@ -123,42 +125,44 @@ class Member:
         """Expand this rank's stretch of some states; see ``TableSearch._expand``."""
         ends = [first + (last - first) * rank // self.ranks.count for rank in range(self.ranks.count + 1)]
         with self._briefed(briefing):
-            rows, found_by = self.share.fetch(ends, "rows", "found_by")
+            rows, found_by = self.share.fetch(list(map(slice, ends, ends[1:])), "rows", "found_by")
             numbers = np.arange(ends[self.ranks.number], ends[self.ranks.number + 1])
             tally, successors = self.worker.expand(numbers, rows, found_by, briefing.decided)
             return tally if self.share.spread(successors, room) else None
 
-    def judge(self, briefing: Briefing, first: int, last: int) -> Tally:
+    def judge(self, briefing: Briefing, some: slice) -> Tally:
         """Judge those of some states that this rank owns."""
-        mine = slice(*self.share.numbers.below(np.array([first, last])).tolist())
+        mine = self.share.owned(some)
         with self._briefed(briefing):
             tally = self.worker.judge(
                 self.share.numbers.read(mine), self.share.read("rows", mine), briefing.decided
             )
-            self.ranks.all(None)  # others may still have questions
+            self.ranks.meet()  # others may still have questions
         return tally
 
     def flush(self, are_new: bool) -> None:
         """Number the states that are new."""
         self.share.flush(are_new=are_new)
 
-    def ask(self, briefing: Briefing, position: int, rows: Rows) -> Numbers:
-        """Return what one of the properties says of some states."""
+    def mark(self, briefing: Briefing, position: int, some: slice) -> Numbers:
+        """Return the numbers of those of some states that this rank owns, and that a goal or an atom is true in."""
+        mine = self.share.owned(some)
         with self._briefed(briefing):
-            said = self.worker.promises.of_states(self.worker.properties[position], rows)
-            self.ranks.all(None)  # others may still have questions
-        return said
+            said = self.worker.promises.of_states(self.asked[position], self.share.read("rows", mine))
+            self.ranks.meet()  # others may still have questions
+        return self.share.numbers.read(mine).compress(said & FOUND)
 
     def begin_gathering(self) -> None:
         """Forget the steps that were gathered."""
         self._gathering, self._edges = Gathering(self.worker.model), iter(())
 
-    def gather(self, briefing: Briefing, block: Numbers, rows: Rows, are_all: bool) -> bool:
-        """Find the steps out of some states again; return whether it is time to ``look_up`` where they lead."""
+    def gather(self, briefing: Briefing, blocks: Sequence[Numbers], are_all: bool) -> bool:
+        """Find the steps out of this rank's block again; return whether it is time to ``look_up`` where they lead."""
         with self._briefed(briefing):
+            [rows] = self.share.fetch(blocks, "rows")
             steps = self.worker.canonical_steps(rows, are_all=are_all)
-            self.ranks.all(None)  # if any rank must do it again, all do
-        return self._gathering.add(block, steps) >= self.share.batch
+            self.ranks.meet()  # if any rank must do it again, all do
+        return self._gathering.add(blocks[self.ranks.number], steps) >= self.share.batch
 
     def look_up(self) -> None:
         """Look up where the steps lead that were gathered."""
@@ -173,15 +177,16 @@ class Member:
         """Catch up with the first rank; then ask the model nothing without the others."""
         worker, model = self.worker, self.worker.model
         with nullcontext() if self.ranks.is_first else self._caught_up(briefing):
-            model.now = self.share.total
+            model.now, model.meet = self.share.total, self.ranks.meet
             model.ask_elsewhere = lambda questions: self.ranks.call((TABLES, questions))
             worker.promises.ask_elsewhere = lambda prop, cases: self.ranks.call(
-                (worker.properties.index(prop), cases)
+                (self.asked.index(prop), cases)
             )
             try:
                 yield
             finally:
                 model.ask_elsewhere = worker.promises.ask_elsewhere = None
+                model.meet = lambda: None
 
     @contextmanager
     def _caught_up(self, briefing: Briefing) -> Iterator[None]:
@@ -216,7 +221,7 @@ class Member:
         model.settle()
 
     def _ask_property(self, position: int, questions: list[Cases]) -> None:
-        promises, prop = self.worker.promises, self.worker.properties[position]
+        promises, prop = self.worker.promises, self.asked[position]
         cases = [np.concatenate(column) for column in zip(*questions, strict=True)]
         for answers in self.ranks.all(promises.share(prop, cases, self.ranks.number, self.ranks.count)):
             promises.learn(prop, *answers)
@@ -253,17 +258,13 @@ class TeamStore:
 
     def read(self, column: Column, at: Numbers | slice) -> Array:
         """Return what is kept of some states."""
+        if column != "onward":
+            found: Array = self.all("share.fetch", [at, *[slice(0, 0)] * (self._among - 1)], column)[0][0]
+            return found
         numbers = np.arange(at.start, at.stop) if isinstance(at, slice) else at
-        if column == "onward":
-            groups = dealt(numbers, self._among)
-            return merged(
-                groups, self.each("share.read", [(column, numbers[at] // self._among) for at in groups])
-            )[0]
-        if len(numbers) and np.ptp(numbers) < DENSE * len(numbers):
-            first, last = int(numbers.min()), int(numbers.max())
-            stretch: Array = self.all("share.fetch", [first, *[last + 1] * self._among], column)[0][0]
-            return stretch.take(numbers - first, 0)
-        return merged(*zip(*self.all("share.among", numbers, column), strict=True))[0]
+        groups = dealt(numbers, self._among)
+        came = self.each("share.read", [(column, numbers[places] // self._among) for places in groups])
+        return merged(groups, came)[0]
 
     def find(self, rows: Rows) -> Numbers:
         """Return the number of each row's state."""
@@ -302,6 +303,8 @@ class TeamSearch(TableSearch):
 
     def __init__(self, ranks: Ranks, check: Check, **options: Any) -> None:
         self._member, self._among = Member(ranks, check), ranks.count
+        self._fan_out = 8.0
+        """How many rows were written for each state of the last block."""
         self._has_strayed = False
         """Whether the tables of this rank hold what the others cannot catch up with."""
         super().__init__(check.system, check.properties, store=self._team_store, **options)
@@ -318,24 +321,30 @@ class TeamSearch(TableSearch):
 
     @property
     def _block_size(self) -> int:
-        each = STEPS_AT_ONCE // max(8, self.tally.transitions // (1 + self.order.passed))
+        each = min(int(WORDS_AT_ONCE / self._fan_out / self.model.layout.words), LARGEST_STRETCH)
         return max(super()._block_size, min(self.order.passed // 8, each * self._among))
 
     def _expand(self, numbers: Numbers, room: float) -> Tally | None:
         self.model.settle()
-        tallies = self._together("expand", [(int(numbers[0]), int(numbers[-1]) + 1, room)] * self._among)
-        return None if None in tallies else _summed(tallies)
+        tallies = self._together("expand", int(numbers[0]), int(numbers[-1]) + 1, room)
+        if None in tallies:
+            return None
+        tally = _summed(tallies)
+        self._fan_out = max(1, tally.written / len(numbers))
+        return tally
 
     def _judge(self, some: slice) -> Tally:
         if self._is_alone:
             return super()._judge(some)
-        return _summed(self._together("judge", [(some.start, some.stop)] * self._among))
+        return _summed(self._together("judge", some))
 
-    def _said(self, prop: Property, rows: Rows) -> Numbers:
-        if self._is_alone or prop not in self.properties:
-            return super()._said(prop, rows)
-        shares = [(self.properties.index(prop), some) for some in np.array_split(rows, self._among)]
-        return np.concatenate(self._together("ask", shares))
+    def _marked(self, prop: Property, some: slice) -> Mask:
+        if self._is_alone or prop not in self._member.asked:
+            return super()._marked(prop, some)
+        found = np.zeros(some.stop - some.start, np.bool_)
+        for numbers in self._together("mark", self._member.asked.index(prop), some):
+            found[numbers - some.start] = True
+        return found
 
     def edges_of(self, blocks: Iterable[Numbers], *, are_all: bool = False) -> Iterator[Edges]:
         """Yield the steps out of each block of states; the ranks take the blocks in turn."""
@@ -361,9 +370,7 @@ class TeamSearch(TableSearch):
     def _gather(self, blocks: list[Numbers], are_all: bool) -> bool:
         self.model.settle()
         blocks = blocks + [blocks[0][:0]] * (self._among - len(blocks))
-        ends = np.cumsum([len(block) for block in blocks[:-1]])
-        rows = np.split(self.store.read("rows", np.concatenate(blocks)), ends)
-        return any(self._together("gather", [(*some, are_all) for some in zip(blocks, rows, strict=True)]))
+        return any(self._together("gather", blocks, are_all))
 
     def _rows_of(self, worlds: Sequence[Any]) -> Rows:
         """Return the rows of some worlds. Values that only get numbers here are in no journal."""
@@ -378,8 +385,8 @@ class TeamSearch(TableSearch):
         """Whether the others can only look states up, as their tables may differ."""
         return self._has_strayed or bool(self.stopped_by or self.time_limit.reason)
 
-    def _together(self, method: str, arguments: Sequence[Sequence[Any]]) -> list[Any]:
-        """Have each rank do some work, with its own arguments, for which they need the same tables."""
+    def _together(self, method: str, *arguments: Any) -> list[Any]:
+        """Have all ranks do some work for which they need the same tables."""
         journal, rounds = self.model.journal, self.worker.expander.rounds
         briefing = Briefing(
             journal[self._asked :],
@@ -389,7 +396,7 @@ class TeamSearch(TableSearch):
             self.time_limit.left,
         )
         try:
-            return self.store.each(method, [(briefing, *some) for some in arguments])
+            return self.store.all(method, briefing, *arguments)
         except Ended:  # the ranks may have been interrupted in different questions
             self._has_strayed = True
             raise

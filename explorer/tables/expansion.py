@@ -87,6 +87,7 @@ class Expander:
         if len(self._lines) <= len(tables.ordinary):
             self._lines, self._sleeps = _sleeping(tables.ordinary)
         ordinary = self._from(rows, tables.ordinary, found_by)
+        model.meet()
         others = self._timeouts_beside(rows, ordinary) if tables.late else []
         if tables.others:
             others.append(self._from(rows, tables.others))
@@ -97,6 +98,7 @@ class Expander:
             steps = steps.only(np.argsort(steps.at, kind="stable"))
         for observing in tables.observing:
             observing.see(steps)
+        model.meet()
         steps.changed, steps.skipped = ~equal(steps.rows, rows.take(steps.at, 0)), ordinary.skipped
         return steps
 

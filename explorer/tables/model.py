@@ -212,6 +212,9 @@ class Model:
         """Every question, in order, with how many states were visited then. ``replay`` makes the same tables of it."""
         self.ask_elsewhere: Callable[[list[Question]], None] | None = None
         """Where several processes need the same tables: has them all ask some questions, this one too."""
+        self.meet: Callable[[], object] = lambda: None
+        """There: waits until all have come as far. One that has a question would else stand still until the others
+        have done their whole blocks, and then they would wait for it. All must call this equally often."""
         self.memory = Allowance()
         self.fan_out = 4
         """For so many steps out of each state there is room from the start, as nothing is done twice then."""

@@ -12,7 +12,7 @@ from everyway.explorer.recording import Recorder
 from everyway.language.observer import Event, Observer
 
 from .kernel import Numbers
-from .states import distinct
+from .states import Growing, distinct
 from .symmetry import WORDING, WORDS, NotSymmetricError
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ class Observing:
     def _forget(self) -> None:
         self._kinds: dict[Hashable, int] = {}
         """The steps that it can tell apart, by what it reads of them."""
-        self._kind_of = np.zeros(0, np.int64)
+        self._kind_of = Growing(np.int64)
         """The kind of each move."""
         self._known: dict[int, int] = {}
         """What it remembers after a step, by what it did before and in the lower half the kind of the step."""
@@ -71,13 +71,12 @@ class Observing:
         return self._known[key]
 
     def _kinds_of(self, moves: Numbers) -> Numbers:
-        lacking = self._model.moves.count - len(self._kind_of)
-        self._kind_of = np.append(self._kind_of, np.full(lacking, UNKNOWN))
-        kinds = self._kind_of[moves]
+        self._kind_of.add(np.full(self._model.moves.count - self._kind_of.count, UNKNOWN))
+        kinds = self._kind_of.read(moves)
         if kinds.min(initial=0) < 0:
-            for move in set(moves[kinds < 0].tolist()):
-                self._kind_of[move] = self._kind(self._event(move))
-            kinds = self._kind_of[moves]
+            new = list(set(moves[kinds < 0].tolist()))
+            self._kind_of.items[new] = [self._kind(self._event(move)) for move in new]
+            kinds = self._kind_of.read(moves)
         return kinds
 
     def _kind(self, event: Event) -> int:

@@ -168,6 +168,10 @@ class TableSearch(BoundedSearch):
     def _block_size(self) -> int:
         return self._block or min(FIRST_BLOCK + self.order.passed, LARGEST_BLOCK)
 
+    @property
+    def _judged_at_once(self) -> int:
+        return 4 * max(self._block_size, LARGEST_BLOCK)
+
     def _round(self, numbers: Numbers) -> None:
         """Expand some states, and take over what they lead to: all of it, or if there is no time or room, nothing."""
         if isinstance(self.order, BreadthFirst) and self.order.level >= self._max_depth:
@@ -216,7 +220,7 @@ class TableSearch(BoundedSearch):
         self.order.add(self.store)
         self.model.now = self.store.count
         try:
-            for some in stretches(self.store.count, 4 * max(self._block_size, LARGEST_BLOCK), self.judged):
+            for some in stretches(self.store.count, self._judged_at_once, self.judged):
                 self.tally.add(self._judge(some))
                 self.judged = some.stop
         except Ended as error:
@@ -517,13 +521,13 @@ class TableSearch(BoundedSearch):
     def marked(self, prop: Property) -> Mask:
         """Return which states a goal or an atom is true in."""
         found = np.empty(self.store.count, np.bool_)
-        for some in stretches(self.store.count):
+        for some in stretches(self.store.count, self._judged_at_once):
             self.time_limit.check()
-            found[some] = self._said(prop, self.store.read("rows", some)) & FOUND
+            found[some] = self._marked(prop, some)
         return found
 
-    def _said(self, prop: Property, rows: Rows) -> Numbers:
-        return self.worker.promises.of_states(prop, rows)
+    def _marked(self, prop: Property, some: slice) -> Mask:
+        return self.worker.promises.of_states(prop, self.store.read("rows", some)) & FOUND > 0
 
     def edges_of(self, blocks: Iterable[Numbers], *, are_all: bool = False) -> Iterator[Edges]:
         """Yield the steps out of each block of states; only those that change anything, unless ``are_all``."""

@@ -40,6 +40,8 @@ class Tally:
     """What was counted and found in some states. Properties are given by their positions."""
 
     transitions: int = 0
+    written: int = 0
+    """For how many of these a row was written, as they were not skipped."""
     ends: int = 0
     spent: Counter[str] = field(factory=Counter)
     premises: Counter[int] = field(factory=Counter)
@@ -59,6 +61,7 @@ class Tally:
     def add(self, later: Tally) -> None:
         """Add what was counted and found after it."""
         self._extend(later._made)
+        self.written += later.written
         self.ends += later.ends
         self.spent.update(later.spent)
         self.premises.update(later.premises)
@@ -215,7 +218,7 @@ class Worker:
 
     def count(self, numbers: Numbers, rows: Rows, steps: Steps, decided: Container[int]) -> Tally:
         """Count some steps, and ask the properties of steps about them."""
-        tally = Tally()
+        tally = Tally(written=len(steps))
         tally.count(np.bincount(steps.moves))
         if steps.skipped is not None:
             tally.count(steps.skipped.moves)
