@@ -327,8 +327,6 @@ void everyway_sort(const Tables *tables, int64_t *rows, int64_t count, int64_t *
 
 /* What properties see. */
 
-#define CACHED 512 /* So many rows stay in the processor's nearest cache from one sight to the next. */
-
 /* What is seen of a part of some rows. */
 typedef struct {
   const int64_t *rows;
@@ -340,17 +338,16 @@ typedef struct {
 /* Write a key for each state or step, equal for those that look alike, and which sights lack a code. */
 void everyway_keys(const Sight *sights, int64_t seen, int64_t *restrict keys, int64_t count, int64_t columns,
                    _Bool *lacks) {
-  for (int64_t first = 0; first < count; first += CACHED)
-    for (int64_t k = 0, last = first + CACHED < count ? first + CACHED : count; k < seen; k++) {
-      Sight sight = sights[k];
-      int64_t all = 0;
-      for (int64_t at = first; at < last; at++) {
-        int64_t code = sight.codes[sight.rows[at * sight.words + sight.word] >> sight.shift & sight.mask];
-        keys[at * columns + sight.column] |= (uint64_t)code << sight.left;
-        all |= code;
-      }
-      lacks[k] |= all < 0;
+  for (int64_t k = 0; k < seen; k++) {
+    Sight sight = sights[k];
+    int64_t all = 0;
+    for (int64_t at = 0; at < count; at++) {
+      int64_t code = sight.codes[sight.rows[at * sight.words + sight.word] >> sight.shift & sight.mask];
+      keys[at * columns + sight.column] |= (uint64_t)code << sight.left;
+      all |= code;
     }
+    lacks[k] = all < 0;
+  }
 }
 
 /* Searches on several processes. */
