@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Literal, NamedTuple
 
-from everyway.language.message import NodeId
-from everyway.language.network import Mailbox
+from everyway.language.message import Envelope, NodeId
+from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
 from everyway.language.observer import Observer
 from everyway.language.world import Roster, World
@@ -28,7 +28,7 @@ class Read(NamedTuple):
     position: int = 0
     """Position of the node or observer in the roster; 0 for other parts."""
     field: str = ""
-    """The attribute read, or the kind of fault; empty for the whole part."""
+    """The attribute read, the kind of fault, or the name of a class of messages; empty for the whole part."""
 
 
 class Parts(NamedTuple):
@@ -67,6 +67,18 @@ class Parts(NamedTuple):
         return World(*self._replace(mailboxes=self.mailboxes()))  # type: ignore[arg-type]
 
 
+def messages_of(name: str, holder: Link | Mailbox) -> tuple[Envelope, ...]:
+    """Return the messages in flight whose class, or a base of it, has this name.
+
+    Reads name the class, as they are sent to other processes. If two classes have one name, more counts as read.
+    """
+    return tuple(
+        envelope
+        for envelope in holder.content()
+        if any(base.__name__ == name for base in type(envelope.message).__mro__)
+    )
+
+
 def value_of(read: Read, worlds: Sequence[World]) -> Hashable:
     """Return the value of a read in some worlds."""
     world = worlds[read.world]
@@ -76,6 +88,8 @@ def value_of(read: Read, worlds: Sequence[World]) -> Hashable:
             seen = world.states[read.position]
         case "up":
             return world.up[read.position]
+        case "messages" if read.field:
+            return messages_of(read.field, world.mailboxes[read.position])
         case "messages":
             return world.mailboxes[read.position]
         case "cut_off":

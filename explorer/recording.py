@@ -18,8 +18,8 @@ from typing import Any, TypeVar
 
 import attrs
 
-from everyway.language.message import NodeId
-from everyway.language.network import Mailbox
+from everyway.language.message import Envelope, NodeId
+from everyway.language.network import Mailbox, in_flight
 from everyway.language.node import Node
 from everyway.language.world import World
 
@@ -251,6 +251,11 @@ class _WatchedWorld(World):
 
     def live(self, kind: type[Any] = Node) -> tuple[Any, ...]:
         return tuple(node for node in self.states if isinstance(node, kind) and self.is_up(node.id))
+
+    def in_flight(self, message: type[Any] = object) -> tuple[Envelope, ...]:
+        # What is an instance of a union or of an abstract class cannot be told by its bases.
+        name = message.__name__ if type(message) is type and message is not object else ""
+        return in_flight(self._note("messages", range(len(self.states)), name).mailboxes(), message)
 
     def faults_left(self, kind: str) -> int:
         left = World.faults_left(self._seen[2].world(), kind)  # raises if there are no such faults

@@ -15,7 +15,7 @@ immutable: ``put`` and ``take`` return a new one.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from enum import Enum
 from functools import cache, cached_property
 from typing import TypeVar, assert_never
@@ -361,3 +361,8 @@ class Mailbox:
     @cached_property
     def _content(self) -> tuple[Envelope, ...]:  # properties ask in many states that share a mailbox
         return tuple(envelope for link in self._in_order() for envelope in link.content())
+
+
+def in_flight(mailboxes: Iterable[Mailbox], message: type) -> tuple[Envelope, ...]:
+    """Return the messages of a class in some mailboxes."""
+    return tuple(one for box in mailboxes for one in box.content() if isinstance(one.message, message))

@@ -11,7 +11,7 @@ from .errors import ModelError, UsageError, did_you_mean
 from .faults import FAULT_KINDS
 from .message import Envelope, NodeId
 from .naming import shown
-from .network import Mailbox, Network
+from .network import Mailbox, Network, in_flight
 from .node import Node
 from .observer import Observer
 from .variables import Layout, variable_of
@@ -104,12 +104,7 @@ class World:
 
     def in_flight(self, message: type[Any] = object) -> tuple[Envelope, ...]:
         """Return the messages in flight, optionally of one class; on a ``set`` network, all messages ever sent."""
-        return tuple(
-            envelope
-            for mailbox in self.mailboxes
-            for envelope in mailbox.content()
-            if isinstance(envelope.message, message)
-        )
+        return in_flight(self.mailboxes, message)
 
     def observer(self, name: str) -> Any:
         """Return the state of an observer.

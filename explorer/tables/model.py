@@ -213,8 +213,8 @@ class Model:
         self.ask_elsewhere: Callable[[list[Question]], None] | None = None
         """Where several processes need the same tables: has them all ask some questions, this one too."""
         self.meet: Callable[[], object] = lambda: None
-        """There: waits until all have come as far. One that has a question would else stand still until the others
-        have done their whole blocks, and then they would wait for it. All must call this equally often."""
+        """Where several processes search: waits until all have come as far, and answers their questions meanwhile.
+        Otherwise these would wait for the end of the block. All must call this equally often."""
         self.memory = Allowance()
         self.fan_out = 4
         """For so many steps out of each state there is room from the start, as nothing is done twice then."""

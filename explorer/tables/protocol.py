@@ -16,7 +16,7 @@ import numpy as np
 from attrs import evolve, frozen
 
 from everyway.explorer.growth import component_parts
-from everyway.explorer.reads import Parts, Read
+from everyway.explorer.reads import Parts, Read, messages_of
 from everyway.explorer.recording import Recorder
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.action import Action, Kind
@@ -672,7 +672,7 @@ class ProtocolTables:
             case "messages":
                 for (_, to), part in self.channels.items():
                     if to == position:
-                        yield part, attribute("")
+                        yield part, partial(messages_of, read.field) if read.field else field
             case "node":
                 yield self.nodes[position], lambda value: field(value.state)
             case "up":

@@ -2,6 +2,7 @@
 
 import copy
 import pickle
+from collections.abc import Hashable
 from itertools import product
 
 import attrs
@@ -50,7 +51,10 @@ from everyway.explorer.recording import recorded
         (lambda world: [node.id for node in world.live()], UPS),
         (lambda world: [node.id for node in world.live(Stubborn)], "up C"),
         (lambda world: [node.vote for node in world.live(Voter)], "up A, up B, up C, A.vote, B.vote"),
-        (lambda world: len(world.in_flight(Hello)), BOXES),
+        (lambda world: len(world.in_flight()), BOXES),
+        (lambda world: len(world.in_flight(Hello)), ", ".join(f"messages to {to} Hello" for to in "ABCD")),
+        (lambda world: len(world.in_flight(Hello | int)), BOXES),
+        (lambda world: len(world.in_flight(Hashable)), BOXES),
         (lambda world: world.mailboxes[0].content(), BOXES),
         (lambda world: world.is_partitioned, "cut_off"),
         (lambda world: world.sides, "cut_off"),

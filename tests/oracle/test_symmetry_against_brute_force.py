@@ -7,7 +7,7 @@ from itertools import pairwise
 from hypothesis import event
 from hypothesis import strategies as st
 from random_cases import tried
-from symmetric_systems import SymmetricCase, orbits, symmetric_cases
+from symmetric_systems import Hello, SymmetricCase, Word, orbits, symmetric_cases
 
 from everyway import Limits, Outcome, always, every_step, never, possible, recoverable
 from everyway.counterexamples.replay import replayed
@@ -46,9 +46,10 @@ def promises(case: SymmetricCase, goal: int):
             name="no friend is down",
         ),
         always(
-            lambda world: all(letter.message.about != letter.to for letter in world.in_flight()),
+            lambda world: all(letter.message.about != letter.to for letter in world.in_flight(Word)),
             name="no flattery",
         ),
+        always(lambda world: len({one.to for one in world.in_flight(Hello)}) < 2, name="one is greeted"),
         always(
             lambda world: len(world.in_flight()) < 3,
             name="few in flight",

@@ -7,7 +7,7 @@ from unittest import mock
 
 import pytest
 from attrs import frozen
-from generated_systems import Case, cases
+from generated_systems import Case, Ping, Pong, cases
 from hypothesis import event
 from hypothesis import strategies as st
 from random_cases import tried
@@ -94,6 +94,9 @@ def properties_for(case: Case, question: Question):
             lambda world: world.is_partitioned,
             name="is whole",
             when=lambda world: world.faults_left("partitions") == 0,
+        ),
+        never(
+            lambda world: len(world.in_flight(Ping)) > 1 and not world.in_flight(Pong), name="no pings alone"
         ),
         possible(is_goal, name="can reach the goal"),
         possible(
