@@ -9,6 +9,7 @@ import time
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from itertools import takewhile
 from types import FrameType
 from typing import TYPE_CHECKING
 
@@ -19,8 +20,10 @@ ECHO = 0.2
 """Two signals within so many seconds are one: `timeout` sends SIGTERM to the program and to all of its group."""
 LAST_RESORT = 10
 """Seconds after a signal at which the program is ended; a model that never begins hears of none."""
-WAITED_FOR = ("everyway.explorer.tables.", "everyway.explorer.large.", "everyway.explorer.sources")
+WAITED_FOR = ("everyway.explorer.tables.", "everyway.explorer.large.")
 """Modules that are not interrupted then: to look up and save a billion states takes minutes."""
+HELPERS = ("numpy.", "psutil.", "everyway.explorer.", *(f"{name}." for name in sys.stdlib_module_names))
+"""Nor are these, while one of those has called them."""
 _last = -ECHO
 """When the last signal came."""
 
@@ -33,11 +36,9 @@ def interrupt(number: int, frame: FrameType | None) -> None:
 
 def _last_resort(number: int, frame: FrameType | None) -> None:
     """Raise ``KeyboardInterrupt``, unless the engine is busy ending its search."""
-    libraries = {"numpy", "psutil", *sys.stdlib_module_names}
-    modules = (str(caller.f_globals.get("__name__")) for caller, _ in traceback.walk_stack(frame))
-    if not next((name for name in modules if name.partition(".")[0] not in libraries), "").startswith(
-        WAITED_FOR
-    ):
+    modules = (f"{caller.f_globals.get('__name__')}." for caller, _ in traceback.walk_stack(frame))
+    busy = takewhile(lambda name: name.startswith(HELPERS), modules)
+    if not any(name.startswith(WAITED_FOR) for name in busy):
         raise KeyboardInterrupt
     signal.alarm(LAST_RESORT)
 

@@ -6,6 +6,7 @@ import signal
 import sys
 import threading
 import time
+from contextlib import suppress
 from functools import partial
 
 import pytest
@@ -13,7 +14,8 @@ import pytest
 from everyway import Outcome, check, recoverable, simulate
 from everyway.cli import interruption
 from everyway.cli.interruption import interrupt, interruptible
-from everyway.explorer import Statistics
+from everyway.explorer import Statistics, memory
+from everyway.explorer.tables.states import Growing
 
 
 class Endless:
@@ -100,6 +102,22 @@ def test_where_nobody_hears_of_the_first_the_program_ends_all_the_same(monkeypat
         signal.raise_signal(signal.SIGTERM)
         with pytest.raises(KeyboardInterrupt):
             time.sleep(60)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="no alarm on Windows")
+def test_the_engine_is_waited_for_while_it_makes_room_for_states(monkeypatch):
+    def in_use():
+        signal.getsignal(signal.SIGALRM)(
+            signal.SIGALRM, sys._getframe(1)
+        )  # as if the alarm came in the caller
+        return 0
+
+    monkeypatch.setattr(memory, "in_use", in_use)
+    states = Growing(int)
+    with interruptible(), suppress(KeyboardInterrupt):
+        signal.raise_signal(signal.SIGTERM)
+        states.make_room(10_000, memory.Allowance(1 << 30))
+    assert states.nbytes >= 10_000
 
 
 def test_who_ignores_ctrl_c_keeps_ignoring_it():
