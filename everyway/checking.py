@@ -26,7 +26,7 @@ from everyway.explorer.check import Properties, SystemOptions, as_system, find_p
 from everyway.explorer.memory import peak
 from everyway.explorer.purity import UNCONFIRMED, Purity
 from everyway.explorer.searching import RAN_OUT
-from everyway.explorer.time_limit import TimeLimit
+from everyway.explorer.time_limit import GRACE, TimeLimit
 from everyway.language import UsageError
 from everyway.language.errors import exits_refused
 from everyway.language.printable import printable
@@ -158,10 +158,14 @@ class Report:
 
     @property
     def patience(self) -> float:
-        """How many seconds everything that explains the report may take: as long as its check, but from 2 to 20."""
-        if self.stopped_by == "interrupt":
-            return 2.0  # whoever pressed Ctrl-C waits for the program to end
-        return min(max(self.statistics.seconds, 2.0), 20.0)
+        """How many seconds everything that explains the report may take: as long as its check, but from 2 to 20.
+
+        Under a limit on time it is at most what the check has left of that, or else half a second.
+        """
+        spent, limit = self.statistics.seconds, self.check.limits.max_seconds
+        # Whoever pressed Ctrl-C waits for the program to end.
+        usual = 2.0 if self.stopped_by == "interrupt" else min(max(spent, 2.0), 20.0)
+        return usual if limit is None else min(usual, max(limit - spent, GRACE))
 
     def explanation(self, verdict: Verdict, trace: Trace | None = None) -> Explanation:
         """Return why a run broke its promise: the faults that it took, and which other steps would have saved it.

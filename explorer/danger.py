@@ -103,6 +103,7 @@ class Dangers:
         if self._graph is None:
             self._graph = self._built()
         if self._graph is None:
+            self._search = None  # else each other promise would take as long again
             return None
         graph, nearest = self._graph, 0
         if prop.kind is PropertyKind.EVERY_STEP:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import random
 from typing import Any
+from unittest import mock
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway import check
 from everyway.explorer import Exploration
@@ -84,3 +85,20 @@ def test_a_promise_that_turns_out_to_tell_nodes_apart_has_no_danger() -> None:
     (verdict,) = report.verdicts
     start = next(iter(report.system.initial()))
     assert report.dangers.of(verdict, [start]) == [UNKNOWN]
+
+
+def test_a_graph_that_took_too_long_is_not_begun_again() -> None:
+    report = check(model("2pc")(), crashes=1)
+    verdict, starts = report["non-blocking"], list(report.system.initial())
+    other = evolve(verdict, property=report["agreement"].property)
+    dangers = Dangers(report.search, -1)
+    with mock.patch.object(report.search, "edges", wraps=dangers.search.edges) as edges:
+        assert dangers.of(verdict, starts) == dangers.of(other, starts) == [UNKNOWN]
+    edges.assert_called_once()
+
+
+@pytest.mark.parametrize(("limit", "patience"), [(None, 15), (100, 15), (18, 3), (15, 0.5)])
+def test_explanations_get_only_what_is_left_of_a_limit_on_time(limit: float | None, patience: float) -> None:
+    report = check(model("2pc")(), crashes=1, limits=Limits(max_seconds=limit))
+    report.statistics.seconds = 15
+    assert report.patience == patience
