@@ -158,14 +158,15 @@ class Report:
 
     @property
     def patience(self) -> float:
-        """How many seconds everything that explains the report may take: as long as its check, but from 2 to 20.
+        """How many seconds each stage of explaining the report may take: as long as its check, but from 2 to 20.
 
-        Under a limit on time it is at most what the check has left of that, or else half a second.
+        There are up to three: searching on after a violation, the dangers, and further checks. Under a limit on time
+        they share what the check has left of it, but each has half a second.
         """
         spent, limit = self.statistics.seconds, self.check.limits.max_seconds
         # Whoever pressed Ctrl-C waits for the program to end.
         usual = 2.0 if self.stopped_by == "interrupt" else min(max(spent, 2.0), 20.0)
-        return usual if limit is None else min(usual, max(limit - spent, GRACE))
+        return usual if limit is None else min(usual, max((limit - spent) / 3, GRACE))
 
     def explanation(self, verdict: Verdict, trace: Trace | None = None) -> Explanation:
         """Return why a run broke its promise: the faults that it took, and which other steps would have saved it.

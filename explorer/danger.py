@@ -8,51 +8,42 @@ nothing is known of it.
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
-from typing import Any
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
 
 import numpy as np
-from attrs import frozen
 
 from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import EverywayError
 
+from .tables.kernel import Mask, Numbers
+from .tables.states import MOST_ROWS
 from .tables.symmetry import NotSymmetricError
 from .verdict import Outcome, Verdict
 
 NEVER, UNKNOWN = -1, -2
-BYTES_PER_STEP = 60
-"""What the graph takes at most, with the copies that a search through it makes."""
+BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
+"""What the graph takes at most, and a search through it."""
+_FAR = 1 << 30
+"""The distance of a state from which no way is known yet."""
 _OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 
 
-@frozen(eq=False)
-class _Graph:
-    """The steps between explored states that change anything, and which states were expanded."""
+class _Steps(NamedTuple):
+    """The steps out of some explored states that lead to others, as columns."""
 
-    before: Any
-    after: Any
-    is_fault: Any
-    is_repair: Any
-    is_expanded: Any
+    before: Numbers
+    after: Numbers
+    is_fault: Mask
+    is_repair: Mask
 
-    def distances(self, goals: Any, counts: Any = slice(None)) -> Any:
-        """Return for each state the least number of steps to a goal, over those steps that count; or ``NEVER``."""
-        before, after = self.before[counts], self.after[counts]
-        far = np.full(len(goals), NEVER, np.int32)
-        far[goals] = 0
-        frontier, steps = goals, 0
-        while frontier.any():
-            steps += 1
-            reached = before[frontier[after]]
-            reached = reached[far[reached] < 0]
-            far[reached] = steps
-            frontier = np.zeros(len(goals), np.bool_)
-            frontier[reached] = True
-            is_open = far[before] < 0
-            before, after = before[is_open], after[is_open]
-        return far
+
+class _Graph(NamedTuple):
+    """All of them, in the order of the states; and which states were expanded."""
+
+    blocks: list[_Steps]
+    is_expanded: Mask
 
 
 class Dangers:
@@ -60,13 +51,13 @@ class Dangers:
 
     Args:
         search: the search, after it has ended.
-        seconds: how long the graph may take to build; after that no danger is known.
+        seconds: how long it may take for all promises together; of those that come later no danger is known.
     """
 
     def __init__(self, search: Any, seconds: float) -> None:
         self.search = search
         self._search = search if hasattr(search, "edges") else None  # one in zones has no states to ask about
-        self._seconds = seconds
+        self._left, self._until = seconds, 0.0
         self._graph: _Graph | None = None
         self._found: dict[Property, Any] = {}
         self._numbers: dict[Any, int] = {}
@@ -82,9 +73,9 @@ class Dangers:
             if found is None:
                 return [UNKNOWN] * len(states)
             numbers = self._numbers_of(states)
-        except (EverywayError, NotSymmetricError, MemoryError):
+        except (EverywayError, NotSymmetricError, MemoryError, TimeoutError):
             # The search ended before the model was asked about some of these states, and there it is wrong, or tells
-            # nodes apart that it said are alike. Or the graph does not fit.
+            # nodes apart that it said are alike. Or there is no memory or time for the graph.
             self._found[verdict.property] = None
             return [UNKNOWN] * len(states)
         return [UNKNOWN if number < 0 else int(found[number]) for number in numbers]
@@ -100,52 +91,85 @@ class Dangers:
         """Return the danger of all states; None if it cannot be told."""
         if self._search is None or prop.kind in (PropertyKind.POSSIBLE, PropertyKind.TEMPORAL):
             return None
-        if self._graph is None:
-            self._graph = self._built()
-        if self._graph is None:
-            self._search = None  # else each other promise would take as long again
-            return None
-        graph, nearest = self._graph, 0
+        self._until = time.monotonic() + self._left
+        try:
+            self._check_clock()
+            graph = self._graph = self._graph or self._built()
+            far = self._distances(graph, self._broken(prop, graph))
+            leads_out = self._distances(graph, ~graph.is_expanded) >= 0
+        finally:
+            self._left = self._until - time.monotonic()
         if prop.kind is PropertyKind.EVERY_STEP:
-            broken, nearest = np.zeros(len(graph.is_expanded), np.bool_), 1
-            broken[self._search.breaking(prop)] = True
-        else:
-            broken = self._broken(prop, graph)
-        far = graph.distances(broken)
-        leads_out = graph.distances(~graph.is_expanded) >= 0
-        return np.where(far >= 0, far + nearest, np.where(leads_out, UNKNOWN, NEVER))
+            far[far >= 0] += 1
+        far[(far < 0) & leads_out] = UNKNOWN
+        return far
 
-    def _built(self) -> _Graph | None:
+    def _check_clock(self) -> None:
+        if time.monotonic() > self._until:
+            raise TimeoutError
+
+    def _built(self) -> _Graph:
         assert self._search is not None
-        self._search.memory.claim(BYTES_PER_STEP * self._search.statistics.transitions)
-        until = time.monotonic() + self._seconds
+        statistics = self._search.statistics
+        if statistics.states > MOST_ROWS:
+            raise MemoryError
+        self._search.memory.claim(
+            BYTES_PER_STEP * statistics.transitions + BYTES_PER_STATE * statistics.states
+        )
         expanded = self._search.expanded_numbers()
-        is_expanded = np.zeros(self._search.statistics.states, np.bool_)
-        is_expanded[expanded] = True
-        columns = [(np.zeros(0, np.int64),) * 2 + (np.zeros(0, np.bool_),) * 2]
+        graph = _Graph([], np.zeros(statistics.states, np.bool_))
+        graph.is_expanded[expanded] = True
         for block in self._search.edges(expanded):
-            if time.monotonic() > until:
-                return None
-            before, after = (np.asarray(column, np.int64) for column in block[:2])
-            is_fault, is_repair = (np.asarray(column, np.bool_) for column in block[2:])
-            is_expanded[before[after < 0]] = False
-            known = after >= 0
-            columns.append((before[known], after[known], is_fault[known], is_repair[known]))
-        before, after, is_fault, is_repair = (np.concatenate(column) for column in zip(*columns, strict=True))
-        return _Graph(before, after, is_fault, is_repair, is_expanded)
+            self._check_clock()
+            steps = _Steps(*map(np.asarray, block, (np.int32, np.int32, np.bool_, np.bool_)))
+            is_known = steps.after >= 0
+            graph.is_expanded[steps.before[~is_known]] = False
+            graph.blocks.append(_Steps(*(column[is_known] for column in steps)))
+        return graph
 
-    def _broken(self, prop: Property, graph: _Graph) -> Any:
-        """Return which states break a property."""
+    def _distances(
+        self, graph: _Graph, goals: Mask, counts: Callable[[_Steps], Mask] | None = None
+    ) -> Numbers:
+        """Return for each state the least number of steps to a goal, over those steps that count; or ``NEVER``.
+
+        Steps are relaxed until nothing changes (Bellman, "On a routing problem", 1958). Most lead to states with
+        greater numbers, so it takes few passes from the last block to the first.
+        """
+        far, has_changed = np.where(goals, np.int32(0), np.int32(_FAR)), bool(goals.any())
+        while has_changed:
+            has_changed = False
+            for steps in reversed(graph.blocks):
+                self._check_clock()
+                chosen = slice(None) if counts is None else counts(steps)
+                before, after = steps.before[chosen], steps.after[chosen]
+                while ((through := far.take(after) + 1) < far.take(before)).any():
+                    np.minimum.at(far, before, through)
+                    self._check_clock()
+                    has_changed = True
+        far[far == _FAR] = NEVER
+        return far
+
+    def _broken(self, prop: Property, graph: _Graph) -> Mask:
+        """Return which states break a property, or have a step that does."""
         assert self._search is not None
+        if prop.kind is PropertyKind.EVERY_STEP:
+            broken = np.zeros(len(graph.is_expanded), np.bool_)
+            broken[self._search.breaking(prop)] = True
+            return broken
         marked = np.asarray(self._search.marked(prop), np.bool_)
         if prop.kind in _OF_STATES:
             return marked
         if prop.kind is PropertyKind.NO_DEADLOCK:
-            goes_on = np.zeros(len(marked), np.bool_)
-            goes_on[graph.before[~graph.is_fault]] = True
-            return marked & ~goes_on & graph.is_expanded
-        counts = ~graph.is_fault & (prop.repairs | ~graph.is_repair)
-        trapped = graph.distances(marked | ~graph.is_expanded, counts) < 0
+            for steps in graph.blocks:
+                marked[steps.before[~steps.is_fault]] = False
+            marked &= graph.is_expanded
+            return marked
+        far = self._distances(
+            graph,
+            marked | ~graph.is_expanded,
+            lambda steps: ~steps.is_fault & (prop.repairs | ~steps.is_repair),
+        )
+        trapped: Mask = far < 0
         for premise in premises_of(prop):
             trapped &= np.asarray(self._search.marked(premise), np.bool_)
         return trapped

@@ -412,15 +412,17 @@ class Exploration(BoundedSearch):
         """Return the numbers of the states whose steps are known."""
         return [number for number, is_expanded in enumerate(self._expanded) if is_expanded]
 
-    def edges(self, numbers: Iterable[int]) -> Iterator[tuple[list[int], list[int], list[bool], list[bool]]]:
+    def edges(self, numbers: list[int]) -> Iterator[tuple[list[int], list[int], list[bool], list[bool]]]:
         """Yield the steps out of some states: the states before and after, whether each is a fault, or a repair."""
-        for number in numbers:
-            edges = [edge for edge in self._edges[number] if edge.target != number]
+        at_once = 1_000
+        for first in range(0, len(numbers), at_once):
+            some = numbers[first : first + at_once]
+            steps = [(one, edge) for one in some for edge in self._edges[one] if edge.target != one]
             yield (
-                [number] * len(edges),
-                [edge.target for edge in edges],
-                [edge.is_fault for edge in edges],
-                [edge.is_repair for edge in edges],
+                [one for one, _ in steps],
+                [edge.target for _, edge in steps],
+                [edge.is_fault for _, edge in steps],
+                [edge.is_repair for _, edge in steps],
             )
 
     def marked(self, prop: Property) -> list[bool]:

@@ -7,7 +7,7 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from attrs import evolve, frozen
+from attrs import frozen
 
 from everyway import check
 from everyway.explorer import Exploration
@@ -87,17 +87,16 @@ def test_a_promise_that_turns_out_to_tell_nodes_apart_has_no_danger() -> None:
     assert report.dangers.of(verdict, [start]) == [UNKNOWN]
 
 
-def test_a_graph_that_took_too_long_is_not_begun_again() -> None:
+def test_when_time_is_up_no_danger_is_known_and_no_work_is_begun() -> None:
     report = check(model("2pc")(), crashes=1)
-    verdict, starts = report["non-blocking"], list(report.system.initial())
-    other = evolve(verdict, property=report["agreement"].property)
-    dangers = Dangers(report.search, -1)
-    with mock.patch.object(report.search, "edges", wraps=dangers.search.edges) as edges:
-        assert dangers.of(verdict, starts) == dangers.of(other, starts) == [UNKNOWN]
-    edges.assert_called_once()
+    with mock.patch.object(report.search, "edges") as edges:
+        assert Dangers(report.search, -1).of(report["non-blocking"], list(report.system.initial())) == [
+            UNKNOWN
+        ]
+    edges.assert_not_called()
 
 
-@pytest.mark.parametrize(("limit", "patience"), [(None, 15), (100, 15), (18, 3), (15, 0.5)])
+@pytest.mark.parametrize(("limit", "patience"), [(None, 15), (100, 15), (18, 1), (15, 0.5)])
 def test_explanations_get_only_what_is_left_of_a_limit_on_time(limit: float | None, patience: float) -> None:
     report = check(model("2pc")(), crashes=1, limits=Limits(max_seconds=limit))
     report.statistics.seconds = 15
