@@ -21,6 +21,8 @@ MOST_ROWS = 2**31 - 1
 """In memory, numbers of rows have 32 bits."""
 AT_ONCE = 1 << 16
 """Number of states read or written at once where all are gone through."""
+COPIED_UP_TO = 32 << 20
+"""An array of so many bytes may be copied to grow, so it is there twice; glibc gives larger ones more pages."""
 NONE = -1
 """The number of no state."""
 
@@ -91,9 +93,9 @@ class Growing:
 
     def _resize(self, size: int, memory: Allowance | None) -> None:
         if memory is not None:
-            memory.claim((size - len(self._room)) * self._room.itemsize)
+            memory.claim(size * self._room.itemsize - (self.nbytes if self.nbytes > COPIED_UP_TO else 0))
         try:
-            self._room.resize(size)  # the system gives a large array more pages, and need not copy it
+            self._room.resize(size)
         except ValueError:  # somebody still looks at it
             self._room = np.concatenate([self._room, np.zeros(size, self._room.dtype)])
 

@@ -11,7 +11,7 @@ from attrs import frozen
 from everyway import Limits, Message, Node, Outcome, Protocol, always, check, choice, on, volatile
 from everyway.explorer import memory
 from everyway.explorer.tables import deciding
-from everyway.explorer.tables.states import MemoryStore
+from everyway.explorer.tables.states import Growing, MemoryStore
 from everyway.models.duel import Duel
 from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -159,3 +159,12 @@ def test_what_is_free_is_at_most_what_a_container_or_a_job_has_left(tmp_path, me
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{text}\n")
     assert memory.free(tmp_path) == 350
+
+
+def test_an_array_that_may_be_copied_to_grow_needs_room_for_the_copy(monkeypatch):
+    monkeypatch.setattr(memory, "in_use", lambda: 0)
+    array = Growing("uint8")
+    array.make_room(1_000_000)
+    with pytest.raises(MemoryError):
+        array.make_room(1_000_001, memory.Allowance(memory.RESERVE + 500_000))
+    array.make_room(1_000_001, memory.Allowance(memory.RESERVE + 1_500_000))
