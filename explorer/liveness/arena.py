@@ -7,13 +7,17 @@ from typing import Any
 import numpy as np
 from attrs import define
 
-from everyway.language.components import components
+from everyway.language.components import FEW, components
 
-from .graph import AT_ONCE, NO_CLASS
+from .graph import AT_ONCE, NO_CLASS, StateGraph
 from .product import Product
 
 MIN_DROPPED = 20
-"""Sweeping stops once a sweep drops less than 1/20 of the remaining places."""
+"""Sweeping stops once a sweep drops less than 1/20 of the remaining states."""
+BYTES_PER_STEP, BYTES_PER_PLACE = 22, 80
+"""What an arena takes at most, with the search for a fair loop; measured where two million states are one component."""
+BYTES_IN_PYTHON = 200
+"""What each of the first steps takes beside that: components are found with Python's lists, or SciPy is loaded."""
 
 
 @define(eq=False)
@@ -85,15 +89,17 @@ class Arena:
 def arena_of(product: Product, group: list[int]) -> Arena:
     """Return the places that may lie on a cycle within a group of automaton states, with the steps between them."""
     graph, states = product.graph, product.graph.states
-    is_left = _may_cycle(product, group)
-    members = [q * states + np.flatnonzero(is_left[q * states : (q + 1) * states]) for q in group]
+    is_reached = np.array([product.distance[q * states : (q + 1) * states] >= 0 for q in group])
+    # A cycle of the product goes round in the graph, too, or stays in a state where a run may end.
+    is_member = is_reached & (_may_cycle(graph, is_reached.any(0)) | product.rests)
+    aheads = [sorted(product.automaton.states[q].successors & frozenset(group)) for q in group]
+    product.claim(_bytes_of(graph, is_member, aheads))
+    members = [q * states + np.flatnonzero(mine) for q, mine in zip(group, is_member, strict=True)]
     places = np.concatenate(members)
     position = np.full(states * len(product.automaton.states), -1, np.int32)
     position[places] = np.arange(len(places), dtype=np.int32)
-    del is_left
     counts, targets, classes = [np.zeros(1, np.int64)], [], []
-    for q, mine in zip(group, members, strict=True):
-        ahead = sorted(product.automaton.states[q].successors & frozenset(group))
+    for q, mine, ahead in zip(group, members, aheads, strict=True):
         for first in range(0, len(mine), AT_ONCE):
             state = mine[first : first + AT_ONCE] - q * states
             steps, origins = graph.steps_of(state)
@@ -124,31 +130,34 @@ def _concatenated(parts: list[Any]) -> Any:
     return whole
 
 
-def _may_cycle(product: Product, group: list[int]) -> Any:
-    """Return for each place whether it may lie on a cycle within a group.
+def _bytes_of(graph: StateGraph, is_member: Any, aheads: list[list[int]]) -> int:
+    """Return what an arena takes at most, given for each automaton state its graph states and its successors."""
+    degrees = np.diff(graph.begins)
+    steps = sum(
+        len(ahead) * int(degrees.sum(where=mine) + mine.sum())
+        for mine, ahead in zip(is_member, aheads, strict=True)
+    )
+    return BYTES_PER_STEP * steps + BYTES_IN_PYTHON * min(steps, FEW) + BYTES_PER_PLACE * int(is_member.sum())
 
-    Repeatedly drops places without a remaining successor, in reverse order, as later states rarely lead to earlier
+
+def _may_cycle(graph: StateGraph, among: Any) -> Any:
+    """Return for each state whether it may lie on a cycle among some.
+
+    Repeatedly drops states without a remaining successor, in reverse order, as later states rarely lead to earlier
     ones. For acyclic protocols nothing remains, so no steps need to be stored.
     """
-    graph, states = product.graph, product.graph.states
-    is_left = np.zeros(len(product.distance), np.bool_)
-    for q in group:
-        is_left[q * states : (q + 1) * states] = product.distance[q * states : (q + 1) * states] >= 0
-    left = int(is_left.sum())
+    is_left, left = among.copy(), int(among.sum())
     while left:
-        for last in range(states, 0, -AT_ONCE):
-            first = max(0, last - AT_ONCE)
-            for q in group:
-                state = first + np.flatnonzero(is_left[q * states + first : q * states + last])
-                if not len(state):
-                    continue
-                steps, positions = graph.steps_of(state)
-                targets, rests = graph.targets[steps], product.rests[state]
-                goes_on = np.zeros(len(state), np.bool_)
-                for after in product.automaton.states[q].successors & frozenset(group):
-                    goes_on[positions[is_left[after * states + targets]]] = True
-                    goes_on |= rests & is_left[after * states + state]
-                is_left[q * states + state[~goes_on]] = False
+        for first in reversed(range(0, graph.states, AT_ONCE)):
+            block = is_left[first : first + AT_ONCE]
+            steps, positions = graph.steps_of(first + (mine := np.flatnonzero(block)))
+            sources, targets = mine[positions], graph.targets[steps]
+            while True:
+                block[:] = False
+                block[sources] = True
+                if (stays := is_left[targets]).all():
+                    break
+                sources, targets = sources[stays], targets[stays]
         before, left = left, int(is_left.sum())
         if (before - left) * MIN_DROPPED <= before:
             break

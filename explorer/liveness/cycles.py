@@ -23,6 +23,9 @@ from .distinct import counted, distinct
 from .graph import AT_ONCE
 from .product import Product
 
+BYTES_PER_PAIR = 80
+"""What a pair of a component and a fairness class takes at most, while all are counted and compared."""
+
 
 @define(eq=False)
 class Component:
@@ -133,6 +136,7 @@ def _enabled_pairs(arena: Arena, labels: Any, kinds: int) -> tuple[Any, Any]:
             (found, times), counted(labels[positions] * kinds + classes, bound), strict=True
         ):
             parts.append(more)
+        arena.product.claim(BYTES_PER_PAIR * sum(map(len, found)))
     return counted(np.concatenate(found), bound, np.concatenate(times))
 
 

@@ -27,6 +27,7 @@ def decide(
     class_of: ClassOf,
     *,
     limit: str = "",
+    claim: Callable[[int], None] = lambda more: None,
 ) -> Verdict:
     """Decide a promise over time.
 
@@ -38,13 +39,14 @@ def decide(
         system: the system, to replay the lasso.
         class_of: returns the fairness class of an action.
         limit: why the graph is incomplete, as text; empty if it is complete.
+        claim: is told how many bytes are about to be taken, and raises ``MemoryError`` if they are too many.
 
     Raises:
         EverywayError: if the lasso found is impossible, unfair or satisfies the promise, which is an internal error.
     """
     formula: Formula = prop.formula
     automaton = automaton_of(negated(formula))
-    product = Product(graph, automaton, [letter_of(atom) for atom in automaton.atoms])
+    product = Product(graph, automaton, [letter_of(atom) for atom in automaton.atoms], claim)
     component = fair_component(product)
     if component is None:
         return Verdict(prop, Outcome.UNKNOWN, why=limit) if limit else Verdict(prop, Outcome.HOLDS)

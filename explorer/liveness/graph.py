@@ -11,7 +11,7 @@ from attrs import define, field
 from everyway.language.fairness import FairnessClass, Strength
 
 NO_CLASS = -1
-AT_ONCE = 1 << 16
+AT_ONCE = 1 << 13
 """Number of states or places processed per block."""
 MAX_INT16_CLASSES = 1 << 15
 """Up to this many fairness classes, class numbers are stored as int16."""

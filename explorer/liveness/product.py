@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -9,6 +10,9 @@ import numpy as np
 from everyway.invariants.automaton import Automaton
 
 from .graph import AT_ONCE, StateGraph
+
+BYTES_PER_PLACE = 24
+"""What the product takes at most, with a search through it."""
 
 
 class Product:
@@ -20,10 +24,15 @@ class Product:
         graph: the state graph.
         automaton: the automaton.
         letters: for each atom of the automaton, whether it is true in each graph state.
+        claim: is told how many bytes are about to be taken, and raises ``MemoryError`` if they are too many.
     """
 
-    def __init__(self, graph: StateGraph, automaton: Automaton, letters: list[Any]) -> None:
-        self.graph, self.automaton = graph, automaton
+    def __init__(
+        self, graph: StateGraph, automaton: Automaton, letters: list[Any], claim: Callable[[int], None]
+    ) -> None:
+        self.graph, self.automaton, self.claim = graph, automaton, claim
+        count = graph.states * len(automaton.states)
+        claim(BYTES_PER_PLACE * count)
         letters = [np.asarray(letter, np.bool_) for letter in letters]  # of an empty list NumPy makes numbers
         self.rests = graph.may_rest()
         self.allowed = []
@@ -36,7 +45,6 @@ class Product:
                 if k in state.forbidden:
                     mask &= ~letter
             self.allowed.append(mask)
-        count = graph.states * len(automaton.states)
         self.distance = np.full(count, -1, np.int32)
         """Each place's distance from an initial place; -1 if unreachable."""
         self.parents = np.full(count, -1, np.int32 if count < 1 << 31 else np.int64)

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Set
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from everyway.explorer.memory import format_size
+from everyway.explorer.memory import format_size, give_back
 from everyway.explorer.time_limit import UNDECIDED, Ended
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.fair_runs import ClassOf, premises_of
@@ -28,8 +29,12 @@ from .symmetry import NotSymmetricError
 ON_THE_GRAPH = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
 FORWARD_LIMIT = 20_000
 """Most states to look at beyond a trapped one for the nodes that are stuck for good."""
-BYTES_PER_STEP, BYTES_PER_STATE = 28, 80
-"""What a promise over time takes at most, where everything repeats for ever; measured at two million states."""
+BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
+"""What the graph for promises over time takes at most while it is built."""
+
+
+class _NoRoomError(MemoryError):
+    """A promise over time cannot be decided; its text says what that would take."""
 
 
 def verdicts(search: TableSearch) -> tuple[Verdict, ...]:
@@ -222,13 +227,18 @@ def over_time(search: TableSearch, prop: Property, graph: list[StateGraph], limi
 
     ``limit`` is why that graph is incomplete, if the search does not say so.
     """
-    from everyway.explorer.liveness.deciding import decide  # small checks rarely need it
-
     if prop in search.lassos:
         return search.lassos[prop]
+    try:
+        return _decided(search, prop, graph, limit)
+    except _NoRoomError as error:
+        return Verdict(prop, Outcome.UNKNOWN, why=search.limit_description or str(error))
+
+
+def _decided(search: TableSearch, prop: Property, graph: list[StateGraph], limit: str) -> Verdict:
+    from everyway.explorer.liveness.deciding import decide  # small checks rarely need it
+
     class_of = fairness_classes(search.system)
-    if not graph and (lacking := _lacking_memory(search)):
-        return Verdict(prop, Outcome.UNKNOWN, why=lacking if search.is_complete else search.limit_description)
     if not graph:
         graph.append(_graph(search, class_of))
     for premise in premises_of(prop):
@@ -242,29 +252,30 @@ def over_time(search: TableSearch, prop: Property, graph: list[StateGraph], limi
             search.system,
             class_of,
             limit=limit or search.limit_description,
+            claim=partial(_claim, search),
         )
 
 
-def _lacking_memory(search: TableSearch) -> str:
-    """Return, as text, that a promise over time cannot be decided in the memory that there may be; empty if it can."""
-    statistics = search.statistics
-    more = statistics.transitions * BYTES_PER_STEP + statistics.states * BYTES_PER_STATE
-    if statistics.states > MOST_ROWS:
-        return f"promises over time are decided on at most {MOST_ROWS:,} states"
-    if search.memory.allows(more):
-        return ""
-    limit = search.memory.limit
-    needed = limit - search.memory.left + more
-    return (
-        f"to decide it, up to {format_size(needed)} of memory would be needed for {statistics.transitions:,} "
-        f"transitions; there are {format_size(limit)}"
-    )
+def _claim(search: TableSearch, more: int) -> None:
+    """Raise ``_NoRoomError`` if a promise over time may not take so many bytes more."""
+    memory = search.memory
+    if memory.allows(more):
+        return
+    give_back()
+    if more > memory.left:
+        raise _NoRoomError(
+            f"to decide it, {format_size(memory.limit - memory.left + more)} of memory or more would be needed for "
+            f"{search.statistics.transitions:,} transitions; there are {format_size(memory.limit)}"
+        )
 
 
 def _graph(search: TableSearch, class_of: ClassOf) -> StateGraph:
     """Return the graph of the states, by expanding them again."""
     from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 
+    if search.store.count > MOST_ROWS:
+        raise _NoRoomError(f"promises over time are decided on at most {MOST_ROWS:,} states")
+    _claim(search, BYTES_PER_STEP * search.statistics.transitions + BYTES_PER_STATE * search.store.count)
     builder, classes = GraphBuilder(class_of), np.zeros(0, np.int32)
     is_expanded, blocks = search.order.is_expanded(), list(stretches(search.store.count, LARGEST_BLOCK))
     for some, (_, before, after, moves) in zip(

@@ -101,7 +101,7 @@ def test_a_promise_over_time_that_would_not_fit_is_unknown_and_the_rest_is_decid
     monkeypatch.setattr(memory, "in_use", lambda: 0)
     report = check(Duel(), [counts_nothing, *Duel().promises()])
     text = [(verdict.outcome.value, verdict.why.split(";")[0]) for verdict in report.verdicts]
-    needed = "to decide it, up to 1,073,741,824 GiB of memory would be needed for 98 transitions"
+    needed = "to decide it, 1,073,741,824 GiB of memory or more would be needed for 98 transitions"
     assert text == [("holds", ""), ("unknown", needed), ("unknown", needed), ("holds", ""), ("holds", "")]
     assert report.outcome is Outcome.UNKNOWN
     assert report.is_complete
@@ -121,21 +121,42 @@ def test_what_is_trapped_is_found_without_memory_for_the_steps(monkeypatch):
 
 UNTIL_FULL = """
 import re
-from everyway import Limits, check
+from attrs import frozen
+from everyway import Limits, Node, Protocol, check, choice, volatile
 from everyway.explorer.memory import in_use
+from everyway.invariants import eventually_always
 from everyway.models.raft import Raft
 
+@frozen
+class Switch(Node):
+    is_on: bool = volatile(False)
+
+    @choice
+    def flip(self):
+        return self.become(is_on=not self.is_on)
+
+class Switches(Protocol):
+    def nodes(self):
+        return dict.fromkeys("ABCDEFGHIJKLMNOP", Switch())
+
+    def promises(self):
+        return [eventually_always(lambda world: world["A"].is_on, name="stays on")]
+
 check(Raft(), limits=Limits(max_states=10))
-limit = in_use() + (24 << 20)
-report = check(Raft(entries=2), symmetry=False, limits=Limits(max_memory=limit))
+limit = in_use() + ({mebibytes} << 20)
+report = check({model}, symmetry=False, limits=Limits(max_memory=limit))
 peak = int(re.search(r"VmHWM:\\s*(\\d+)", open("/proc/self/status").read())[1]) << 10
-print(report.stopped_by, peak <= limit)
+print(report.stopped_by or "complete", peak <= limit)
 """
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory as Linux tells it")
-def test_the_process_stays_within_its_limit():
-    assert subprocess.check_output([sys.executable, "-c", UNTIL_FULL], text=True) == "max_memory True\n"
+@pytest.mark.parametrize(
+    ("model", "mebibytes", "end"), [("Raft(entries=2)", 24, "max_memory"), ("Switches()", 64, "complete")]
+)
+def test_the_process_stays_within_its_limit(model, mebibytes, end):
+    program = UNTIL_FULL.format(model=model, mebibytes=mebibytes)
+    assert subprocess.check_output([sys.executable, "-c", program], text=True) == f"{end} True\n"
 
 
 VERSION_1 = {"limit_in_bytes": "1000", "usage_in_bytes": "700", "stat": "active_file 1\ntotal_active_file 50"}

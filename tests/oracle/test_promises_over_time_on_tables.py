@@ -1,11 +1,14 @@
 """The table engine decides promises over time as the reference explorer does, on small random protocols."""
 
+from unittest import mock
+
 from generated_systems import cases
 from hypothesis import strategies as st
 from random_cases import tried
 
 from everyway import Limits, System
 from everyway.explorer import Exploration, Outcome
+from everyway.explorer.liveness import arena
 from everyway.explorer.tables.search import TableSearch
 from everyway.invariants.fair_runs import keeps, unfairness
 from everyway.invariants.temporal import (
@@ -72,3 +75,20 @@ def test_both_engines_give_the_same_verdicts(case, goal, fairness, limits, how):
             run = [(visit.action, visit.state) for visit in verdict.path]
             assert not unfairness(system, run, verdict.loop, fairness_classes(system))
             assert not keeps(verdict.property.formula, run, verdict.loop)
+
+
+@tried(10, 20, case=cases(), fairness=st.sampled_from(FAIRNESS), block=st.sampled_from([3, 50, 10_000]))
+def test_leaving_out_states_that_lie_on_no_cycle_changes_no_verdict_and_no_run(case, fairness, block):
+    drawn = case.system()
+
+    def verdicts():
+        system = System(
+            drawn.protocol, drawn.faults, timeouts=drawn.timeouts, network=drawn.network, fairness=fairness
+        )
+        search = TableSearch(system, promises(2), limits=Limits(max_states=600)).run()
+        return [(verdict.outcome, verdict.path, verdict.loop) for verdict in search.verdicts()]
+
+    with mock.patch.object(arena, "_may_cycle", lambda graph, among: among):
+        expected = verdicts()
+    with mock.patch.object(arena, "AT_ONCE", block):
+        assert verdicts() == expected
