@@ -61,6 +61,11 @@ class RoundTable:
         """All states that were looked at."""
         return self._states.rows
 
+    @property
+    def members(self) -> Rows:
+        """Those of them that are in rounds."""
+        return self.rows.compress(self._round_of != NONE, 0)
+
     def of(self, rows: Rows) -> Numbers:
         """Return the number of the round that each state is in; -1 for none that is known."""
         if not len(self):
@@ -75,7 +80,7 @@ class RoundTable:
         theirs = symmetry.fingerprints(rows)
         if self._fingerprinted != (now := (len(self), len(self._model.parts))):
             self._fingerprints = RowSet(1)
-            self._fingerprints.add(symmetry.fingerprints(self.rows[self._round_of != NONE]))
+            self._fingerprints.add(symmetry.fingerprints(self.members))
             self._fingerprinted = now
         self.learn(rows[self._fingerprints.find(theirs) != NONE])
 

@@ -48,6 +48,8 @@ LEAST_BLOCK = 32
 """Where there is no room for the steps of a block, fewer states are tried, down to these."""
 LOOPS_FROM, LOOPS_EVERY = 1_000, 8
 """Loops are looked for at this number of states, and again whenever there are this many times as many."""
+BEYOND_DEPTH = 5_000
+"""Number of states at and beyond a limit on depth among which rounds are looked for."""
 
 
 class TableSearch(BoundedSearch):
@@ -339,15 +341,33 @@ class TableSearch(BoundedSearch):
     def _finds_rounds(self) -> bool:
         """Return whether late timeouts are due in rounds that were not known, so that more can happen."""
         rounds = self.worker.expander.rounds
+        if self._finds_rounds_that_are_cut():
+            return True
         if not len(numbers := self._going_round()):
             return False
-        most = (
-            math.inf if self.limits.max_depth is None else MOST_WORLDS
-        )  # beyond it there may be no end of states
+        # Beyond a limit on depth there may be no end of states.
+        most = math.inf if self.limits.max_depth is None else MOST_WORLDS
         is_due = self._fitting(lambda: rounds.learn(self.store.read("rows", numbers), most=most))
         if rounds.is_too_large:
             self.stopped_by = "large_round"
         return is_due and not self.stopped_by
+
+    def _finds_rounds_that_are_cut(self) -> bool:
+        """Return the same of rounds that reach beyond the limit on depth, as far as a short look there shows them."""
+        if (
+            self.limits.max_depth is None
+            or not self.tables.late
+            or not 0 < self.statistics.cut <= BEYOND_DEPTH
+        ):
+            return False
+        cut = np.flatnonzero(~self.order.is_expanded())
+
+        def learn() -> bool:
+            scout = Expander(self.tables).rounds  # what it takes for no round may be one that is larger
+            scout.learn(self.store.read("rows", cut), most=BEYOND_DEPTH)
+            return self.worker.expander.rounds.learn(scout.members)
+
+        return self._fitting(learn)
 
     def _going_round(self) -> Numbers:
         """Return states on ways that come to no end, if it is not known whether they are in rounds."""

@@ -309,3 +309,34 @@ def test_a_limit_on_depth_ends_a_search_although_there_is_no_end_of_states(monke
         Growing(), [never(lambda world: world["caller"].has_called, name="waits")], limits=Limits(max_depth=3)
     )
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.UNKNOWN]
+
+
+@frozen
+class Dial(Node):
+    hour: int = volatile(0)
+
+    @choice
+    def go_on(self):
+        return self.become(hour=(self.hour + 1) % 12)
+
+
+@frozen
+class Idle(Node):
+    pass
+
+
+class LongRound(Protocol):
+    def nodes(self):
+        return {"dial": Dial(), "caller": Caller(), "callee": Idle()}
+
+
+@engines
+def test_a_timeout_is_due_in_a_round_that_is_longer_than_the_limit_on_depth(engine):
+    waits = never(lambda world: world["caller"].has_called, name="waits")
+    report = check(
+        LongRound(),
+        [waits, never(lambda _: False, name="goes on")],
+        limits=Limits(max_depth=3),
+        engine=engine,
+    )
+    assert (report["waits"].outcome, report["waits"].length) == (Outcome.VIOLATED, 1)
