@@ -15,7 +15,7 @@ from .product import Product
 MIN_DROPPED = 20
 """Sweeping stops once a sweep drops less than 1/20 of the remaining states."""
 BYTES_PER_STEP, BYTES_PER_PLACE = 22, 80
-"""What an arena takes at most, with the search for a fair loop; measured where two million states are one component."""
+"""A generous estimate of what an arena takes, with the search for a fair loop."""
 BYTES_IN_PYTHON = 200
 """What each of the first steps takes beside that: components are found with Python's lists, or SciPy is loaded."""
 

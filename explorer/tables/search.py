@@ -353,7 +353,7 @@ class TableSearch(BoundedSearch):
         return is_due and not self.stopped_by
 
     def _finds_rounds_that_are_cut(self) -> bool:
-        """Return the same of rounds that reach beyond the limit on depth, as far as a short look there shows them."""
+        """Return whether late timeouts are due in new rounds that cross the limit on depth; see ``BEYOND_DEPTH``."""
         if (
             self.limits.max_depth is None
             or not self.tables.late
@@ -363,7 +363,8 @@ class TableSearch(BoundedSearch):
         cut = np.flatnonzero(~self.order.is_expanded())
 
         def learn() -> bool:
-            scout = Expander(self.tables).rounds  # what it takes for no round may be one that is larger
+            # A table of its own: a round that is too large for this look must not be remembered as none.
+            scout = Expander(self.tables).rounds
             scout.learn(self.store.read("rows", cut), most=BEYOND_DEPTH)
             return self.worker.expander.rounds.learn(scout.members)
 
