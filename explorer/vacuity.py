@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from attrs import frozen
-
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Kind
 from everyway.language.faults import Timeouts
+from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.naming import hyphenated
 from everyway.language.network import Network
@@ -17,15 +16,6 @@ from everyway.language.node import Server, role_of
 from everyway.language.system import System
 
 from .statistics import CountedAction, Statistics
-
-
-@frozen
-class Finding:
-    """One finding: a stable code for scripts, and a sentence."""
-
-    code: str
-    text: str
-
 
 _SPENT_BY: dict[str, Callable[[CountedAction], bool]] = {
     "losses": lambda action: action.kind is Kind.LOSS,
@@ -50,6 +40,7 @@ def vacuity(system: Any, statistics: Statistics, properties: Sequence[Property])
             *_messages(system, statistics),
             *_handlers(system, statistics),
             *_faults(system, statistics),
+            *dict.fromkeys(one for node in system.start.values() for one in node._findings(system.start)),
         ]
     return tuple(found)
 

@@ -131,7 +131,12 @@ def rebuilt(value: Any) -> Any:
 def reordered(value: Any) -> Any:
     """Return a set reordered, and any other value unchanged."""
     kind = _REORDERED.get(type(value))
-    return value if kind is None or len(value) < 2 else kind(value)
+    if kind is None or len(value) < 2:
+        return value
+    if report := getattr(type(first := next(iter(value))), "_report_set_iteration", None):
+        report(first)  # tasks of everyway.code, which states the order as an assumption
+        return value
+    return kind(value)
 
 
 def pop_item(value: Any) -> Any:

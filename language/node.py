@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from enum import Enum
 from typing import Any, ClassVar, TypeVar, cast
 
@@ -11,6 +11,7 @@ from attrs import field, frozen
 
 from .declaration import constructor_fields
 from .errors import ModelError, UndeclaredFieldError, did_you_mean
+from .finding import Finding
 from .message import NodeId
 from .naming import shown, spaced
 from .step import Step
@@ -103,6 +104,17 @@ class Node(Watchable):
     def _knows(self) -> Iterable[NodeId]:
         """Return the names of other nodes that what it runs was given."""
         return ()
+
+    def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterable[Finding]:
+        """Return what the search has not covered of the code that this node runs.
+
+        It is called on the initial node after the search; ``nodes`` are all initial nodes.
+        """
+        return ()
+
+    def _may_overlap_calls(self, callee: NodeId) -> bool:
+        """Return whether this node may have several requests at ``callee`` at once, judging by the search so far."""
+        return True
 
     def __str__(self) -> str:
         fields = [declared for declared in _as_declared(type(self)) if not is_given(declared)]

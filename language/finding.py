@@ -1,0 +1,18 @@
+"""Findings: what a verdict does not cover."""
+
+from __future__ import annotations
+
+from attrs import field, frozen
+
+
+@frozen
+class Finding:
+    """One finding: a stable code for scripts, and a sentence.
+
+    A *notice* reports something that never happened in the search, so a property may hold vacuously. An *assumption*
+    reports something that the search took for granted, so the verdict is only as good as the assumption.
+    """
+
+    code: str
+    text: str
+    is_assumption: bool = field(default=False, kw_only=True)
