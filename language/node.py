@@ -112,6 +112,10 @@ class Node(Watchable):
         """
         return ()
 
+    def _implicit_promises(self) -> Iterable[Any]:
+        """Return the properties that every check of a system with this node decides, even if none lists them."""
+        return ()
+
     def _may_overlap_calls(self, callee: NodeId) -> bool:
         """Return whether this node may have several requests at ``callee`` at once, judging by the search so far."""
         return True

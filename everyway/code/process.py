@@ -10,7 +10,7 @@ from typing import Any, Self
 
 from attrs import evolve, frozen
 
-from everyway.invariants.property import Broken, broken, every_step
+from everyway.invariants.property import Broken, Property, broken, every_step
 from everyway.language import (
     Action,
     Map,
@@ -170,6 +170,9 @@ class Code(Server):
 
     def _runs(self) -> tuple[Any, ...]:
         return self.runner.program.code
+
+    def _implicit_promises(self) -> tuple[Property]:
+        return (no_mistakes,)
 
     def _knows(self) -> Iterator[NodeId]:
         return (value.id for value in self.runner.program.given.values() if isinstance(value, Other))
