@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import inspect
+import sys
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache
 from typing import Any
@@ -13,6 +15,27 @@ from .errors import EverywayError, ModelError, UsageError, place_in_model
 
 _declared: set[type] = set()
 """Classes already checked."""
+
+
+def own_annotations(kind: type) -> dict[str, Any]:
+    """Return the annotations in the body of a class, without those of its bases.
+
+    Python 3.14 evaluates annotations on demand (PEP 649); names that are undefined then become forward references.
+    """
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        return annotationlib.get_annotations(kind, format=annotationlib.Format.FORWARDREF)
+    return inspect.get_annotations(kind)
+
+
+def signature_of(function: Callable[..., Any]) -> inspect.Signature:
+    """Return ``inspect.signature(function)``, even if an annotation uses a name that only type checkers import."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
+    return inspect.signature(function)
 
 
 @cache
@@ -35,7 +58,7 @@ def check_declared(value: Any) -> None:
     for base in kind.__mro__:
         if not attrs.has(base):
             continue
-        for name, hint in vars(base).get("__annotations__", {}).items():
+        for name, hint in own_annotations(base).items():
             if name not in known and "ClassVar" not in str(hint):
                 raise ModelError(
                     f"{base.__name__} declares the field '{name}', but the class is not decorated with @frozen.",

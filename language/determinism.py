@@ -183,7 +183,7 @@ _NONDETERMINISTIC = {
     ),
     "posix": ("urandom", "getpid", "times"),
     "nt": ("urandom", "getpid", "times"),
-    "uuid": ("uuid1", "uuid4"),
+    "uuid": ("uuid1", "uuid4", "uuid6", "uuid7", "uuid8"),
     "secrets": ("token_bytes", "token_hex", "token_urlsafe", "randbelow"),
     "builtins": ("input",),
 }

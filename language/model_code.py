@@ -188,6 +188,8 @@ class ModelCode:
 
     def _add_class(self, kind: type) -> None:
         for name, value in list(vars(kind).items()):
+            if name.startswith("__annotate"):  # Python 3.14 computes annotations with this function
+                continue
             self._visit(value)
             is_internal = name.startswith("_" if issubclass(kind, Enum) else "__")
             if not is_internal and not _is_code(value) and not inspect.isdatadescriptor(value):
