@@ -19,6 +19,7 @@ from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.naming import enumerated, hyphenated, spaced
+from everyway.language.quantity import Duration, parse_duration
 
 from .logs import LogReader, read
 
@@ -128,7 +129,7 @@ def explain_logs(
     *,
     names: Mapping[str, NodeId] | None = None,
     network: Network | str | None = None,
-    max_seconds: float = 60.0,
+    max_seconds: Duration = 60.0,
 ) -> Account:
     """Look for a run of a protocol that explains what its nodes have logged.
 
@@ -146,6 +147,7 @@ def explain_logs(
         ModelError: if the model breaks a rule of the language.
         UsageError: if a log cannot be read, or tells of nodes that the protocol does not have.
     """
+    max_seconds = parse_duration(max_seconds, "max_seconds")
     until = time.monotonic() + max_seconds
     records = [one for path in paths for one in read(Path(path))]
     if not records:

@@ -37,6 +37,7 @@ from everyway.language import EverywayError, Kind, Protocol, UsageError, did_you
 from everyway.language.naming import enumerated, shown
 from everyway.language.plain import plain, plain_fields
 from everyway.language.printable import printable_lines
+from everyway.language.quantity import Count
 
 T = TypeVar("T")
 
@@ -54,7 +55,7 @@ def to(
     protocol: Protocol | type[Protocol],
     role: str,
     *,
-    max_states: int = MOST_STATES,
+    max_states: Count = MOST_STATES,
     **options: Unpack[SystemOptions],
 ) -> Callable[[type[T]], type[T]]:
     """Give a test class all tests that an implementation of one role of a protocol must pass.

@@ -32,6 +32,7 @@ from everyway.language.handler import Occasion, asked_together, handlers_of
 from everyway.language.message import Call, Envelope
 from everyway.language.naming import enumerated, spaced
 from everyway.language.node import after_crash
+from everyway.language.quantity import Count
 
 from .check import Check, SystemOptions
 from .engine import explore
@@ -149,7 +150,7 @@ def suite_of(
     protocol: Protocol | type[Protocol],
     role: str,
     *,
-    max_states: int = MOST_STATES,
+    max_states: Count = MOST_STATES,
     **options: Unpack[SystemOptions],
 ) -> Suite:
     """Return the unit tests for an implementation of one role of a protocol.

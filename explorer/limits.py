@@ -8,9 +8,10 @@ import attrs
 from attrs import field, frozen
 
 from everyway.language.errors import UsageError
+from everyway.language.quantity import Count, Duration, Size, parse_count, parse_duration, parse_size
 
 DEFAULT_MAX_STATES = 20_000_000
-"""Enough for what fits into the patience of whoever waits; a space without end should not fill the memory first."""
+"""Default state limit: stops an unbounded model before it exhausts memory."""
 
 DEFAULT_CLIMB = 60.0
 """Seconds in which a check that chooses its bounds itself ends."""
@@ -22,20 +23,41 @@ def _sensible(_: Any, attribute: attrs.Attribute[Any], value: float | None) -> N
         raise UsageError(f"{attribute.name} must be 0 or more, not {value}.")
 
 
+def _depth(value: Count | None) -> int | None:
+    return parse_count(value, "max_depth")
+
+
+def _states(value: Count | None) -> int | None:
+    return parse_count(value, "max_states")
+
+
+def _seconds(value: Duration | None) -> float | None:
+    return parse_duration(value, "max_seconds")
+
+
+def _memory(value: Size | None) -> int | None:
+    return parse_size(value, "max_memory")
+
+
 @frozen
 class Limits:
     """When a search stops although it is not done; None is no limit.
 
-    Raises ``UsageError`` for a negative number.
+    Each limit is a number, or text as on the command line.
+
+    >>> str(Limits(max_states="1M", max_seconds="5min", max_memory="4G"))
+    'states ≤ 1,000,000, time ≤ 300 s'
+
+    Raises ``UsageError`` for a negative number, or text that is not such a quantity.
     """
 
-    max_depth: int | None = field(default=None, validator=_sensible)
+    max_depth: int | None = field(default=None, converter=_depth, validator=_sensible)
     """Longest schedule to look at, in steps."""
-    max_states: int | None = field(default=DEFAULT_MAX_STATES, validator=_sensible)
+    max_states: int | None = field(default=DEFAULT_MAX_STATES, converter=_states, validator=_sensible)
     """Most distinct states to visit."""
-    max_seconds: float | None = field(default=None, validator=_sensible)
+    max_seconds: float | None = field(default=None, converter=_seconds, validator=_sensible)
     """Longest time to search."""
-    max_memory: int | None = field(default=None, validator=_sensible)
+    max_memory: int | None = field(default=None, converter=_memory, validator=_sensible)
     """Most memory that the process may take, in bytes; by default most of what the machine has free. It is no bound
     of the space, so it is not told as one."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import gc
+import itertools
 import os
 import sys
 from collections.abc import Iterator
@@ -11,6 +12,8 @@ from contextlib import contextmanager, suppress
 from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
+
+from everyway.language.quantity import parse_size
 
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
@@ -21,11 +24,11 @@ RESERVE = 8 << 20
 GC_THRESHOLD = 100_000
 """Threshold of the youngest garbage collection generation during a search."""
 _CONTROL_GROUPS = {
-    "": ("memory.max", "memory.current", ""),
-    "memory": ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_"),
+    "": (("memory.max", "memory.high"), "memory.current", ""),
+    "memory": (("memory.limit_in_bytes",), "memory.usage_in_bytes", "total_"),
 }
-"""For versions 2 and 1 of Linux's control groups: the files of the limit and of what is used, and how the entries of
-``memory.stat`` begin that count subgroups too."""
+"""For versions 2 and 1 of Linux's control groups: the files of the limits and of what is used, and how the entries of
+``memory.stat`` begin that count subgroups too. Above ``memory.high`` the kernel throttles the process."""
 
 
 def free(root: Path = Path("/")) -> int:
@@ -45,9 +48,9 @@ def _left_in_groups(root: Path) -> Iterator[int]:
         groups = dict(line.split(":", 2)[1:] for line in (root / "proc/self/cgroup").read_text().splitlines())
     except (OSError, ValueError):
         return
-    for controller, (limit, usage, prefix) in _CONTROL_GROUPS.items():
+    for controller, (limits, usage, prefix) in _CONTROL_GROUPS.items():
         own = Path(groups.get(controller, "").lstrip("/"))
-        for group in (own, *own.parents):
+        for group, limit in itertools.product((own, *own.parents), limits):
             folder = root / "sys/fs/cgroup" / controller / group
             with suppress(OSError, ValueError):  # it is hidden from a container, or its limit is "max"
                 left = int((folder / limit).read_text()) - int((folder / usage).read_text())
@@ -141,20 +144,9 @@ def seldom_collected() -> Iterator[None]:
         gc.set_threshold(*before)
 
 
-_UNITS = {"": 1, "b": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40}
-
-
-def parsed(words: str) -> int | None:
-    """Parse a size such as "4G", "512 MiB" or "1.5g" into bytes; None if it is invalid."""
-    text = words.strip().lower().removesuffix("b").removesuffix("i")
-    unit = text[-1:] if text[-1:].isalpha() else ""
-    try:
-        amount = float(text.removesuffix(unit).strip())
-    except ValueError:
-        return None
-    if unit not in _UNITS or not 0 < amount < float("inf"):
-        return None
-    return int(amount * _UNITS[unit])
+def parsed(words: str) -> int:
+    """Parse the value of ``--memory`` into bytes."""
+    return parse_size(words, "--memory")
 
 
 def format_size(amount: float) -> str:

@@ -14,6 +14,7 @@ from attrs import field, frozen
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import ModelError, UsageError
 from everyway.language.naming import enumerated, spaced
+from everyway.language.quantity import Count, parse_count
 
 from .decision_process import Alternative, DecisionProcess
 
@@ -62,7 +63,7 @@ class Probability:
 
 
 def probability(
-    system: Any, goal: Any, *, reward: Reward | None = None, max_states: int | None = None
+    system: Any, goal: Any, *, reward: Reward | None = None, max_states: Count | None = None
 ) -> Probability:
     """Return the probability that a system reaches a goal.
 
@@ -81,7 +82,7 @@ def probability(
         ModelError: for a negative reward, or an invalid result of the goal.
     """
     is_goal = _goal_predicate(goal)
-    graph = _Graph(system, is_goal, reward, max_states or DEFAULT_MAX_STATES)
+    graph = _Graph(system, is_goal, reward, parse_count(max_states, "max_states") or DEFAULT_MAX_STATES)
     process = DecisionProcess(graph.alternatives)
     goals = graph.goals
     least, least_policy = process.least_probability(goals)

@@ -2,24 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 from fractions import Fraction
 
 from attrs import frozen
 
 from .errors import UsageError
-
-UNITS = {
-    "s": Fraction(1),
-    "ms": Fraction(1, 1000),
-    "us": Fraction(1, 1_000_000),
-    "µs": Fraction(1, 1_000_000),
-    "ns": Fraction(1, 1_000_000_000),
-}
-"""Accepted units of time, in seconds."""
-
-_NUMBER = re.compile(r"\s*(\d+(?:\.\d*)?|\.\d+)\s*([a-zµμ]*)\s*", re.IGNORECASE)
+from .quantity import SECONDS_PER_UNIT, exact_seconds, split_terms
 
 
 @frozen
@@ -61,15 +50,19 @@ def interval(words: str, option: str) -> Interval:
     if words.strip().lower() == "any":
         return Interval()
     first, is_range, second = words.partition("..")
-    low = _parsed(first, option, words)
-    high = low if not is_range else _parsed(second, option, words) if second.strip() else None
-    unit = (low[1] or (high[1] if high else "")).lower().replace("μ", "µ")
-    if not unit and (low[0] or (high and high[0])):
-        raise UsageError(f"{option} needs a unit, s, ms or us, as in {words.strip()}ms.")
-    found = Interval(
-        low[0] * _unit(unit, option),
-        None if high is None else high[0] * _unit((high[1] or unit).lower().replace("μ", "µ"), option),
-    )
+    ends = [first, second] if second.strip() else [first]
+    terms = [term for end in ends for term in split_terms(end)]
+    unit = next((unit for _, unit in terms if unit), "")
+    times = [exact_seconds(end, option, default_unit=unit or "s") for end in ends]
+    if times[0] is None or times[-1] is None:
+        raise UsageError(
+            f"{option} needs a time such as 10ms, or two such as 1..10ms, not '{words.strip()}'."
+        )
+    if not unit and any(times):
+        raise UsageError(
+            f"{option} needs a unit, s, ms or us, as in {words.strip()}ms. A bare number is ambiguous here."
+        )
+    found = Interval(times[0], None if is_range and len(ends) == 1 else times[-1])
     if found.high is not None and found.low > found.high:
         raise UsageError(f"{option} ends before it begins: {words.strip()}. The shorter time comes first.")
     return found
@@ -96,7 +89,7 @@ def fitting_unit(times: Iterable[Fraction]) -> str:
     most = max(times, default=Fraction(0))
     if not most:
         return "ms"
-    return next((unit for unit in ("s", "ms", "us", "ns") if most >= UNITS[unit]), "ns")
+    return next((unit for unit in ("s", "ms", "us", "ns") if most >= SECONDS_PER_UNIT[unit]), "ns")
 
 
 def format_time(time: Fraction, unit: str | None = None) -> str:
@@ -111,22 +104,5 @@ def format_time(time: Fraction, unit: str | None = None) -> str:
 
 def _digits(time: Fraction, unit: str) -> str:
     """Format a time as a number of units, to three decimals."""
-    number = time / UNITS[unit]
+    number = time / SECONDS_PER_UNIT[unit]
     return f"{float(number):,.3f}".rstrip("0").rstrip(".")
-
-
-def _parsed(words: str, option: str, whole: str) -> tuple[Fraction, str]:
-    match = _NUMBER.fullmatch(words)
-    if match is None:
-        raise UsageError(
-            f"{option} needs a time such as 10ms, or two such as 1..10ms, not '{whole.strip()}'."
-        )
-    return Fraction(match[1]), match[2]
-
-
-def _unit(word: str, option: str) -> Fraction:
-    if not word:
-        return Fraction(1)  # only zero may lack a unit
-    if word not in UNITS:
-        raise UsageError(f"{option} has an unknown unit '{word}'. Known: s, ms, us, ns.")
-    return UNITS[word]

@@ -14,6 +14,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language.errors import UsageError, did_you_mean
+from everyway.language.spelling import match_case
 
 from .language import Theory
 
@@ -74,6 +75,7 @@ def theorem(name: str) -> Theorem:
 
     Raises ``UsageError`` for an unknown name, naming the nearest.
     """
+    name = match_case(name, THEOREMS)
     if name not in THEOREMS:
         raise UsageError(
             f"unknown theorem '{name}'.{did_you_mean(name, THEOREMS)} `everyway prove` lists all {len(THEOREMS)}."
@@ -89,6 +91,7 @@ def theory_variant(theory: type[Theory], variant: str, word: str) -> type[Theory
     if not variant:
         return theory
     variants = theory.variants()
+    variant = match_case(variant, variants)
     if variant not in variants:
         known = ", ".join(variants) or "it has none"
         raise UsageError(

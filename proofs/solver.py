@@ -8,7 +8,9 @@ from collections.abc import Sequence
 from enum import Enum
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
+
+from everyway.language.quantity import Duration, parse_duration
 
 DEFAULT_TIMEOUT = 10.0
 """Seconds for one query."""
@@ -18,12 +20,16 @@ _LONGEST = 2**32 - 1
 _A_LIMIT = "a limit was reached"
 
 
+def _timeout(value: Duration) -> float:
+    return parse_duration(value, "timeout")
+
+
 @frozen
 class SolverLimits:
     """What one query may cost before it counts as unknown."""
 
-    timeout: float = DEFAULT_TIMEOUT
-    """Seconds."""
+    timeout: float = field(default=DEFAULT_TIMEOUT, converter=_timeout)
+    """Seconds; may be given as text such as ``"2min"``."""
     effort: int | None = None
     """z3's own count of work (``rlimit``), which is the same on every machine; None for no limit."""
 
@@ -58,7 +64,7 @@ def new_solver(context: Any, limits: SolverLimits) -> Any:
     solver = z3.SimpleSolver(ctx=context)
     solver.set("random_seed", SEED)
     solver.set("ctrl_c", False)  # z3 would take Ctrl-C for a reason to answer "unknown"
-    solver.set("timeout", min(max(1, int(limits.timeout * 1000)), _LONGEST))
+    solver.set("timeout", max(1, int(min(limits.timeout * 1000, _LONGEST))))
     if limits.effort is not None:
         solver.set("rlimit", limits.effort)
     return solver

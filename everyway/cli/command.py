@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Annotated, Any, get_type_hints
 
 import attrs
@@ -16,6 +16,7 @@ from everyway.language.errors import exits_refused, place_in_model
 from everyway.language.printable import printable_lines
 
 from .options import refuse_nonsense
+from .quantities import as_quantity
 from .terminal import discard_output, print_json, results_kept_apart
 
 MISUSE = 2
@@ -107,11 +108,14 @@ def _declare(function: Any, parameters: Sequence[inspect.Parameter]) -> None:
 
 def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., None]:
     """Report a user's mistake in a sentence and exit with code 2; tracebacks are for ``--debug``."""
+    own = [as_quantity(parameter) for parameter in inspect.signature(function).parameters.values()]
+    parsers = {parameter.name: parse for parameter, parse in own}
 
     @functools.wraps(function)
     def run(*, debug: bool, **options: Any) -> None:
         try:
             with exits_refused(), results_kept_apart():
+                options = {name: parsers[name](value) for name, value in options.items()}
                 refuse_nonsense(options)
                 code = function(**options)
         except (typer.Exit, typer.Abort):
@@ -125,9 +129,8 @@ def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., No
             code = MISUSE
         raise typer.Exit(code or 0)
 
-    own: Mapping[str, inspect.Parameter] = inspect.signature(function).parameters
     debug = inspect.Parameter("debug", inspect.Parameter.KEYWORD_ONLY, default=False, annotation=_DEBUG)
-    _declare(run, [*own.values(), debug])
+    _declare(run, [*(parameter for parameter, _ in own), debug])
     return run
 
 

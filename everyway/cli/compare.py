@@ -8,6 +8,7 @@ import typer
 
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.language import Model
+from everyway.language.spelling import match_case
 
 from .climb import ClimbOptions, climb_status, place
 from .command import INTERRUPTED, command
@@ -53,7 +54,7 @@ def compare(
     options: Any = environment_of(environment)
     first = find_target(model, variant)
     variants = first.textbook().variants() if issubclass(first, Model) else {}
-    second = variants[other] if other in variants else find_target(other)
+    second = variants.get(match_case(other, variants)) or find_target(other)
     one, another = (default_instance(kind) if issubclass(kind, Model) else kind for kind in (first, second))
     with climb_status(is_wanted=not format.json) as show:
         found = compared(

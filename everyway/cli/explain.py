@@ -117,7 +117,7 @@ def explain(
 def _is_log(word: str) -> bool:
     path = Path(word)
     return not word.startswith("-") and (
-        path.is_file() or path.suffix in (".json", ".jsonl", ".log", ".ndjson")
+        path.is_file() or path.suffix.lower() in (".json", ".jsonl", ".log", ".ndjson")
     )
 
 

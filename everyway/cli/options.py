@@ -185,9 +185,9 @@ class TimeOptions:
 # How to search.
 
 MaxStatesOption = Annotated[
-    int | None, limit("Most states to visit (default 20,000,000; none with --spill or MPI).")
+    int | None, limit("Most states to visit, e.g. 1M (default 20,000,000; none with --spill or MPI).")
 ]
-MaxSecondsOption = Annotated[float | None, limit("Longest time to search.")]
+MaxSecondsOption = Annotated[float | None, limit("Longest time to search, e.g. 90 or 5min.")]
 SpillOption = Annotated[
     Path | None,
     typer.Option(

@@ -16,6 +16,7 @@ from typing import Any
 
 from everyway.language import Model, ModelError, Protocol, Shared, UsageError, did_you_mean
 from everyway.language.errors import place_in_model
+from everyway.language.spelling import is_python_file, match_case
 from everyway.models.catalogue import PLACES, model
 
 
@@ -41,6 +42,7 @@ def variant_of(found: type, variant: str | None, word: str) -> type:
     if not variant:
         return found
     variants = found.variants() if issubclass(found, Model) else {}
+    variant = match_case(variant, variants)
     if variant not in variants:
         known = ", ".join(variants) or "it has none"
         raise UsageError(
@@ -51,21 +53,21 @@ def variant_of(found: type, variant: str | None, word: str) -> type:
 
 def may_be_target(word: str) -> bool:
     """Return whether a word looks like a model rather than like an option or its value."""
-    if word in PLACES:
+    if word.lower() in PLACES:
         return True
     place, colon, kind = word.partition(":")
     return not word.startswith("-") and (
-        place.endswith(".py") or bool(colon and kind.isidentifier() and not place.isdigit())
+        is_python_file(place) or bool(colon and kind.isidentifier() and not place.isdigit())
     )
 
 
 def _found(word: str) -> type:
-    if word in PLACES:
-        return model(word)
+    if word.lower() in PLACES:
+        return model(word.lower())
     place, _, kind = word.rpartition(":")
     if not place or "/" in kind or "\\" in kind:  # no class was given, or it was the colon of a drive
         place, kind = word, ""
-    if place.endswith(".py"):
+    if is_python_file(place):
         return _class_in(file_module(place), kind, place)
     if "/" in place or "\\" in place:
         hint = f" Did you mean '{place}.py'?" if Path(f"{place}.py").is_file() else ""

@@ -16,6 +16,7 @@ from attrs import frozen
 
 from everyway.language import UsageError
 from everyway.language.printable import printable
+from everyway.language.spelling import is_python_file
 from everyway.models.catalogue import PLACES
 
 
@@ -35,9 +36,9 @@ class Resumption:
 
         Raises ``UsageError`` if that one is none of the library, and nobody agrees to run it.
         """
-        if self.given or named in PLACES:
+        if self.given or named.lower() in PLACES:
             return self.given or named
-        is_file = named.rpartition(":")[0].endswith(".py") or named.endswith(".py")
+        is_file = is_python_file(named.rpartition(":")[0]) or is_python_file(named)
         model = str(Path(self.place, named)) if is_file else named
         where = "" if is_file else f", from {self.place}"
         if not somebody_is_there():

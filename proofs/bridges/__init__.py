@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 from everyway.language import Protocol
 from everyway.language.errors import UsageError, did_you_mean
+from everyway.language.spelling import match_case
 from everyway.proofs.bridge import Bridge
 from everyway.proofs.language import Theory
 
@@ -24,6 +25,7 @@ def bridge_from(model: str) -> type[Bridge]:
 
     Raises ``UsageError`` if there is none.
     """
+    model = match_case(model, BRIDGES)
     if model not in BRIDGES:
         raise UsageError(
             f"there is no bridge from '{model}'.{did_you_mean(model, BRIDGES)} There are bridges from "

@@ -29,6 +29,7 @@ from everyway.cli.target import file_module, named_module, variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.json_report import exit_code
 from everyway.language import UsageError
+from everyway.language.spelling import is_python_file
 from everyway.proofs.bridge import Bridge
 from everyway.proofs.bridges import bridge_from, protocol_of
 from everyway.proofs.crossing import cross
@@ -100,9 +101,9 @@ def found_bridge(word: str) -> Any:
     place, colon, kind = word.rpartition(":")
     if not colon or "/" in kind:
         place, kind = word, ""
-    if not place.endswith(".py") and not ("." in place or kind):
+    if not is_python_file(place) and not ("." in place or kind):
         return bridge_from(word)
-    module = file_module(place) if place.endswith(".py") else named_module(place)
+    module = file_module(place) if is_python_file(place) else named_module(place)
     bridges = {
         name: found
         for name, found in vars(module).items()

@@ -17,9 +17,9 @@ _LEMMAS = "Finding lemmas"
 class ProofOptions(FormatOptions):
     """How to prove, whatever the theorem."""
 
-    timeout: Annotated[
-        float, typer.Option(help="Seconds that z3 may take for one query.", metavar="SECONDS")
-    ] = 10.0
+    timeout: Annotated[float, typer.Option(help="How long z3 may take for one query, e.g. 90 or 5min.")] = (
+        10.0
+    )
     bridge: Annotated[
         bool,
         typer.Option(

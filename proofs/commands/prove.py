@@ -14,6 +14,7 @@ from everyway.cli.preparation import options_of
 from everyway.cli.target import file_module, named_module
 from everyway.cli.terminal import console, print_json, say
 from everyway.language import UsageError, did_you_mean
+from everyway.language.spelling import is_python_file, match_case
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.language import Theory
 from everyway.proofs.picture import checked_suffix
@@ -100,6 +101,7 @@ def prove(
         known = options_of(context.command)
         raise UsageError(f"there is no option '{word}' for {name}.{did_you_mean(word, known)}")
     _refuse_nonsense(options)
+    name = match_case(name, THEOREMS)
     try:
         found, model = _found(name)
         theory = theory_variant(found, variant, name)
@@ -133,9 +135,9 @@ def _found(name: str) -> tuple[Any, str]:
     place, colon, kind = name.rpartition(":")
     if not colon or "/" in kind:
         place, kind = name, ""
-    if not place.endswith(".py") and "." not in place and not kind:
+    if not is_python_file(place) and "." not in place and not kind:
         theorem(name)  # explains that there is none
-    module = file_module(place) if place.endswith(".py") else named_module(place)
+    module = file_module(place) if is_python_file(place) else named_module(place)
     theories = {
         found.__name__: found
         for found in vars(module).values()

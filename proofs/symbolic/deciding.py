@@ -12,6 +12,7 @@ from attrs import frozen
 from everyway.explorer import Outcome, Visit
 from everyway.invariants.property import Broken, Property
 from everyway.language import System
+from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 from .automata import Automata
 from .bounded import Bounded, search
@@ -63,9 +64,9 @@ def decide(
     system: System,
     prop: Property,
     *,
-    depth: int = DEPTH,
+    depth: Count = DEPTH,
     most_k: int = MOST_K,
-    max_seconds: float | None = None,
+    max_seconds: Duration | None = None,
     on_progress: Callable[[str], None] | None = None,
 ) -> SymbolicVerdict:
     """Decide a promise about every state: look for a shortest run that breaks it, and for a proof that none does.
@@ -81,6 +82,8 @@ def decide(
     Raises:
         UsageError: for systems and promises that are not understood; exploring them is what is left.
     """
+    max_seconds = parse_duration(max_seconds, "max_seconds")
+    depth = parse_count(depth, "depth")
     started = time.monotonic()
     deadline = None if max_seconds is None else started + max_seconds
     report = on_progress or (lambda words: None)

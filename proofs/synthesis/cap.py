@@ -8,6 +8,7 @@ from attrs import evolve, frozen
 
 from everyway.explorer import Check, explore
 from everyway.language import Faults, System, at_most
+from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 from .demands import Demand, Promise, violations
 from .model import KEEPS_READING, SynthesisedRegister, convergent, protocol_of
@@ -146,8 +147,8 @@ def prove_cap(
     states: int = 2,
     *,
     messages: int = 1,
-    max_rounds: int = MOST_ROUNDS,
-    max_seconds: float | None = None,
+    max_rounds: Count = MOST_ROUNDS,
+    max_seconds: Duration | None = None,
     seed: int = 0,
 ) -> CapReport:
     """Show that no register is consistent and available although the network may be cut in two.
@@ -167,6 +168,8 @@ def prove_cap(
     Raises:
         UsageError: for sizes that make no sense.
     """
+    max_rounds = parse_count(max_rounds, "max_rounds")
+    max_seconds = parse_duration(max_seconds, "max_seconds")
     both = (CONSISTENCY, AVAILABILITY)
     family = Family(replicas, states, messages)
     theorem = [ask(replicas, rounds, both) for rounds in ROUNDS if replicas == 2 or rounds < 16]

@@ -15,6 +15,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language import UsageError
+from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 from .demands import Demand, violations
 from .relevance import relevant
@@ -56,8 +57,8 @@ def synthesise(
     family: Family,
     demands: tuple[Demand, ...],
     *,
-    max_rounds: int = MOST_ROUNDS,
-    max_seconds: float | None = None,
+    max_rounds: Count = MOST_ROUNDS,
+    max_seconds: Duration | None = None,
     seed: int = 0,
 ) -> Synthesis:
     """Look for a strategy of a family that meets all demands; or find that there is none.
@@ -74,6 +75,8 @@ def synthesise(
     """
     if not demands:
         raise UsageError("nothing is demanded of the strategy.")
+    max_rounds = parse_count(max_rounds, "max_rounds")
+    max_seconds = parse_duration(max_seconds, "max_seconds")
     started = time.monotonic()
     proposals = _Proposals(family, seed)
 

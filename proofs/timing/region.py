@@ -26,6 +26,7 @@ from everyway.explorer import Limits, Outcome
 from everyway.explorer.timed.search import Reasons, TimedSearch
 from everyway.invariants.property import Property
 from everyway.language.errors import EverywayError
+from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 from everyway.language.system import System
 
 from .danger import dangerous
@@ -264,8 +265,8 @@ def region(
     parameters: Parameters,
     *,
     limits: Limits | None = None,
-    max_decisions: int = 400,
-    max_seconds: float | None = None,
+    max_decisions: Count = 400,
+    max_seconds: Duration | None = None,
     on_progress: ProgressCallback | None = None,
 ) -> Region:
     """Find for which parameters a promise holds.
@@ -281,6 +282,8 @@ def region(
 
     Raises ``UsageError`` if the system cannot be timed.
     """
+    max_decisions = parse_count(max_decisions, "max_decisions")
+    max_seconds = parse_duration(max_seconds, "max_seconds")
     started = time.monotonic()
     space = _Space(parameters)
     limits = limits or Limits()

@@ -168,6 +168,9 @@ VERSION_2 = {"max": "1000", "current": "700", "stat": "anon 650\nactive_file 20\
     [
         pytest.param("0::/", {"": VERSION_2}, id="container"),
         pytest.param("0::/job/task", {"job": VERSION_2, "job/task": VERSION_2 | {"max": "max"}}, id="job"),
+        pytest.param("0::/", {"": VERSION_2 | {"max": "max", "high": "1000"}}, id="throttled"),
+        pytest.param("0::/", {"": VERSION_2 | {"max": "2000", "high": "1000"}}, id="throttled first"),
+        pytest.param("0::/", {"": VERSION_2 | {"high": "max"}}, id="not throttled"),
         pytest.param("4:memory:/docker/1\n0::/", {"memory": VERSION_1}, id="container of version 1"),
     ],
 )

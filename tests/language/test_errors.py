@@ -583,7 +583,7 @@ def test_unknown_words_are_told_with_the_nearest(options, description):
     assert str(caught.value) == description + "."
 
 
-@pytest.mark.parametrize("limit", [-1, "10", True, float("nan")])
+@pytest.mark.parametrize("limit", [-1, "-10", True, float("nan")])
 @pytest.mark.parametrize("name", ["max_depth", "max_states", "max_seconds"])
 def test_senseless_limits_are_refused(name, limit):
     with pytest.raises(UsageError, match=f"{name} must be 0 or more, not"):

@@ -97,14 +97,15 @@ def tired_before_it_was_heard(world: Any) -> bool:
         ("1..10ms", "11ms", Outcome.HOLDS),
         ("1..10ms", "10ms", Outcome.VIOLATED),  # at the same moment either may be first
         ("1..10ms", "10.1ms", Outcome.HOLDS),
-        ("1ms..", "1h", None),
+        ("1ms..", "1y", None),
+        ("1ms..", "1h", Outcome.VIOLATED),
         ("1ms..", "100s", Outcome.VIOLATED),
         ("any", "100s", Outcome.VIOLATED),
     ],
 )
 def test_a_message_arrives_within_its_delay(delay: str, time_limit: str, expected: Outcome | None) -> None:
     if expected is None:
-        with pytest.raises(UsageError, match="unknown unit 'h'"):
+        with pytest.raises(UsageError, match="unknown unit 'y'"):
             Timing(delay, timeouts={"sender": time_limit})
         return
     timing = Timing(delay, timeouts={"sender.tire": time_limit})

@@ -1,0 +1,20 @@
+"""Case-insensitive matching of the names and file endings that users type."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+
+def match_case(name: str, known: Collection[str]) -> str:
+    """Return the one known name that differs from ``name`` only in letter case; otherwise ``name`` itself.
+
+    >>> match_case("2PC", ["2pc", "3pc"])
+    '2pc'
+    """
+    matches = [other for other in known if other.casefold() == name.casefold()]
+    return matches[0] if len(matches) == 1 else name
+
+
+def is_python_file(name: str) -> bool:
+    """Return whether a name ends in ``.py``, in any letter case."""
+    return name.lower().endswith(".py")
