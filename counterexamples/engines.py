@@ -19,7 +19,7 @@ from everyway.language.errors import UsageError
 
 FONT_FOLDER = Path(__file__).parent / "fonts"
 _FAMILY = "Everyway Sans"
-_CURE = "pip install 'everyway[pdf]', or save as .svg or .png"
+_CURE = "pip install typst, or save as .svg or .png"
 
 
 class MissingProgram(UsageError, ValueError):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack
@@ -23,13 +23,16 @@ from everyway.explorer import (
     vacuity,
 )
 from everyway.explorer.check import Properties, SystemOptions, as_system, find_property
+from everyway.explorer.implicit import is_implicit, reported
 from everyway.explorer.memory import peak
 from everyway.explorer.purity import UNCONFIRMED, Purity
 from everyway.explorer.searching import RAN_OUT
 from everyway.explorer.time_limit import GRACE, TimeLimit
+from everyway.explorer.vacuity import assumptions, notices
 from everyway.language import UsageError
 from everyway.language.errors import exits_refused
 from everyway.language.printable import printable
+from everyway.language.quantity import Count, parse_count
 
 from .cli.interruption import interruptible
 
@@ -59,7 +62,7 @@ class Report:
     "large_round",
     "interrupt", "decided", or nothing."""
     findings: tuple[Finding, ...] = ()
-    """What never happened, so that a promise may hold for want of anything to break it."""
+    """What the verdicts do not cover; see ``notices`` and ``assumptions``."""
     growth: Growth | None = None
     """If a limit on states or time stopped the search: the part of the state that kept growing."""
     search: Explored | None = field(default=None, eq=False, repr=False)
@@ -68,12 +71,30 @@ class Report:
 
     @property
     def outcome(self) -> Outcome:
-        """The worst of the verdicts: violated, else unknown, else holds."""
+        """The worst of the verdicts: violated, else unknown, else holds. A strict check with notices is violated."""
+        if self.fails_on_notices:
+            return Outcome.VIOLATED
         outcomes = {verdict.outcome for verdict in self.verdicts}
         for outcome in (Outcome.VIOLATED, Outcome.UNKNOWN):
             if outcome in outcomes:
                 return outcome
         return Outcome.HOLDS if self.verdicts or self.is_complete else Outcome.UNKNOWN
+
+    @property
+    def notices(self) -> tuple[Finding, ...]:
+        """What never happened, so that a promise may hold vacuously."""
+        return notices(self.findings)
+
+    @property
+    def assumptions(self) -> tuple[Finding, ...]:
+        """What the verdicts take for granted."""
+        return assumptions(self.findings)
+
+    @property
+    def fails_on_notices(self) -> bool:
+        """Whether the check is strict and has notices. Those of a search that was stopped early do not count."""
+        is_finished = self.is_complete or self.stopped_by == "walks"
+        return self.check.strict and is_finished and bool(self.notices)
 
     @property
     def system(self) -> Any:
@@ -153,7 +174,9 @@ class Report:
             self.stopped_by == "decided" and self.check.timing is None
         ):  # what comes after the violation matters here
             limits = evolve(self.check.limits, max_seconds=self.patience)
-            search = explore(evolve(self.check, limits=limits, stop_when_decided=False))
+            search = explore(
+                evolve(self.check.with_implicit_promises(), limits=limits, stop_when_decided=False)
+            )
         return Dangers(search, self.patience)
 
     @property
@@ -188,7 +211,11 @@ class Report:
         return self._explained[name]
 
     def __repr__(self) -> str:
-        return printable(f"<{self.system}: {', '.join(repr(verdict) for verdict in self.verdicts)}>")
+        parts = [f"{self.system}: {', '.join(repr(verdict) for verdict in self.verdicts)}"]
+        parts += [f"assumes: {finding.text}" for finding in self.assumptions]
+        if self.fails_on_notices:
+            parts += [f"fails as strict: {finding.text}" for finding in self.notices]
+        return printable(f"<{'; '.join(parts)}>")
 
 
 @exits_refused()
@@ -234,32 +261,62 @@ def run(
     ranks: Ranks | None = None,
 ) -> Report:
     """Run a check; ``request`` and ``ranks`` are as for ``explorer.explore``, and the rest is as for ``check``."""
-    purity = Purity(check.system, check.properties)
+    searched = check.with_implicit_promises()
+    purity = Purity(check.system, searched.properties)
     exploration = explore(
-        check, on_progress=on_progress, checkpoints=checkpoints, resumes=resumes, request=request, ranks=ranks
+        searched,
+        on_progress=on_progress,
+        checkpoints=checkpoints,
+        resumes=resumes,
+        request=request,
+        ranks=ranks,
     )
     verdicts = exploration.verdicts()
     ran_out = exploration.stopped_by in RAN_OUT
     growth = exploration.time_limit.tried(exploration.growth) if ran_out else None
     statistics = exploration.statistics
+    found = findings(
+        check,
+        statistics,
+        purity,
+        exploration.time_limit,
+        statistics.states,
+        is_complete=exploration.is_complete,
+    )
     return Report(
         check,
-        verdicts,
+        reported(verdicts),
         statistics,
         exploration.is_complete,
         exploration.limit_description,
         exploration.stopped_by or ("max_depth" if statistics.cut else ""),
-        findings(check, statistics, purity, exploration.time_limit, statistics.states),
+        (*found, *_undecided(verdicts)),
         growth,
         exploration,
     )
 
 
+def _undecided(verdicts: Sequence[Verdict]) -> Iterator[Finding]:
+    """Yield an assumption for each implicit promise that is undecided although all that was asked for holds."""
+    asked = [one for one in verdicts if not is_implicit(one.property)]
+    if asked and all(one.outcome is Outcome.HOLDS for one in asked):
+        for one in verdicts:
+            if one.outcome is Outcome.UNKNOWN:
+                text = f"'{one.property.name}' was checked only in the states that were visited"
+                yield Finding("implicit-promise-undecided", text, is_assumption=True)
+
+
 def findings(
-    check: Check, statistics: Statistics, purity: Purity, time_limit: TimeLimit, states: int
+    check: Check,
+    statistics: Statistics,
+    purity: Purity,
+    time_limit: TimeLimit,
+    states: int,
+    *,
+    is_complete: bool = True,
 ) -> tuple[Finding, ...]:
-    """Return what never happened, and what depends on more than the state, once a search of so many states is over."""
-    found = vacuity(check.system, statistics, check.properties) + purity.findings()
+    """Return the findings of a search that found ``states`` states, and confirm that the model is pure."""
+    found = vacuity(check.system, statistics, check.properties, is_complete=is_complete) + purity.findings()
     if not time_limit.allows(partial(purity.confirm, check.limits, states)):
         found += (UNCONFIRMED,)
     statistics.peak = peak()
@@ -272,7 +329,7 @@ def probability(
     goal: Any,
     *,
     reward: Callable[[Any, Any, Any], float] | None = None,
-    max_states: int | None = None,
+    max_states: Count | None = None,
     **options: Unpack[SystemOptions],
 ) -> Probability:
     """Return how likely a goal is to be reached, and how long that takes: the least and the most.
@@ -292,4 +349,6 @@ def probability(
     """
     from everyway.explorer.probability import probability as of_system
 
-    return of_system(as_system(subject, **options), goal, reward=reward, max_states=max_states)
+    return of_system(
+        as_system(subject, **options), goal, reward=reward, max_states=parse_count(max_states, "max_states")
+    )

@@ -75,6 +75,9 @@ def as_json(report: Report) -> dict[str, Any]:
             ],
         },
         "findings": [attrs.asdict(finding) for finding in report.findings],
+        "assumptions": [finding.text for finding in report.assumptions],
+        "notices": [finding.text for finding in report.notices],
+        "strict": report.check.strict,
         "growth": attrs.asdict(report.growth) if report.growth else None,
     }
     if isinstance(report, Simulation):

@@ -76,6 +76,9 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
         "subject": str(report.system) if hasattr(type(model), "title") else type(model).__name__,
         "about": " ".join(docstring(kind).split("\n\n")[0].replace("``", "").split()),
         "bounds": report.check.bounds,
+        "assumptions": [finding.text for finding in report.assumptions],
+        "notices": [finding.text for finding in report.notices] if report.stopped_by != "decided" else [],
+        "noticesHeading": _notices_heading(report),
         "command": command,
         "nodes": [{"id": name, "role": role} for name, role in report.system.roles.items()]
         if isinstance(report.system, System)
@@ -84,6 +87,12 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
         "chosen": 0 if shown is None else report.verdicts.index(shown),
         **tables,
     }, space
+
+
+def _notices_heading(report: Report) -> str:
+    if report.fails_on_notices:
+        return "Never happened, so this strict check fails"
+    return "Never happened, so not checked" if report.is_complete else "Has not happened so far"
 
 
 def _space(report: Report, runs: Sequence[_Run]) -> Space:

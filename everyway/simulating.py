@@ -8,9 +8,11 @@ from attrs import field, frozen
 
 from everyway.explorer import Check, CheckOptions, Limits, Outcome, ProgressCallback
 from everyway.explorer.check import Properties
+from everyway.explorer.implicit import reported
 from everyway.explorer.purity import Purity
 from everyway.language import UsageError
 from everyway.language.errors import exits_refused
+from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 from .checking import Report, findings
 from .cli.interruption import interruptible
@@ -45,7 +47,7 @@ class Simulation(Report):
     @property
     def outcome(self) -> Outcome:
         """Violated, or unknown: there may always be more than what was seen."""
-        if any(verdict.outcome is Outcome.VIOLATED for verdict in self.verdicts):
+        if self.fails_on_notices or any(verdict.outcome is Outcome.VIOLATED for verdict in self.verdicts):
             return Outcome.VIOLATED
         return Outcome.UNKNOWN
 
@@ -55,11 +57,11 @@ def simulate(
     subject: Any,
     properties: Properties = None,
     *,
-    walks: int = DEFAULT_WALKS,
-    steps: int = DEFAULT_STEPS,
+    walks: Count = DEFAULT_WALKS,
+    steps: Count = DEFAULT_STEPS,
     seed: int = 0,
     fault_rate: float = DEFAULT_FAULT_RATE,
-    max_seconds: float | None = None,
+    max_seconds: Duration | None = None,
     on_progress: ProgressCallback | None = None,
     **options: Unpack[CheckOptions],
 ) -> Simulation:
@@ -91,6 +93,8 @@ def simulate(
     """
     from everyway.explorer.walks import walk
 
+    walks, steps = parse_count(walks, "walks"), parse_count(steps, "steps")
+    max_seconds = parse_duration(max_seconds, "max_seconds")
     for name in ("search", "limits", "timing", "symmetry", "stop_when_decided"):
         if options.get(name) is not None:
             raise UsageError(
@@ -99,11 +103,12 @@ def simulate(
     options["search"] = "walks"
     options["limits"] = Limits(max_depth=steps, max_states=None, max_seconds=max_seconds)
     check = Check.of(subject, properties, **options)
-    purity = Purity(check.system, check.properties)
+    properties = check.with_implicit_promises().properties
+    purity = Purity(check.system, properties)
     with interruptible() as heeding:
         walked = walk(
             check.system,
-            check.properties,
+            properties,
             engine=check.engine,
             walks=walks,
             steps=steps,
@@ -114,13 +119,18 @@ def simulate(
         )
     return Simulation(
         check,
-        walked.verdicts(),
+        reported(walked.verdicts()),
         walked.statistics,
         is_complete=False,
         stopped=walked.limit_description,
         stopped_by=walked.stopped_by or "walks",
         findings=findings(
-            check, walked.statistics, purity, walked.time_limit, walked.distinct or walked.taken
+            check,
+            walked.statistics,
+            purity,
+            walked.time_limit,
+            walked.distinct or walked.taken,
+            is_complete=False,
         ),
         walks=walked.done,
         unfinished=walked.begun - walked.done,

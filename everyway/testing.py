@@ -11,6 +11,7 @@ as a section of the report and saves the diagram.
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -18,13 +19,16 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 from everyway import conforms as conforms
 from everyway.checking import Report, run
-from everyway.explorer import Check, CheckOptions, Outcome, Verdict
+from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
 from everyway.explorer.check import Properties, SystemOptions
+from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.vacuity import assumptions, notices
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
 from everyway.language.errors import exits_refused
 from everyway.language.printable import printable_lines
+from everyway.language.quantity import Duration, parse_duration
 
 if TYPE_CHECKING:
     from everyway.accounting import Account
@@ -47,6 +51,22 @@ class CounterexampleFound(AssertionError):
         """Works out why the promise was broken, which takes further checks; None if there is nothing to explain."""
 
 
+class FindingWarning(UserWarning):
+    """An assertion passed, but its verdict does not cover everything; ``finding`` says what."""
+
+    def __init__(self, message: str, finding: Finding | None = None) -> None:
+        super().__init__(printable_lines(message))
+        self.finding = finding
+
+
+class NoticeWarning(FindingWarning):
+    """Something never happened, so a promise may hold vacuously. ``strict=True`` makes it a failure."""
+
+
+class AssumptionWarning(FindingWarning):
+    """The verdict takes something for granted."""
+
+
 def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[CheckOptions]) -> Report:
     """Assert that properties hold in the whole space under the bounds, and return the report.
 
@@ -54,7 +74,12 @@ def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[
         subject: a protocol, a system, or any object with ``initial()`` and ``steps(state)``.
         properties: properties, or names of promises of the protocol; by default all that it promises.
         options: faults, bounds, and how to search, as for ``everyway.check``: ``crashes=1, timeouts="early"``. A search
-            that is stopped by a limit has not shown that anything holds, and fails.
+            that is stopped by a limit has not shown that anything holds, and fails. With ``strict=True`` so does a
+            search with notices.
+
+    Warns:
+        NoticeWarning: for each fault, message, handler or premise that never occurred.
+        AssumptionWarning: for each assumption of the verdict.
 
     Raises:
         CounterexampleFound: if a property is violated, or could not be decided within the limits.
@@ -62,12 +87,17 @@ def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[
     """
     __tracebackhide__ = True
     report = _checked(subject, properties, options)
+    # A programming error is the likely cause of whatever else fails without a run to show.
+    has_run = any(one.outcome is Outcome.VIOLATED and one.path for one in _asked(report))
+    verdicts = sorted(report.verdicts, key=lambda one: has_run or not is_implicit(one.property))
     for wanted in (Outcome.VIOLATED, Outcome.UNKNOWN):
-        for verdict in report.verdicts:
+        for verdict in verdicts:
             if verdict.outcome is wanted:
                 trace = _trace(report, verdict)
                 explain = partial(report.explanation, verdict, trace) if trace is not None else None
                 raise CounterexampleFound(_describe(report, verdict), trace, explain)
+    found = report.findings if report.is_complete else report.assumptions
+    _report_findings(report.system, found, strict=report.check.strict)
     return report
 
 
@@ -94,11 +124,12 @@ def assert_violated(
         options["deadlock"] = False  # only what was named must be violated
     options["stop_when_decided"] = True
     report = _checked(subject, properties, options)
-    for verdict in report.verdicts:
+    for verdict in _asked(report) or report.verdicts:
         if verdict.outcome is not Outcome.VIOLATED:
             outcome = "it holds" if verdict.outcome is Outcome.HOLDS else "it is unknown"
             why = f" ({verdict.why})" if verdict.why else f" in all {report.statistics.states:,} states"
             text = f"{verdict.property.name} was to be violated, but {outcome}{why}"
+            text += "".join(f"; {one!r}" for one in report.verdicts if is_implicit(one.property))
             raise AssertionError(printable_lines(f"{text}: {report.system}; {report.check.bounds}"))
         if length is not None and verdict.length != length:
             raise CounterexampleFound(
@@ -112,7 +143,8 @@ def assert_survives(
     subject: Any,
     properties: Properties = None,
     *,
-    within: float | str = DEFAULT_CLIMB,
+    within: Duration = DEFAULT_CLIMB,
+    strict: bool = False,
     **faults: int | Budget,
 ) -> Frontier:
     """Assert that promises hold whatever happens of some faults, and return the frontier.
@@ -126,7 +158,12 @@ def assert_survives(
         subject: a protocol, or its class for the default parameters.
         properties: properties, or names of promises of the protocol; by default all that it promises.
         within: the time for it, in seconds or as ``"30s"``.
+        strict: whether notices fail the assertion.
         faults: the most faults of each kind, as for ``assert_holds``: ``crashes=2, losses=1``.
+
+    Warns:
+        NoticeWarning: as ``assert_holds`` does.
+        AssumptionWarning: as ``assert_holds`` does.
 
     Raises:
         CounterexampleFound: if a promise is broken, or there was not enough time to be sure that none is.
@@ -151,6 +188,7 @@ def assert_survives(
         raise CounterexampleFound(
             f"nothing is broken so far, but not all states could be visited within {within}: {found.check.system}"
         )
+    _report_findings(found.check.system, getattr(found, "findings", ()), strict=strict)
     return found
 
 
@@ -197,7 +235,7 @@ def assert_explained(
     protocol: Protocol | type[Protocol],
     *logs: Path | str,
     names: Mapping[str, str] | None = None,
-    max_seconds: float = 60.0,
+    max_seconds: Duration = 60.0,
 ) -> Account:
     """Assert that a run of a protocol explains what the nodes of a real system have logged, and return it.
 
@@ -216,7 +254,10 @@ def assert_explained(
 
     try:
         account = explain_logs(
-            protocol() if isinstance(protocol, type) else protocol, logs, names=names, max_seconds=max_seconds
+            protocol() if isinstance(protocol, type) else protocol,
+            logs,
+            names=names,
+            max_seconds=parse_duration(max_seconds, "max_seconds"),
         )
     except EverywayError as error:
         raise error.with_traceback(None)  # noqa: B904
@@ -226,7 +267,7 @@ def assert_explained(
     return account
 
 
-def assert_proved(theory: type[Theory], *, timeout: float = 10.0) -> Proof:
+def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof:
     """Assert that the lemmas of a theory are inductive and imply its goals, and return the proof.
 
     >>> from everyway.proofs.theories.fencing import Fencing
@@ -248,7 +289,7 @@ def assert_proved(theory: type[Theory], *, timeout: float = 10.0) -> Proof:
     from everyway.proofs.wording import headline, title
 
     try:
-        proof = prove(theory.specification(), SolverLimits(timeout))
+        proof = prove(theory.specification(), SolverLimits(parse_duration(timeout, "timeout")))
     except EverywayError as error:
         raise error.with_traceback(None)  # noqa: B904
     if proof.outcome is Outcome.PROVED:
@@ -278,6 +319,27 @@ def _checked(subject: Any, properties: Properties, options: CheckOptions) -> Rep
             f"{report.system} promises nothing, and no property was given: there is nothing to assert."
         )
     return report
+
+
+def _asked(report: Report) -> list[Verdict]:
+    """Return the verdicts on the properties that were asked for."""
+    return [verdict for verdict in report.verdicts if not is_implicit(verdict.property)]
+
+
+def _report_findings(system: Any, findings: Sequence[Finding], *, strict: bool) -> None:
+    """Warn of assumptions and notices at the line that called the assertion; if strict, fail on notices."""
+    __tracebackhide__ = True
+    for finding in assumptions(findings):
+        warnings.warn(
+            AssumptionWarning(f"the verdict on {system} assumes: {finding.text}", finding), stacklevel=3
+        )
+    if strict and notices(findings):
+        texts = "; ".join(finding.text for finding in notices(findings))
+        raise CounterexampleFound(
+            f"no promise is broken, but a strict check allows no notice: {texts} ({system})"
+        )
+    for finding in notices(findings):
+        warnings.warn(NoticeWarning(f"{system}: {finding.text}", finding), stacklevel=3)
 
 
 def _describe(report: Report, verdict: Verdict) -> str:

@@ -1,6 +1,7 @@
 """Explores the reachable states of a system and decides its properties.
 
-``check.py`` defines a check: the system, the properties and the options of the search.
+``check.py`` defines a check: the system, the properties and the options of the search; ``implicit.py`` adds the
+properties that nodes promise by themselves.
 ``engine.py`` chooses an engine: ``reference.py``, a plain search, or ``tables/``, the fast engine, which must agree
 with it on everything. Both work within ``limits.py`` and ``time_limit.py``, and return ``verdict.py`` and
 ``statistics.py``. ``large/`` lets a search on tables use a disk, and several processes.

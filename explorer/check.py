@@ -35,6 +35,7 @@ from everyway.language.fairness import describe_fairness
 from everyway.language.naming import shown
 from everyway.language.timing import Timing
 
+from .implicit import implicit_promises, promises_of_nodes
 from .limits import Limits
 
 Search = Literal["bfs", "dfs", "walks"]
@@ -87,6 +88,8 @@ class CheckOptions(SystemOptions, total=False):
     """Whether to stop as soon as every property is decided, rather than visit the whole space."""
     spill: Path | str | None
     """A folder on a fast disk with room for the states, where memory has none (``docs/big-searches.md``)."""
+    strict: bool
+    """Whether a notice, such as a fault that cannot occur, makes the check fail."""
 
 
 def _tuple(properties: Iterable[Property]) -> tuple[Property, ...]:
@@ -110,6 +113,7 @@ class Check:
     symmetry: bool = True
     stop_when_decided: bool = False
     spill: Path | None = field(default=None, converter=attrs.converters.optional(Path))
+    strict: bool = False
 
     def __attrs_post_init__(self) -> None:
         """See that the parts make sense together."""
@@ -155,6 +159,11 @@ class Check:
         semantics = {name: given.pop(name) for name in SystemOptions.__annotations__ if name in given}
         system = as_system(subject, **semantics)
         return cls(system, _asked(system, properties, given.pop("deadlock", None)), **given)
+
+    def with_implicit_promises(self) -> Check:
+        """Return the check that is searched: its properties are followed by the system's implicit promises."""
+        implicit = implicit_promises(self.system, self.properties)
+        return attrs.evolve(self, properties=(*self.properties, *implicit)) if implicit else self
 
     @property
     def bounds(self) -> str:
@@ -285,7 +294,7 @@ def _asked(system: Any, properties: Properties, deadlock: bool | None) -> list[P
         others = [one for one in wanted if not (isinstance(one, str) and _normal(one) == "no deadlock")]
         if len(others) < len(wanted):
             deadlock = True
-        promises = promised(system) if any(isinstance(one, str) for one in others) else []
+        promises = _known_by_name(system) if any(isinstance(one, str) for one in others) else []
         asked = [find_property(one, promises) if isinstance(one, str) else _property(one) for one in others]
     if deadlock and not declares_final:
         raise UsageError(
@@ -298,6 +307,13 @@ def _asked(system: Any, properties: Properties, deadlock: bool | None) -> list[P
         if names.count(name) > 1:
             raise UsageError(f"two properties are called '{name}'; give one of them another name=...")
     return constrained(asked, system)
+
+
+def _known_by_name(system: Any) -> list[Property]:
+    """Return the properties that a name may refer to: the listed promises, and the implicit ones."""
+    listed = list(promised(system))
+    names = {_normal(prop.name) for prop in listed}
+    return listed + [prop for prop in promises_of_nodes(system) if _normal(prop.name) not in names]
 
 
 def _normal(name: str) -> str:

@@ -9,6 +9,7 @@ from typing import Any, Self
 from everyway.invariants.property import Property
 from everyway.language.errors import ModelError
 
+from .implicit import is_implicit
 from .limits import Limits
 from .memory import Allowance
 from .statistics import Statistics, describe_limit
@@ -64,6 +65,9 @@ class BoundedSearch:
         """What decided the properties that are decided."""
         self.time_limit = TimeLimit(self.limits.max_seconds, on_progress, self.statistics)
         self._stop_when_decided = stop_when_decided
+        numbered = list(enumerate(self.properties))
+        self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered
+        """The properties, with their positions, that must be decided before the search may stop early."""
         self.started = self._memory_checked = time.monotonic()
         self.memory = Allowance(self.limits.max_memory)
 
@@ -95,8 +99,7 @@ class BoundedSearch:
         Args:
             frontier: the number of states still to expand.
         """
-        is_decided = self._stop_when_decided and self.properties and len(self.found) == len(self.properties)
-        if not self.stopped_by and is_decided:
+        if not self.stopped_by and self._stop_when_decided and self._is_decided():
             self.stopped_by = "decided"
         self.stopped_by = self.stopped_by or self.time_limit.reason_to_stop(frontier)
         now = time.monotonic()
@@ -104,6 +107,12 @@ class BoundedSearch:
             self._memory_checked = now
             self.stopped_by = "max_memory" if self.memory.left < 0 else ""
         return bool(self.stopped_by)
+
+    def _is_decided(self) -> bool:
+        """Return whether all that was asked for is decided; ``found`` is keyed by properties or by their positions."""
+        return 0 < len(self._awaited) <= len(self.found) and all(
+            at in self.found or prop in self.found for at, prop in self._awaited
+        )
 
     @property
     def is_complete(self) -> bool:

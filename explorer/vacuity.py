@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from typing import Any
+
+from attrs import frozen
 
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Kind
 from everyway.language.faults import Timeouts
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
-from everyway.language.naming import hyphenated
+from everyway.language.naming import enumerated, hyphenated
 from everyway.language.network import Network
-from everyway.language.node import Server, role_of
+from everyway.language.node import Process, Server, role_of
 from everyway.language.system import System
 
 from .statistics import CountedAction, Statistics
@@ -27,19 +29,39 @@ _SPENT_BY: dict[str, Callable[[CountedAction], bool]] = {
     "suspicions": lambda action: action.kind is Kind.SUSPICION and action.is_false,
     "premature": lambda action: action.kind is Kind.TIMEOUT and action.is_false,
 }
+_PLURALS = {"premature": "premature timeouts"}
+AT_LEAST_ONCE_ADVICE = "If a caller may deliver twice, as webhooks and queues do, declare it at-least-once"
 
 
-def vacuity(system: Any, statistics: Statistics, properties: Sequence[Property]) -> tuple[Finding, ...]:
-    """Return the messages, handlers, faults, timeouts and premises that never occurred.
+@frozen
+class Unused(Finding):
+    """Something that never happened and that the protocol lists in ``may_be_unused``: reported, but not a notice."""
 
-    Those excluded by the bounds are not reported, such as restart handlers without restarts.
+
+def notices(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Return the findings that deserve a warning, and that fail a strict check."""
+    return tuple(one for one in findings if not one.is_assumption and not isinstance(one, Unused))
+
+
+def assumptions(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Return the findings that state what the verdicts take for granted."""
+    return tuple(one for one in findings if one.is_assumption)
+
+
+def vacuity(
+    system: Any, statistics: Statistics, properties: Sequence[Property], *, is_complete: bool = True
+) -> tuple[Finding, ...]:
+    """Return the messages, handlers, faults, timeouts and premises that never occurred, and the assumptions.
+
+    What the bounds exclude is not reported, such as restart handlers without restarts. Only a complete search shows
+    that a fault cannot occur.
     """
-    found = list(_premises(statistics, properties))
+    found = [*_assumptions(statistics), *_premises(statistics, properties)]
     if isinstance(system, System):
         found += [
-            *_messages(system, statistics),
-            *_handlers(system, statistics),
-            *_faults(system, statistics),
+            *(_about(system, *found) for found in _messages(system, statistics)),
+            *(_about(system, *found) for found in _handlers(system, statistics)),
+            *_faults(system, statistics, is_complete=is_complete),
             *dict.fromkeys(one for node in system.start.values() for one in node._findings(system.start)),
         ]
     return tuple(found)
@@ -55,7 +77,7 @@ def _premises(statistics: Statistics, properties: Sequence[Property]) -> Iterato
             )
 
 
-def _messages(system: System, statistics: Statistics) -> Iterator[Finding]:
+def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Finding]]:
     handled = message_types(system.node_classes)
     taken = {
         action.message
@@ -65,22 +87,31 @@ def _messages(system: System, statistics: Statistics) -> Iterator[Finding]:
     arrived = {action.message for action in statistics.action_counts if action.kind is Kind.DELIVERY}
     for message in handled:
         if not any(issubclass(sent, message) for sent in statistics.sent):
-            yield Finding("message-never-sent", f"message {hyphenated(message.__name__)} was never sent")
+            yield (
+                message,
+                Finding("message-never-sent", f"message {hyphenated(message.__name__)} was never sent"),
+            )
     for message in sorted(statistics.sent, key=lambda kind: kind.__name__):
         if message in taken:
             continue
         name = hyphenated(message.__name__)
         if not any(issubclass(message, known) for known in handled):
-            yield Finding(
-                "message-without-handler", f"message {name} was sent, but no node has a handler for it"
+            yield (
+                message,
+                Finding(
+                    "message-without-handler", f"message {name} was sent, but no node has a handler for it"
+                ),
             )
         elif message in arrived:
-            yield Finding("message-always-ignored", f"message {name} was delivered, but every time ignored")
+            yield (
+                message,
+                Finding("message-always-ignored", f"message {name} was delivered, but every time ignored"),
+            )
         else:
-            yield Finding("message-never-received", f"message {name} was sent, but never received")
+            yield message, Finding("message-never-received", f"message {name} was sent, but never received")
 
 
-def _handlers(system: System, statistics: Statistics) -> Iterator[Finding]:
+def _handlers(system: System, statistics: Statistics) -> Iterator[tuple[str, Finding]]:
     faults = system.faults
     ran = {
         (system.roles.get(action.node or "", ""), action.handler)
@@ -108,22 +139,99 @@ def _handlers(system: System, statistics: Statistics) -> Iterator[Finding]:
                 expected = handler.trigger.messages
                 if expected and not any(issubclass(message, expected) for message in sent):
                     continue  # reported as message-never-sent
-                yield Finding("handler-never-ran", f"{role}: handler {handler.name} never did anything")
+                text = f"{role}: handler {handler.name} never did anything"
+                yield handler.name, Finding("handler-never-ran", text)
     if has_timeouts and not timeouts_fired and system.timeouts is not Timeouts.NEVER:
         late = (
             ": late ones fire only when nothing else can happen" if system.timeouts is Timeouts.LATE else ""
         )
-        yield Finding("timeouts-never-fired", f"no timeout ever fired{late}")
+        yield "timeouts", Finding("timeouts-never-fired", f"no timeout ever fired{late}")
 
 
-def _faults(system: System, statistics: Statistics) -> Iterator[Finding]:
-    for kind, budget in system.faults:
-        if budget and not any(_SPENT_BY[kind](action) for action in statistics.action_counts):
-            because = ""
-            if system.networks == {Network.SET} and kind in ("losses", "duplicates"):
-                because = ": on a set network any message may be lost or repeated anyway"
-            elif kind == "restarts" and not system.faults.crashes:
-                because = ": nothing crashes"
-            yield Finding(
-                "fault-never-spent", f"{kind} ≤ {budget} was allowed, but none ever happened{because}"
+def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Iterator[Finding]:
+    for kind, reason in faults_that_never_struck(system, statistics).items():
+        if is_complete:
+            text = f"{_PLURALS.get(kind, kind)} cannot occur in this model: {reason}"
+        else:
+            text = f"{kind} ≤ {getattr(system.faults, kind)} was allowed, but none has struck"
+        yield Finding("fault-never-spent", text)
+
+
+def faults_that_never_struck(system: System, statistics: Statistics) -> dict[str, str]:
+    """Return the kinds of faults that have a budget but never struck, each with the reason.
+
+    The reasons are valid after a complete search. A partition strikes only if there are messages to block.
+    """
+    actions = statistics.action_counts
+    has_messages = bool(+statistics.sent) or any(action.message for action in actions)
+    struck = {kind for kind, is_spent_by in _SPENT_BY.items() if any(map(is_spent_by, actions))}
+    if not has_messages:
+        struck -= {"partitions", "heals"}
+    return {
+        kind: _why_never(kind, system, struck, has_messages=has_messages)
+        for kind, budget in system.faults
+        if budget and kind not in struck
+    }
+
+
+def _why_never(kind: str, system: System, struck: Container[str], *, has_messages: bool) -> str:
+    """Return why no fault of a kind struck in a complete search."""
+    only = getattr(system.faults, kind).only
+    named = f"the budget names only {enumerated(only)}, which it cannot strike" if only else ""
+    match kind:
+        case "losses" | "duplicates" | "partitions" | "heals" if not has_messages:
+            return "no node sends a message"
+        case "losses" | "duplicates":
+            return (
+                _why_no_message_fault(kind, system)
+                or named
+                or "no message travels between nodes that can fail"
             )
+        case "restarts":
+            return named if named and "crashes" in struck else "nothing crashes"
+        case "heals":
+            return "the network is never partitioned"
+        case "partitions":
+            return named or "no group of nodes that can fail can be cut off from the others"
+        case "suspicions" if not _has_handlers(system, Occasion.SUSPICION):
+            return "no node has a @suspect handler"
+        case "suspicions":
+            return named or "no @suspect handler reacts to a node that is up and can fail"
+        case "premature" if not _has_handlers(system, Occasion.TIMEOUT):
+            return "no node has a timeout"
+        case "premature":
+            return named or "no timeout is pending while another step is possible"
+    return named or "every node has can_fail = False"
+
+
+def _why_no_message_fault(kind: str, system: System) -> str:
+    """Return how the kind of transport rules out losses or duplicates; empty if it does not."""
+    has_calls = any(issubclass(node, Process) for node in system.node_classes)
+    if kind == "duplicates" and has_calls:
+        return f"calls are never repeated. {AT_LEAST_ONCE_ADVICE}"
+    if Network.SET in system.networks and not has_calls:
+        return "on a set network any message may be lost or repeated anyway, without a budget"
+    if kind == "duplicates" and Network.CONNECTION in system.networks:
+        return "a connection never repeats a message"
+    return ""
+
+
+def _has_handlers(system: System, occasion: Occasion) -> bool:
+    return any(handlers_for(kind, occasion) for kind in system.node_classes)
+
+
+def _assumptions(statistics: Statistics) -> Iterator[Finding]:
+    if statistics.sample:
+        yield Finding(
+            "symmetry-sampled",
+            f"{statistics.sample}. Use --no-symmetry (symmetry=False) for a verdict that does not depend on it",
+            is_assumption=True,
+        )
+
+
+def _about(system: System, subject: type | str, finding: Finding) -> Finding:
+    """Return a finding about a message class, a handler or "timeouts"; as ``Unused`` if the protocol expects it."""
+    declared = getattr(system.protocol, "may_be_unused", ())
+    names = [declared] if isinstance(declared, (str, type)) else list(declared)
+    spellings = (subject, subject.__name__) if isinstance(subject, type) else (subject,)
+    return Unused(finding.code, finding.text) if any(one in names for one in spellings) else finding

@@ -21,6 +21,13 @@ function drawHead() {
     el('button', { class: 'tool', onclick: changeTheme, title: 'Key: t' }, 'Light / dark'))
 }
 
+/** What the verdicts take for granted, and what never happened in the search. */
+function drawCaveats() {
+  const lists = [['Assumed by every verdict', data.assumptions], [data.noticesHeading, data.notices]].filter(([, lines]) => lines?.length)
+  $('caveats').replaceChildren(...lists.map(([heading, lines]) => el('div', { class: 'card' }, el('h2', {}, heading), lines.map((line) => el('p', {}, line)))))
+  $('caveats').hidden = !lists.length
+}
+
 /** Facts about the run: what broke it, the mistake, what it took, and the last way out. */
 function drawWhy() {
   const { causes, mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
@@ -104,6 +111,7 @@ function changeTheme() {
 function drawAround() {
   drawPromises()
   drawHead()
+  drawCaveats()
   drawWhy()
   drawFoot()
 }

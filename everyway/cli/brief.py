@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from everyway.checking import Report
-from everyway.explorer import Outcome
+from everyway.explorer import Finding, Outcome
+from everyway.explorer.vacuity import notices
 from everyway.json_report import exit_code
 from everyway.language.naming import shown
 from everyway.language.printable import printable
@@ -52,6 +53,8 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
             "schema": SCHEMA,
             "outcome": report.outcome.value,
             "exit_code": exit_code(report),
+            "assumptions": _whole(report.assumptions),
+            "strict": "the check fails because of never_happened" if report.fails_on_notices else None,
             "checked": _cut(f"{subject(report.system)}; {report.check.bounds}", 2 * _WIDTH),
             "states": report.statistics.states,
             "stopped": None if report.is_complete else report.stopped,
@@ -59,7 +62,7 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
             "violated": broken,
             "unknown": [one.property.name for one in report.verdicts if one.outcome is Outcome.UNKNOWN],
             "holds": [one.property.name for one in report.verdicts if one.outcome is Outcome.HOLDS],
-            "never_happened": _some([finding.text for finding in report.findings]),
+            "never_happened": _never_happened(report.findings),
             "next": list(_next(report, model)),
         }
     )
@@ -161,9 +164,20 @@ def _next(report: Report, model: Sequence[str]) -> Iterator[str]:
         yield shlex.join(["everyway", "strength", *model, "--brief"])
 
 
-def _some(lines: Sequence[str]) -> list[str]:
+def _whole(findings: Iterable[Finding]) -> list[str]:
+    """Return findings without shortening any or leaving any out."""
+    return [printable(finding.text) for finding in findings]
+
+
+def _never_happened(findings: Sequence[Finding]) -> list[str]:
+    """Return the first notices, then what the protocol expects to be unused. Their advice is not cut off."""
+    texts = _whole(dict.fromkeys([*notices(findings), *(one for one in findings if not one.is_assumption)]))
+    return _some(texts, 3 * _WIDTH)
+
+
+def _some(lines: Sequence[str], width: int = _WIDTH) -> list[str]:
     more = [f"... and {len(lines) - _LINES} more"] if len(lines) > _LINES else []
-    return [_cut(line) for line in lines[:_LINES]] + more
+    return [_cut(line, width) for line in lines[:_LINES]] + more
 
 
 def _cut(text: str, width: int = _WIDTH) -> str:

@@ -40,6 +40,7 @@ from .pictures import refuse_other_pages, refuse_unsavable, save_page, save_pict
 from .preparation import (
     WORDS,
     ModelCommand,
+    StrictOption,
     check_of,
     environment_of,
     memory_of,
@@ -122,6 +123,7 @@ def check(
     ] = None,
     spill: SpillOption = None,
     deadlock: DeadlockOption = None,
+    strict: StrictOption = False,
     climbing: ClimbOptions,
     climb: ClimbOption = False,
     pictures: PictureOptions,
@@ -158,6 +160,7 @@ def check(
         "engine": engine,
         "symmetry": symmetry,
         "spill": spill,
+        "strict": strict,
     }
     asked, request = check_of(subject, property, deadlock, options), request_of(context)
     if spill is not None:
@@ -175,7 +178,7 @@ def check(
                 ranks=ranks,
             )
         if found.stopped_by == "decided":
-            found = attrs.evolve(found, findings=())  # what never happened might still have
+            found = attrs.evolve(found, findings=found.assumptions)  # what never happened still might
         print_report(found, report, words_of(context, model))
         save_pictures(found, pictures, silent=report.json or report.quiet)
         save_test(found, as_test, silent=report.json or report.quiet)

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Annotated, Any
 
+import typer
 from typer.core import TyperCommand
 
 from everyway.explorer import Check, CheckOptions
 from everyway.explorer.check import SystemOptions
-from everyway.explorer.memory import parsed
 from everyway.language import FAULT_KINDS, EverywayError, UsageError
+from everyway.language.quantity import parse_size
 
 from .description import print_parameters
 from .options import EnvironmentOptions, FaultOptions, ModelOptions
@@ -19,11 +20,12 @@ from .parameters import build, faults
 from .target import find_target, may_be_target
 from .terminal import console
 
-if TYPE_CHECKING:
-    import typer
-
 WORDS = "everyway.words"
 """Where a context keeps the words of its command, as they were typed."""
+StrictOption = Annotated[
+    bool,
+    typer.Option("--strict", help="Fail (exit code 1) on a notice, such as a fault that cannot occur."),
+]
 
 
 class ModelCommand(TyperCommand):
@@ -107,10 +109,7 @@ def memory_of(words: str) -> int | None:
 
     Raises ``UsageError`` if that is no size.
     """
-    amount = parsed(words) if words else None
-    if words and amount is None:
-        raise UsageError(f"--memory needs a size such as 4G or 512M, not '{words}'.")
-    return amount
+    return parse_size(words or None, "--memory")
 
 
 def _model_and_parameters(context: typer.Context, model: str) -> tuple[str, list[str]]:

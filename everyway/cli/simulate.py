@@ -26,7 +26,7 @@ from .options import (
     limit,
 )
 from .pictures import refuse_unsavable, save_pictures
-from .preparation import ModelCommand, environment_of, subject_of, words_of
+from .preparation import ModelCommand, StrictOption, environment_of, subject_of, words_of
 from .progress import progress
 from .summary import counted, print_report
 
@@ -60,6 +60,7 @@ def simulate(
     max_seconds: MaxSecondsOption = None,
     engine: EngineOption = "auto",
     deadlock: DeadlockOption = None,
+    strict: StrictOption = False,
     pictures: PictureOptions,
     report: ReportOptions,
 ) -> int:
@@ -69,7 +70,7 @@ def simulate(
     found violated is violated; nothing is found to hold.
     """
     refuse_unsavable(pictures)
-    options: Any = {**environment_of(environment), "engine": engine}
+    options: Any = {**environment_of(environment), "engine": engine, "strict": strict}
     options["deadlock"] = False if property and deadlock is None else deadlock
     subject = subject_of(context, model)
     with interruptible() as heeding:

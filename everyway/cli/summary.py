@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from everyway.checking import Report
 from everyway.explorer import CountedAction, Outcome, Path, Verdict
 from everyway.explorer.memory import format_size
+from everyway.explorer.vacuity import Unused
 from everyway.invariants.property import PropertyKind
 from everyway.json_report import as_json
 from everyway.language import Kind, System
@@ -63,19 +64,41 @@ def print_report(
         say(out, report.check.fairness, "dim", ascii_only=ascii_only)
     out.print()
     _print_verdicts(report, out, ascii_only)
+    _print_caveats(report, out, ascii_only)
     if not options.quiet:
         _print_traces(report, out, ascii_only)
     out.print()
     sections = sections or {"visited": _visited(report), "covered": _coverage(report)}
-    # Of a search that was cut short this is no judgement yet.
-    notices = {"notice" if report.is_complete else "so far": [finding.text for finding in report.findings]}
-    for lead, lines in (sections | notices).items():
-        style = "yellow" if lead in notices else ""
-        for number, line in enumerate(lines):
-            head = "" if number else lead
-            say(out, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
+    never_happened = [one for one in report.findings if not one.is_assumption]
+    if report.is_complete:
+        sections = sections | {"unused": [one.text for one in never_happened if isinstance(one, Unused)]}
+        never_happened = list(report.notices)
+    for lead, lines in sections.items():
+        print_section(out, lead, lines, ascii_only=ascii_only)
+    lead = "notice" if report.is_complete else "so far"
+    print_section(out, lead, [one.text for one in never_happened], "yellow", ascii_only=ascii_only)
     if options.verbose:
         _print_action_counts(report, out, ascii_only)
+
+
+def print_section(
+    console: Console, lead: str, lines: Iterable[str], style: str = "", *, ascii_only: bool
+) -> None:
+    """Print lines in a column, with a label before the first."""
+    for number, line in enumerate(lines):
+        head = "" if number else lead
+        say(console, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
+
+
+def _print_caveats(report: Report, console: Console, ascii_only: bool) -> None:
+    """Print what belongs next to the verdicts: their assumptions, and that a strict check has failed."""
+    if report.assumptions or report.fails_on_notices:
+        console.print()
+    texts = [finding.text for finding in report.assumptions]
+    print_section(console, "assumes", texts, "yellow", ascii_only=ascii_only)
+    if report.fails_on_notices:
+        text = f"the check fails because of {counted(len(report.notices), 'notice')} below"
+        print_section(console, "strict", [text], "bold red", ascii_only=ascii_only)
 
 
 def subject(system: Any) -> str:
@@ -211,8 +234,6 @@ def _visited(report: Report) -> Iterator[str]:
         yield f"{kept}; {format_size(statistics.peak)} at most in {where}"
     if statistics.alike:
         yield f"states that differ only in the names of {statistics.alike} count as one"
-        if statistics.sample:
-            yield f"{statistics.sample}; --no-symmetry does without"
     elif statistics.asymmetry:
         yield f"nodes were not interchanged: {statistics.asymmetry}"
     if statistics.checkpoint_error:

@@ -83,9 +83,12 @@ def test_the_examples_are_json_with_documented_fields():
             assert set(json.loads(example)) <= set(documented(heading))
 
 
+FINDERS = ("vacuity.py", "purity.py", "../everyway/checking.py")
+
+
 def test_every_code_of_a_finding_is_documented():
     explorer = DOCUMENT.parent.parent / "explorer"
-    source = "".join((explorer / name).read_text(encoding="utf-8") for name in ("vacuity.py", "purity.py"))
+    source = "".join((explorer / name).read_text(encoding="utf-8") for name in FINDERS)
     codes = set(re.findall(r'Finding\(\s*"([a-z-]+)"', source))
     assert codes
     assert codes == set(re.findall(r'`"([a-z]+-[a-z-]+)"`', sections()["A finding"]))

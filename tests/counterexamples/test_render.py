@@ -71,7 +71,7 @@ def test_a_bare_machine_makes_all_formats(tmp_path: Path) -> None:
 
 def test_pdf_without_typst_says_what_to_install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("importlib.util.find_spec", lambda name: None)
-    with pytest.raises(MissingProgram, match=r"pip install 'everyway\[pdf\]'") as description:
+    with pytest.raises(MissingProgram, match="pip install typst") as description:
         save(three_phase_commit(), tmp_path / "a.pdf")
     assert isinstance(description.value, ValueError)
     assert not (tmp_path / "a.pdf").exists()

@@ -1,11 +1,13 @@
 """What never happened is told, so that no promise holds for want of anything to break it."""
 
+import pytest
 from attrs import frozen
 from plain_systems import Graph
 
 from everyway import (
     REMOVED,
     Faults,
+    Limits,
     Message,
     Node,
     Protocol,
@@ -157,14 +159,77 @@ def test_timeouts_that_never_fired_are_told():
     assert words(Patient, timeouts="never") == []
 
 
-def test_a_fault_that_was_never_spent_is_told_with_the_reason():
-    text = "restarts ≤ 1 was allowed, but none ever happened: nothing crashes"
-    assert words(faults=Faults(restarts=1)) == [("fault-never-spent", text)]
-    findings = words(faults=Faults(losses=2), network="set")
-    assert findings[-1][0] == "fault-never-spent"
-    assert "losses ≤ 2 was allowed" in findings[-1][1]
-    assert "on a set network any message may be lost or repeated anyway" in findings[-1][1]
-    assert words(faults=Faults(suspicions=1))[0][0] == "fault-never-spent"
+class Silent(Actor):
+    hear = REMOVED
+
+    def act(self):
+        return None if self.done else self.become(done=1)
+
+
+class Infallible(Actor):
+    can_fail = False
+
+
+@pytest.mark.parametrize(
+    ("kind", "options", "text"),
+    [
+        (Actor, {"restarts": 1}, "restarts cannot occur in this model: nothing crashes"),
+        (Actor, {"heals": 1}, "heals cannot occur in this model: the network is never partitioned"),
+        (Actor, {"suspicions": 1}, "suspicions cannot occur in this model: no node has a @suspect handler"),
+        (Actor, {"premature": 1}, "premature timeouts cannot occur in this model: no node has a timeout"),
+        (Silent, {"losses": 1}, "losses cannot occur in this model: no node sends a message"),
+        (Silent, {"duplicates": 1}, "duplicates cannot occur in this model: no node sends a message"),
+        (Silent, {"partitions": 3}, "partitions cannot occur in this model: no node sends a message"),
+        (Infallible, {"crashes": 1}, "crashes cannot occur in this model: every node has can_fail = False"),
+        (
+            Infallible,
+            {"losses": 1},
+            "losses cannot occur in this model: no message travels between nodes that can fail",
+        ),
+        (
+            Actor,
+            {"duplicates": 1, "network": "connection"},
+            "duplicates cannot occur in this model: a connection never repeats a message",
+        ),
+        (
+            Actor,
+            {"losses": 2, "network": "set"},
+            "losses cannot occur in this model: on a set network any message may be lost or repeated anyway, "
+            "without a budget",
+        ),
+    ],
+)
+@pytest.mark.parametrize("engine", ["auto", "reference"])
+def test_a_fault_that_never_struck_cannot_occur_and_the_reason_is_given(kind, options, text, engine):
+    assert words(kind, engine=engine, **options) == [("fault-never-spent", text)]
+
+
+def test_an_incomplete_search_does_not_claim_that_a_fault_cannot_occur():
+    found = words(crashes=1, restarts=1, limits=Limits(max_depth=1))
+    assert ("fault-never-spent", "restarts ≤ 1 was allowed, but none has struck") in found
+
+
+def test_what_the_protocol_expects_to_be_unused_is_a_finding_but_no_notice():
+    class Recovering(Actor):
+        @on(Unsent)
+        def listen(self):
+            return self.stay()
+
+        @choice
+        def sleep(self):
+            return None
+
+        @timeout
+        def tire(self):
+            return None
+
+    class Declared(Pair):
+        may_be_unused = (Unsent, "timeouts")
+
+    report = check(Declared(Recovering))
+    assert report.findings != report.notices
+    assert [one.text for one in report.findings] == [one.text for one in check(Pair(Recovering)).notices]
+    assert [one.text for one in report.notices] == ["actor: handler sleep never did anything"]
 
 
 def test_faults_that_were_spent_are_not_told():

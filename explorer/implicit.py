@@ -1,0 +1,49 @@
+"""Implicit promises: properties that every check of a system decides, although nobody asked for them.
+
+Nodes name them in ``Node._implicit_promises``. They are reported only when they are violated.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+import attrs
+from attrs import frozen
+
+from everyway.invariants.property import Property
+from everyway.language.system import System
+
+from .verdict import Outcome, Verdict
+
+
+@frozen
+class ImplicitPromise(Property):
+    """A property that is decided alongside those that were asked for. A search does not go on for its sake."""
+
+
+def promises_of_nodes(system: Any) -> list[Property]:
+    """Return the properties that the nodes of a system promise implicitly."""
+    nodes = system.start.values() if isinstance(system, System) else ()
+    return list(dict.fromkeys(prop for node in nodes for prop in node._implicit_promises()))
+
+
+def implicit_promises(system: Any, asked: Sequence[Property]) -> tuple[ImplicitPromise, ...]:
+    """Return the implicit promises of a system, without those that were asked for anyway."""
+    taken = {prop.name for prop in asked}
+    found = []
+    for prop in promises_of_nodes(system):
+        if not any(other.predicate is prop.predicate for other in asked):
+            name = f"{prop.name} (implicit)" if prop.name in taken else prop.name
+            found.append(ImplicitPromise(**attrs.asdict(prop, recurse=False) | {"name": name}))
+    return tuple(found)
+
+
+def is_implicit(prop: Property) -> bool:
+    """Return whether a property is decided without having been asked for."""
+    return isinstance(prop, ImplicitPromise)
+
+
+def reported(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
+    """Return the verdicts without those on implicit promises that are not violated."""
+    return tuple(one for one in verdicts if one.outcome is Outcome.VIOLATED or not is_implicit(one.property))
