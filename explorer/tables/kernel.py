@@ -36,22 +36,26 @@ FEW_STEPS, COPIES = 1 << 14, 4
 """For more steps than these, memory is claimed: for so many copies, which are made on their way into the store."""
 
 
-def _loaded() -> ctypes.CDLL:
-    """Return the library. Raises ``ImportError`` if it was not built from this version of its source."""
-    here = Path(__file__).parent
-    source = here / "kernel.c"  # not there where a wheel was installed
+def _load_library(folder: Path) -> ctypes.CDLL:
+    """Return the compiled kernel. Raises ``ImportError`` if there is none for this machine and this source."""
+    source = folder / "kernel.c"  # a wheel may not include it
+    problem = "has not been compiled"
     for suffix in EXTENSION_SUFFIXES:
-        if (place := here / f"_kernel{suffix}").exists():
-            library = ctypes.CDLL(str(place))
-            library.everyway_source.restype = library.everyway_add.restype = ctypes.c_int64
-            if not source.exists() or library.everyway_source() == zlib.crc32(source.read_bytes()):
-                return library
-    raise ImportError(
-        f"{source.name} was not compiled yet, or has changed since: run 'pip install -e .' again."
-    )
+        if not (path := folder / f"_kernel{suffix}").exists():
+            continue
+        try:
+            library = ctypes.CDLL(str(path))
+        except OSError as error:
+            problem = f"was compiled to a library that cannot be loaded ({error})"
+            continue
+        library.everyway_source.restype = library.everyway_add.restype = ctypes.c_int64
+        if not source.exists() or library.everyway_source() == zlib.crc32(source.read_bytes()):
+            return library
+        problem = "has changed since it was compiled"
+    raise ImportError(f"{source.name} {problem}. Install everyway again; in a clone: pip install -e .")
 
 
-_library = _loaded()
+_library = _load_library(Path(__file__).parent)
 _Start = ctypes.c_char * 0
 
 
