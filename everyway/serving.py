@@ -1,24 +1,36 @@
-"""The run page served by the program itself: it asks the engine for whatever it does not hold yet.
+"""The HTTP server of ``everyway explore``: serves the run page, and expands states when the page requests them.
 
-Only this machine reaches it, and only who knows the token: a page of another site could otherwise send requests to a
-port of this machine, or have its own name resolve to it, which is why the Host header is checked too.
+It listens on loopback and requires a token, because a page of another site can send requests to local ports. The Host
+header is checked against DNS rebinding.
 """
 
 from __future__ import annotations
 
+import queue
 import secrets
-from http.server import BaseHTTPRequestHandler, HTTPServer
+import socket
+import sys
+import threading
+from concurrent.futures import Future
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, HTTPServer, ThreadingHTTPServer
+from socketserver import TCPServer
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 from everyway.counterexamples.page import Space, as_html, as_json
-from everyway.language import UsageError
+from everyway.language import EverywayError, UsageError
+from everyway.language.printable import printable_lines
 
 from .checking import Report
 from .regression import source
 from .run_page import page_data
 
 HOST = "127.0.0.1"
+IDLE_TIMEOUT_SECONDS = 60
+
+Answer = tuple[str, str] | None
+"""A content type and a body; None if nothing is at the requested path."""
 
 
 class Walker:
@@ -35,7 +47,7 @@ class Walker:
         data, self._space = page_data(report, command=command)
         self._page = as_html({**data, "live": self.token}, is_served=True)
 
-    def answer(self, path: str, query: dict[str, str]) -> tuple[str, str] | None:
+    def answer(self, path: str, query: dict[str, str]) -> Answer:
         """Return the type and the text of an answer; None if there is nothing at this path."""
         if path == "/":
             return "text/html", self._page
@@ -76,47 +88,104 @@ class Walker:
             return f"# {error}\n"
 
 
+class _Server(ThreadingHTTPServer):
+    """Reads each connection in a thread of its own, because browsers open connections in advance and leave them idle.
+
+    The model runs only in the thread that calls ``serve_forever``, one request at a time: it may hold objects that
+    belong to that thread, such as SQLite connections.
+    """
+
+    allow_reuse_address = sys.platform != "win32"  # there it would allow binding a port that is in use
+    request_queue_size = 64
+
+    def __init__(self, walker: Walker, port: int) -> None:
+        self.walker = walker
+        self._requests: queue.SimpleQueue[tuple[str, dict[str, str], Future[Answer]]] = queue.SimpleQueue()
+        super().__init__((HOST, port), _Handler)
+
+    def server_bind(self) -> None:
+        """Bind the socket without the base class's reverse DNS lookup, which can take many seconds on macOS."""
+        TCPServer.server_bind(self)
+        self.server_name, self.server_port = HOST, self.socket.getsockname()[1]
+
+    def serve_forever(self, poll_interval: float = 0.1) -> None:
+        """Answer requests until ``shutdown`` is called or an exception, such as Ctrl-C, ends the loop."""
+        listener = threading.Thread(target=super().serve_forever, args=(poll_interval,), daemon=True)
+        listener.start()
+        try:
+            while listener.is_alive():
+                with suppress(queue.Empty):
+                    self._compute(*self._requests.get(timeout=poll_interval))
+        finally:
+            self.shutdown()
+
+    def _compute(self, path: str, query: dict[str, str], answer: Future[Answer]) -> None:
+        try:
+            answer.set_result(self.walker.answer(path, query))
+        except Exception as error:
+            answer.set_exception(error)
+
+    def answer(self, path: str, query: dict[str, str]) -> Answer:
+        """Return the walker's answer; called from a connection's thread."""
+        answer: Future[Answer] = Future()
+        self._requests.put((path, query, answer))
+        return answer.result()
+
+    def handle_error(self, request: socket.socket | tuple[bytes, socket.socket], client_address: Any) -> None:
+        """Print the current exception, unless the browser only closed a connection."""
+        if not isinstance(sys.exception(), ConnectionError):
+            super().handle_error(request, client_address)
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: _Server
+    timeout = IDLE_TIMEOUT_SECONDS
+
+    def do_GET(self) -> None:
+        """Answer a request of the page."""
+        url = urlsplit(self.path)
+        query = {name: values[0] for name, values in parse_qs(url.query).items()}
+        hosts = {f"{host}:{self.server.server_port}" for host in (HOST, "localhost")}
+        if self.headers.get("Host") not in hosts or not secrets.compare_digest(
+            query.get("token", "").encode(), self.server.walker.token.encode()
+        ):
+            self.send_error(403)
+            return
+        try:
+            answer = self.server.answer(url.path, query)
+        except EverywayError as error:  # in a state that the check did not reach
+            print(f"error: {printable_lines(str(error))}", file=sys.stderr)
+            self._send(500, "text/plain", str(error))
+            return
+        except (ValueError, IndexError):
+            answer = None
+        if answer is None:
+            self.send_error(404)
+        else:
+            self._send(200, *answer)
+
+    def _send(self, status: int, content_type: str, text: str) -> None:
+        body = text.encode()
+        self.send_response(status)
+        self.send_header("Content-Type", f"{content_type}; charset=utf-8")
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("Cache-Control", "no-store")
+        self.send_header("Referrer-Policy", "no-referrer")
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Do not log requests."""
+
+
 def server_of(walker: Walker, port: int = 0) -> HTTPServer:
-    """Return a server of a page on this machine alone; port 0 takes a free one."""
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            """Answer a request of the page."""
-            asked = urlsplit(self.path)
-            query = {name: values[0] for name, values in parse_qs(asked.query).items()}
-            hosts = {f"{HOST}:{server.server_port}", f"localhost:{server.server_port}"}
-            if self.headers.get("Host") not in hosts or not secrets.compare_digest(
-                query.get("token", "").encode(), walker.token.encode()
-            ):
-                self.send_error(403)
-                return
-            try:
-                answer = walker.answer(asked.path, query)
-            except (ValueError, IndexError):
-                answer = None
-            if answer is None:
-                self.send_error(404)
-                return
-            kind, text = answer
-            body = text.encode()
-            self.send_response(200)
-            self.send_header("Content-Type", f"{kind}; charset=utf-8")
-            self.send_header("Content-Length", str(len(body)))
-            self.send_header("Cache-Control", "no-store")
-            self.send_header("Referrer-Policy", "no-referrer")
-            self.end_headers()
-            self.wfile.write(body)
-
-        def log_message(self, format: str, *args: Any) -> None:
-            """Say nothing: the terminal belongs to the user."""
-
+    """Return a server for a page, bound to loopback; port 0 takes a free one."""
     try:
-        server = HTTPServer((HOST, port), Handler)
+        return _Server(walker, port)
     except OSError as error:
         raise UsageError(
             f"port {port} cannot be used: {error.strerror}. Leave out --port to take a free one."
         ) from None
-    return server
 
 
 def address_of(walker: Walker, server: HTTPServer) -> str:

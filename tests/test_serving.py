@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import threading
 from collections.abc import Iterator
 from contextlib import suppress
@@ -10,7 +11,7 @@ from http.client import HTTPConnection
 import pytest
 from browser import PROGRAM, Browser
 
-from everyway import check, run_page
+from everyway import ModelError, UsageError, check, run_page
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.serving import HOST, Walker, address_of, server_of
 from everyway.testing import CounterexampleFound
@@ -43,6 +44,43 @@ def test_only_who_knows_the_token_and_asks_for_this_machine_is_answered(served: 
     assert status(port, f"/?token={walker.token}", host="evil.example") == 403
     assert status(port, f"/more?state=99999999&token={walker.token}") == 404
     assert status(port, f"/test?start=0&way=999&token={walker.token}") == 404
+
+
+def test_idle_and_unfinished_connections_do_not_block_others(served: tuple[Walker, int]) -> None:
+    walker, port = served
+    with socket.create_connection((HOST, port)), socket.create_connection((HOST, port)) as unfinished:
+        unfinished.sendall(b"GET / HTTP/1.1\r\n")
+        assert status(port, f"/more?state=0&token={walker.token}") == 200
+
+
+def test_the_model_runs_in_the_thread_that_serves(served, monkeypatch):
+    walker, _ = served
+    threads = []
+    monkeypatch.setattr(walker, "answer", lambda *_: threads.append(threading.current_thread()))
+    with server_of(walker) as server:
+        thread = threading.Thread(target=server.serve_forever)
+        thread.start()
+        statuses = [status(server.server_port, f"/?token={walker.token}") for _ in range(2)]
+        server.shutdown()
+        thread.join()
+    assert (statuses, threads) == ([404, 404], [thread, thread])
+
+
+def test_a_model_error_is_reported_without_a_traceback(served, monkeypatch, capsys):
+    def fail(number):
+        raise ModelError("Counter.tick raised KeyError")
+
+    walker, port = served
+    monkeypatch.setattr(walker, "_more", fail)
+    assert status(port, f"/more?state=0&token={walker.token}") == 500
+    assert status(port, f"/?token={walker.token}") == 200
+    assert capsys.readouterr().err == "error: Counter.tick raised KeyError\n"
+
+
+def test_a_port_in_use_is_a_usage_error(served):
+    walker, port = served
+    with pytest.raises(UsageError, match=f"port {port} cannot be used"):
+        server_of(walker, port)
 
 
 @pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
