@@ -54,7 +54,7 @@ def run_on_several(on: str) -> None:
     beside = Path(sys.executable).with_name("mpiexec")
     program = str(beside) if beside.exists() else shutil.which("mpiexec")
     if program is None or find_spec("mpi4py") is None:
-        raise UsageError("MPI is not installed: pip install 'everyway[mpi]'.")
+        raise UsageError("MPI is not installed: pip install mpi4py mpich.")
     command = [program, "-n", count, sys.executable, "-m", "everyway", *sys.argv[1:]]
     # In a session of its own, MPI hears of Ctrl-C only from here, and once: a second one would make it kill them all.
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as started:

@@ -44,7 +44,7 @@ class Ranks:
         try:
             from mpi4py import MPI  # type: ignore[import-not-found,unused-ignore]
         except (ImportError, RuntimeError):
-            raise UsageError("MPI is not installed for Python: pip install 'everyway[mpi]'.") from None
+            raise UsageError("MPI is not installed for Python: pip install mpi4py mpich.") from None
         self._mpi: Any = MPI
         self._world: Any = MPI.COMM_WORLD
         self.number: int = self._world.Get_rank()
