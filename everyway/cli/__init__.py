@@ -36,6 +36,10 @@ def _run() -> None:
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:  # not if whoever started us ignores it
         signal.signal(signal.SIGTERM, interrupt)
+    if (
+        sys.platform == "win32"
+    ):  # Ctrl-Break is the only signal that one can send to a single child process there
+        signal.signal(signal.SIGBREAK, lambda *_: signal.raise_signal(signal.SIGINT))
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(

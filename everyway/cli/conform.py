@@ -31,6 +31,7 @@ def conform(
     role: Annotated[str, typer.Option(help="The role to test, or a node.", show_default=False)],
     environment: EnvironmentOptions,
     max_states: MaxStatesOption = None,
+    json: Annotated[bool, typer.Option("--json", help="Print errors as JSON too.")] = False,
 ) -> int:
     """Write the unit tests that your own code must pass to do what a node of the model does, as JSON.
 

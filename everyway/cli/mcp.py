@@ -1,33 +1,36 @@
-"""The command ``everyway mcp``: a server that lets a program's assistant check models.
+"""The command ``everyway mcp``: a Model Context Protocol server that lets an AI assistant check models.
 
-Each tool runs a command in a process of its own. So an answer is always about the file as it is now, a model that
-crashes or never ends takes nobody with it, and whatever a command learns is a tool's too.
+Each tool call runs a command in a new process. An answer therefore reflects the current content of the model's file,
+and a model that crashes or hangs does not affect the server. Every tool but ``learn`` answers with one JSON object.
 """
 
 from __future__ import annotations
 
-import asyncio
-import signal
-import sys
+import functools
+import inspect
+import json
 import tempfile
-from asyncio.subprocess import DEVNULL, PIPE
+from collections.abc import Callable
 from contextlib import redirect_stdout
 from pathlib import Path
+from typing import Any
 
 from everyway import __version__
+from everyway.json_error import SCHEMA as ERROR_SCHEMA
+from everyway.json_error import error_as_json
 from everyway.language import UsageError
 from everyway.learning import page
 
-from .command import command
+from .child_process import CommandResult, run_command
+from .command import MISUSE, command
 from .terminal import results
 
-MOST_SECONDS = 300
-MOST_CHARACTERS = 20_000
-_GRACE = 15
-"""Seconds that an interrupted command has to say what it knows."""
+MAX_SECONDS = 300
+MAX_CHARACTERS = 20_000
+_MAX_ERROR_CHARACTERS = 2_000
 
 
-@command("mcp", examples=["everyway mcp"], notes=["It takes `pip install 'everyway[mcp]'`."])
+@command("mcp", examples=["everyway mcp"], notes=["It needs the package mcp: `pip install 'mcp>=2'`."])
 def mcp() -> None:
     """Let an AI assistant check models: serve the Model Context Protocol over stdin and stdout.
 
@@ -36,9 +39,7 @@ def mcp() -> None:
     try:
         from mcp.server import MCPServer
     except ImportError as error:
-        raise UsageError(
-            "the package mcp is not installed, or too old: pip install 'everyway[mcp]'."
-        ) from error
+        raise UsageError("the package mcp is not installed, or too old: pip install 'mcp>=2'.") from error
 
     server = MCPServer(
         "everyway",
@@ -46,9 +47,23 @@ def mcp() -> None:
         instructions="Read the page of the tool learn before you write a model.",
     )
     for tool in (learn, check, strength, conform, explain):
-        server.tool()(tool)
+        server.tool()(_flag_errors(tool))
     with redirect_stdout(results()):
         server.run("stdio")
+
+
+def _flag_errors(tool: Callable[..., Any]) -> Callable[..., Any]:
+    """Set ``isError`` on a tool's error objects. An exception would do so too, but prefix the JSON with text."""
+    from mcp.types import CallToolResult, TextContent
+
+    @functools.wraps(tool)
+    async def call(**arguments: Any) -> Any:
+        text = await tool(**arguments) if inspect.iscoroutinefunction(tool) else tool(**arguments)
+        if (_parse_object(text) or {}).get("schema") == ERROR_SCHEMA:
+            return CallToolResult(content=[TextContent(type="text", text=text)], is_error=True)
+        return text
+
+    return call
 
 
 def learn(name: str = "") -> str:
@@ -56,7 +71,7 @@ def learn(name: str = "") -> str:
     try:
         return page(name)
     except UsageError as error:
-        return str(error)
+        return _serialize(error_as_json(error, str(error)))
 
 
 async def check(model: str, options: list[str] | None = None, seconds: int = 60) -> str:
@@ -84,7 +99,7 @@ async def conform(model: str, role: str, options: list[str] | None = None, secon
         options: faults that may happen, as for check.
         seconds: as for check.
     """
-    return await _answer("conform", model, ["--role", role, *(options or [])], seconds)
+    return await _answer("conform", model, ["--role", role, "--json", *(options or [])], seconds)
 
 
 async def explain(model: str, logs: list[str], options: list[str] | None = None, seconds: int = 60) -> str:
@@ -100,33 +115,78 @@ async def explain(model: str, logs: list[str], options: list[str] | None = None,
 
 
 async def _answer(name: str, model: str, options: list[str], seconds: int) -> str:
-    """Return what a command prints, within the bounds of time and size."""
-    with tempfile.TemporaryDirectory() as folder:
+    """Run a command, and return its result or an error object as JSON."""
+    if seconds < 1:
+        return _serialize(
+            _error("usage", f"seconds is {seconds}.", f"Pass a number from 1 to {MAX_SECONDS}.")
+        )
+    seconds = min(seconds, MAX_SECONDS)
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         if "\n" in model:
             path = Path(folder) / "model.py"
-            path.write_text(model, encoding="utf-8")
+            path.write_text(model, encoding="utf-8", errors="backslashreplace")
             model = str(path)
-        process = await asyncio.create_subprocess_exec(
-            sys.executable,
-            "-m",
-            "everyway",
-            name,
-            model,
-            *options,
-            stdin=DEVNULL,
-            stdout=PIPE,
-            stderr=PIPE,
-        )
-        told = asyncio.ensure_future(process.communicate())
         try:
-            for patience, ending in ((min(seconds, MOST_SECONDS), signal.SIGINT), (_GRACE, signal.SIGKILL)):
-                done, _ = await asyncio.wait([told], timeout=patience)
-                if done:
-                    break
-                process.send_signal(ending)
-            answer, complaint = await told
-        finally:
-            if process.returncode is None:  # whoever asked is gone
-                process.kill()
-    text = (answer or complaint).decode("utf-8", "replace") or f"no answer within {seconds} seconds"
-    return text if len(text) <= MOST_CHARACTERS else f"{text[:MOST_CHARACTERS]}\n... cut off"
+            result = await run_command([name, model, *options], seconds)
+        except (OSError, ValueError) as error:  # an argument is too long, or contains a null character
+            return _serialize(
+                _error("usage", f"the command cannot be started: {error}.", "Check the arguments.")
+            )
+    return _serialize(_parse_object(result.stdout) or _failure(result, seconds))
+
+
+def _parse_object(text: str) -> dict[str, Any] | None:
+    """Return the JSON object that a text ends with. A model's subprocess may have printed lines before it."""
+    try:
+        value = json.loads(text[text.rfind("\n{") + 1 :])
+    except ValueError:
+        return None
+    return value if isinstance(value, dict) else None
+
+
+def _failure(result: CommandResult, seconds: int) -> dict[str, Any]:
+    """Return the error object for a command that printed no JSON."""
+    if result.timed_out:
+        cure = f"Allow more seconds (at most {MAX_SECONDS}), or make the model smaller."
+        return _error("timeout", f"no answer within {seconds} seconds.", cure)
+    output = (result.stderr.strip() or result.stdout.strip())[-_MAX_ERROR_CHARACTERS:]
+    if result.exit_code == MISUSE and output:
+        return _error(
+            "usage", output.removeprefix("error: "), "The page commands of the tool learn lists the options."
+        )
+    return _error(
+        "no-answer", f"the command exited with code {result.exit_code} and printed no JSON.", output or None
+    )
+
+
+def _error(code: str, message: str, cure: str | None) -> dict[str, Any]:
+    return error_as_json(UsageError(""), "") | {"code": code, "message": message, "cure": cure}
+
+
+def _serialize(answer: dict[str, Any]) -> str:
+    """Return an answer as JSON of at most ``MAX_CHARACTERS``.
+
+    A longer one is saved to a file, and its largest fields are omitted whole: a shortened list of tests or steps could
+    be mistaken for the complete one.
+    """
+    text = _compact(answer)
+    if len(text) <= MAX_CHARACTERS:
+        return text
+    with tempfile.NamedTemporaryFile(
+        "w", encoding="utf-8", prefix="everyway-answer-", suffix=".json", delete=False
+    ) as file:
+        file.write(text)
+    omitted: list[str] = []
+    kept = {**answer, "truncated": {"omitted": omitted, "complete_answer": file.name}}
+    for key in sorted(answer, key=lambda key: len(_compact(answer[key])), reverse=True):
+        omitted.append(key)
+        del kept[key]
+        if len(text := _compact(kept)) <= MAX_CHARACTERS:
+            break
+    return text
+
+
+def _compact(value: Any) -> str:
+    """Return JSON without spaces. Lone surrogates, which UTF-8 cannot encode, become JSON escapes."""
+    text = json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+    return text.encode("utf-8", "backslashreplace").decode()
