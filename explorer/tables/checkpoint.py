@@ -172,6 +172,8 @@ class Checkpoints:
     folder: Path
     every: float = EVERY
     request: Mapping[str, Any] = field(factory=dict)
+    is_restarted: bool = field(init=False, default=False)
+    """Whether ``restore`` found a checkpoint that cannot be continued; a new search then starts from the beginning."""
     _due: float = field(init=False, default=0.0)
     _number: int = field(init=False, default=0)
     """How many checkpoints there were."""
