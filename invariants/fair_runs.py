@@ -11,7 +11,7 @@ from typing import Any
 
 from everyway.language.fairness import FairnessClass, Strength
 
-from .property import Property, PropertyKind
+from .property import Property, PropertyKind, Role
 from .temporal import Formula, truth
 
 ClassOf = Callable[[Any], FairnessClass | None]
@@ -40,8 +40,9 @@ def premises_of(promise: Property) -> list[Property]:
     if promise.when is None:
         return []
     if promise.kind is PropertyKind.RECOVERABLE:
-        return [Property(promise.name, PropertyKind.ATOM, promise.when)]
-    return [atom for atom in dict.fromkeys(promise.formula.atoms()) if atom.predicate is promise.when]
+        return [Property(promise.name, PropertyKind.ATOM, promise.when, role=Role.PREMISE)]
+    atoms = dict.fromkeys(promise.formula.atoms())
+    return [atom for atom in atoms if atom.predicate is promise.when and atom.role is Role.PREMISE]
 
 
 def keeps(formula: Formula, run: Run, loop: int) -> bool:

@@ -1,17 +1,18 @@
 """Properties: what a protocol promises, as Python predicates over its states.
 
 A predicate returns ``True`` or ``False``. Instead of ``False`` it may return the reason as a string, or
-``broken(reason, nodes)`` to also name the nodes involved.
+``broken(reason, nodes)`` to also name the nodes involved. In a premise a string has its truth value in Python.
 """
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Callable
 from enum import Enum
 from pathlib import Path
-from typing import Any, overload
+from typing import Any, NoReturn, overload
 
-from attrs import frozen
+from attrs import field, frozen
 
 from everyway.language.errors import EverywayError, ModelError, origin
 from everyway.language.naming import function_name
@@ -39,6 +40,19 @@ class PropertyKind(Enum):
     """True for every fair run; see ``temporal.py``."""
     ATOM = "atom"
     """No claim, but a predicate used in a promise over time."""
+
+
+class Role(Enum):
+    """How an atom is used in a formula, which decides what a string means as the result of its predicate."""
+
+    GOAL = "goal"
+    """A string is the reason why the predicate is false."""
+    NEGATED_GOAL = "negated goal"
+    """Like ``GOAL``, but false helps the promise to hold, so a string that may be a name is an error."""
+    PREMISE = "premise"
+    """A non-empty string is true, as in Python."""
+    FORBIDDEN = "forbidden"
+    """The predicate of ``never``: a string or ``broken(...)`` is the reason why it is true."""
 
 
 @frozen
@@ -81,10 +95,16 @@ class Property:
     """For promises over time: the formula, see ``temporal.py``."""
     refines: Any = None
     """For ``implements``: the specification and the mapping; see ``refinement.py``."""
+    role: Role = field(default=Role.GOAL, kw_only=True, repr=False)
+    """For atoms: how the formula uses it."""
 
     def __attrs_post_init__(self) -> None:
         if not isinstance(self.name, str):
             raise ModelError(f"a property's name is a string, not {self.name!r}.")
+        if self.when is not None and not callable(self.when):
+            raise ModelError(
+                f"property '{self.name}': when= takes a function of the state, not {_describe(self.when)}."
+            )
 
     def judge(self, *arguments: Any) -> Broken | None:
         """Return None if a state or step satisfies the property, or else why not.
@@ -92,12 +112,19 @@ class Property:
         For ``never`` the predicate must be false. Raises ``ModelError`` if the predicate raises, or returns an invalid
         value.
         """
-        answer = self._evaluate(self.predicate, arguments)
+        answer = self._evaluate(self.predicate, arguments, is_premise=self.role is Role.PREMISE)
         if self.kind is PropertyKind.NEVER:
             if answer is False:
                 return None
             return Broken() if answer is True else _as_broken(answer)
-        return None if answer is True else _as_broken(answer)
+        if answer is True or (answer is not False and self.role is Role.FORBIDDEN):
+            return None
+        if self.role is Role.NEGATED_GOAL and may_be_a_name(answer):
+            raise ModelError(
+                f"property '{self.name}' returned {answer!r}{_where(self.predicate)}, in the state: {arguments[0]}\n"
+                f"{AMBIGUOUS_STRING}"
+            )
+        return _as_broken(answer)
 
     def judge_start(self, state: Any) -> Broken | None:
         """Return why a refinement does not allow an initial state; None if it does."""
@@ -108,9 +135,16 @@ class Property:
 
     def is_premise_met(self, *arguments: Any) -> bool:
         """Return whether the property applies to this state or step."""
-        return self.when is None or self._evaluate(self.when, arguments) is True
+        return self.when is None or self._evaluate(self.when, arguments, is_premise=True) is True
 
-    def _evaluate(self, predicate: Predicate, arguments: tuple[Any, ...], *, or_none: bool = False) -> Any:
+    def _evaluate(
+        self,
+        predicate: Predicate,
+        arguments: tuple[Any, ...],
+        *,
+        or_none: bool = False,
+        is_premise: bool = False,
+    ) -> Any:
         try:
             answer = predicate(*arguments)
         except EverywayError as error:
@@ -125,11 +159,20 @@ class Property:
             ) from error
         if isinstance(answer, (bool, Broken)) or (or_none and answer is None):
             return answer
-        if isinstance(answer, str) and answer:
-            return answer
+        if isinstance(answer, str) and (answer or is_premise):
+            return bool(answer) if is_premise else answer
+        if inspect.iscoroutine(answer):
+            answer.close()  # or Python warns that it was never awaited
         raise ModelError(
-            f"property '{self.name}' returned {answer!r}{_where(predicate)}, in the state: {arguments[0]}\n"
-            f"A predicate returns True or False, or instead of False the reason as a string, or broken(reason, nodes)."
+            f"property '{self.name}' returned {_describe(answer)}{_where(predicate)}, in the state: {arguments[0]}\n"
+            f"{_advice(answer, is_premise)}"
+        )
+
+    def __bool__(self) -> NoReturn:
+        raise ModelError(
+            f"the promise '{self.name}' has no truth value, so 'and', 'or', 'not' and 'if' cannot be applied to it.\n"
+            f"Combine promises with &, | and ~, or list each of them in promises(). To test whether a variable holds "
+            f"one, write 'is not None'."
         )
 
     def __and__(self, other: Property) -> Property:
@@ -144,6 +187,16 @@ class Property:
 
         return either(self, other)
 
+    def __rand__(self, other: Property) -> Property:
+        from .temporal import both
+
+        return both(other, self)
+
+    def __ror__(self, other: Property) -> Property:
+        from .temporal import either
+
+        return either(other, self)
+
     def __invert__(self) -> Property:
         """Return the promise over time that no run satisfies this one."""
         from .temporal import opposite
@@ -152,6 +205,43 @@ class Property:
 
     def __str__(self) -> str:
         return self.name
+
+
+AMBIGUOUS_STRING = (
+    "It is not clear whether this string means true, as in Python, or is the reason why the predicate is false. Return "
+    "bool(...) for the first, or broken(reason) for the second."
+)
+
+
+def may_be_a_name(answer: Any) -> bool:
+    """Return whether a predicate's result is a single word: more likely a value from the state than a reason."""
+    return isinstance(answer, str) and len(answer.split()) < 2
+
+
+def _describe(value: Any) -> str:
+    """Return a value that is not a truth value as text for an error message."""
+    if isinstance(value, Property):
+        return f"the promise '{value.name}'"
+    if inspect.isroutine(value):
+        return f"the function {value.__name__}"
+    if inspect.isgenerator(value):
+        return "a generator"
+    return "a coroutine" if inspect.iscoroutine(value) else repr(value)
+
+
+def _advice(answer: Any, is_premise: bool) -> str:
+    """Return what to do about an invalid result of a predicate."""
+    if isinstance(answer, Property):
+        return "A predicate is about one state. Combine promises outside of it, with &, | and ~, or by nesting them."
+    if inspect.isroutine(answer):
+        return "A predicate returns True or False: call the function."
+    if inspect.isgenerator(answer):
+        return "A predicate returns True or False: apply all(...) or any(...) to the generator."
+    if inspect.iscoroutine(answer):
+        return "A predicate returns True or False: define it with def, not async def."
+    if is_premise:
+        return "A premise returns True or False; write bool(...) for Python's truth value."
+    return "A predicate returns True or False, or instead of False the reason as a string, or broken(reason, nodes)."
 
 
 def _where(predicate: Predicate) -> str:
@@ -172,6 +262,11 @@ Decorated = Callable[[Predicate], Property]
 def _property_of(
     predicate: Predicate, kind: PropertyKind, name: str, when: Predicate | None, repairs: bool = True
 ) -> Property:
+    if isinstance(predicate, Property):
+        raise ModelError(
+            f"'{predicate.name}' is a promise already, but '{kind.value}' needs a function that judges a state, or a "
+            f"step.\nOnly promises over time nest: for always(eventually(p)) write always_eventually(p)."
+        )
     if not callable(predicate):
         raise ModelError(
             f"a property is made of a function that judges a state, or a step, not of {predicate!r}."

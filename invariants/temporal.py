@@ -7,14 +7,14 @@ affect them. Atoms are Python predicates over a state, as for ``always``. A run 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, overload
+from typing import Any, NoReturn, overload
 
 from attrs import evolve, frozen
 
 from everyway.language.errors import ModelError
 from everyway.language.naming import function_name
 
-from .property import Predicate, Property, PropertyKind
+from .property import AMBIGUOUS_STRING, Predicate, Property, PropertyKind, Role, may_be_a_name
 
 
 @frozen
@@ -29,6 +29,9 @@ class Formula:
     def parts(self) -> Sequence[Formula]:
         """Return the direct subformulas."""
         return ()
+
+    def __bool__(self) -> NoReturn:
+        raise ModelError("a temporal formula has no truth value. Combine promises with &, | and ~.")
 
 
 @frozen
@@ -179,8 +182,8 @@ def _formula(subject: Subject, role: str, name: str = "") -> Formula:
         if subject.kind is PropertyKind.TEMPORAL and subject.formula is not None:
             formula: Formula = subject.formula
             return formula
-        if subject.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER) and subject.when is None:
-            return globally(Atom(_atom(subject.predicate), subject.kind is PropertyKind.NEVER))
+        if subject.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER):
+            return globally(_invariant(subject))
         raise ModelError(
             f"{role} must be a predicate or a promise over time, not '{subject.name}' ({subject.kind.value})."
         )
@@ -189,9 +192,32 @@ def _formula(subject: Subject, role: str, name: str = "") -> Formula:
     return Atom(_atom(subject, name))
 
 
-def _atom(predicate: Predicate, name: str = "") -> Property:
+def _invariant(promise: Property) -> Formula:
+    """Return what ``always`` or ``never`` claims of each state."""
+    is_never = promise.kind is PropertyKind.NEVER
+    claim = Atom(_atom(promise.predicate, promise.name, Role.FORBIDDEN if is_never else Role.GOAL), is_never)
+    if promise.when is None:
+        return claim
+    return Either(Atom(_atom(promise.when, promise.name, Role.PREMISE), is_negated=True), claim)
+
+
+def _negation(formula: Formula) -> Formula:
+    """Return the negation of a formula that the user wrote, with its goals marked as negated."""
+
+    def mark(part: Formula) -> Formula:
+        match part:
+            case Atom(prop, is_negated=False) if prop.role is Role.GOAL:
+                return Atom(evolve(prop, role=Role.NEGATED_GOAL))
+            case Both(left, right) | Either(left, right) | Until(left, right) | Release(left, right):
+                return type(part)(mark(left), mark(right))
+        return part
+
+    return negated(mark(formula))
+
+
+def _atom(predicate: Predicate, name: str = "", role: Role = Role.GOAL) -> Property:
     words = _words(predicate)
-    return Property(name if name and words == "it" else words, PropertyKind.ATOM, predicate)
+    return Property(name if name and words == "it" else words, PropertyKind.ATOM, predicate, role=role)
 
 
 def _words(subject: Any) -> str:
@@ -290,7 +316,9 @@ def leads_to(premise: Subject, goal: Any = None, *, name: str = "") -> Any:
     if goal is None:
         return lambda later: _from_promise(later, leads_to(premise, later, name=name or _words(later)))
     premise_formula, goal_formula = _formula(premise, "the premise", name), _formula(goal, "the goal", name)
-    formula = globally(Either(negated(premise_formula), finally_(goal_formula)))
+    if not isinstance(premise, Property):
+        premise_formula = Atom(_atom(premise, name, Role.PREMISE))
+    formula = globally(Either(_negation(premise_formula), finally_(goal_formula)))
     words = name or f"{_words(premise)} leads to {_words(goal)}"
     lead = f"On every fair run, whenever '{_words(premise)}' is true, '{_words(goal)}' is true then or later."
     when = premise if not isinstance(premise, Property) else None
@@ -329,10 +357,17 @@ def never_again(predicate: Predicate | None = None, *, name: str = "") -> Any:
 
     if predicate is None:
         return lambda later: never_again(later, name=name)
+    if not callable(predicate):
+        raise ModelError(f"never_again needs a function of a state, not '{predicate}'.")
     held = _atom(predicate, name)
 
     def stays(before: Any, action: Any, after: Any) -> Any:
-        if held.judge(before) is not None:
+        if (was_false := held.judge(before)) is not None:
+            # A step from a name to False is a violation if the name means true.
+            if was_false.reason and may_be_a_name(was_false.reason) and predicate(after) is False:
+                answer = predicate(before)
+                if isinstance(answer, str):
+                    raise ModelError(f"it returned {answer!r}, in the state: {before}\n{AMBIGUOUS_STRING}")
             return True
         violation = held.judge(after)
         return True if violation is None else violation if violation.reason or violation.nodes else False
@@ -345,22 +380,45 @@ def never_again(predicate: Predicate | None = None, *, name: str = "") -> Any:
 
 # Combinations.
 
+_COMBINABLE = (PropertyKind.TEMPORAL, PropertyKind.ALWAYS, PropertyKind.NEVER)
+
+
+def _operand(promise: Any, operator: str) -> Formula:
+    """Return the formula of an operand of ``&``, ``|`` or ``~``; raise ``ModelError`` if it has none."""
+    if not isinstance(promise, Property):
+        what = f"the function {getattr(promise, '__name__', promise)}" if callable(promise) else repr(promise)
+        raise ModelError(
+            f"{operator} combines promises, but {what} is not one. Say when a predicate is true: always(p), "
+            f"eventually(p), ..."
+        )
+    if promise.kind in _COMBINABLE:
+        return _formula(promise, "a promise")
+    advice = "Apply 'or' or 'not' inside the predicate."
+    if operator == "&":
+        advice = "To claim both, list both in promises()."
+    elif operator == "~" and promise.kind is PropertyKind.POSSIBLE:
+        advice = "The opposite of possible(p) is never(p)."
+    raise ModelError(
+        f"{operator} combines always, never and promises over time, not '{promise.name}' ({promise.kind.value}).\n"
+        f"{advice}"
+    )
+
 
 def both(one: Property, other: Property, *, name: str = "") -> Property:
     """Claim that both promises over time hold; also written ``one & other``."""
-    formula = Both(_formula(one, "a promise"), _formula(other, "a promise"))
+    formula = Both(_operand(one, "&"), _operand(other, "&"))
     words = name or f"{one.name} and {other.name}"
     return _promise(formula, words, _nothing, lead=f"On every fair run: {one.name}, and {other.name}.")
 
 
 def either(one: Property, other: Property, *, name: str = "") -> Property:
     """Claim that every fair run satisfies at least one of two promises over time; also written ``one | other``."""
-    formula = Either(_formula(one, "a promise"), _formula(other, "a promise"))
+    formula = Either(_operand(one, "|"), _operand(other, "|"))
     words = name or f"{one.name} or {other.name}"
     return _promise(formula, words, _nothing, lead=f"On every fair run: {one.name}, or {other.name}.")
 
 
 def opposite(promise: Property, *, name: str = "") -> Property:
     """Claim that no fair run satisfies a promise over time; also written ``~promise``."""
-    formula = negated(_formula(promise, "a promise"))
+    formula = _negation(_operand(promise, "~"))
     return _promise(formula, name or f"not {promise.name}", _nothing, lead=f"On no fair run: {promise.name}.")
