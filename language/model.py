@@ -14,6 +14,7 @@ from attrs import field, frozen
 from .errors import ModelError, UsageError, did_you_mean
 from .fairness import Fairness
 from .naming import spaced
+from .quantity import parse_count
 
 T = TypeVar("T")
 
@@ -97,8 +98,10 @@ class Parameter:
                 return {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}[
                     text.lower()
                 ]
+            if self.kind is int:
+                return parse_count(text, self.name)
             return self.kind(text)
-        except (ValueError, KeyError):
+        except (ValueError, KeyError, UsageError):
             expected = (
                 f"one of {', '.join(self.choices)}"
                 if self.choices
