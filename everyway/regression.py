@@ -1,12 +1,13 @@
-"""Regression tests from counterexamples: a schedule as Python code, and what follows it again.
+"""Regression tests from counterexamples: a schedule as Python code that calls ``assert_kept``.
 
-A test that ``everyway check ... --as-test FILE`` writes fails as long as its schedule breaks the promise. It passes
-once the schedule is harmless, or cannot happen any more.
+``everyway check ... --as-test FILE`` writes such a test, with every option that affects the verdict.
 """
 
 from __future__ import annotations
 
+import ast
 import json
+import math
 import re
 import sys
 import textwrap
@@ -15,17 +16,15 @@ from enum import Enum
 from pathlib import Path
 from typing import Any
 
-from attrs import evolve
+import attrs
 
 from everyway.counterexamples.trace import Trace
-from everyway.explorer import Verdict
-from everyway.language import Action, Kind, Model, System, UsageError
+from everyway.explorer import Check, Limits, Verdict
+from everyway.language import Fairness, Model, System, UsageError
 from everyway.language.printable import printable
 
 from .checking import Report
-
-MOST_RUNS = 100
-"""A schedule may be followed in several ways, where a handler leaves a choice; more than this are not tried."""
+from .schedules import spell
 
 
 def as_test(report: Report, verdict: Verdict, trace: Trace) -> str:
@@ -35,21 +34,28 @@ def as_test(report: Report, verdict: Verdict, trace: Trace) -> str:
     """
     if report.check.timing is not None:
         raise UsageError("a run under time bounds cannot be written as a test: schedules have no times.")
-    steps = [step.text for step in trace.steps]
-    return source(report.system, verdict.property.name, steps, trace.sentence, trace.loop)
+    steps = [spell(step.action) for step in trace.steps]
+    return source(report.system, verdict.property.name, steps, trace.sentence, trace.loop, check=report.check)
 
 
 def source(
-    system: Any, promise: str, steps: Sequence[str], sentence: str = "", loop: int | None = None
+    system: Any,
+    promise: str,
+    steps: Sequence[str],
+    sentence: str = "",
+    loop: int | None = None,
+    *,
+    check: Check | None = None,
 ) -> str:
     """Return a test that follows a schedule and asserts that a promise is kept.
 
     Args:
         system: the system that was checked.
         promise: the promise's name.
-        steps: the schedule, each step as its action is written.
+        steps: the schedule, each step as ``schedules.spell`` writes it.
         sentence: what is wrong, for a comment.
         loop: after how many steps the rest repeats for ever.
+        check: the check that found the schedule, for its limits.
 
     Raises ``UsageError`` if no test can import the model.
     """
@@ -63,13 +69,16 @@ def source(
         _quoted(promise),
         f"[{schedule}\n        ]" if steps else "[]",
         *([] if loop is None else [f"loop={loop}"]),
-        *_options(system),
+        *_system_options(system),
+        *([] if check is None else _search_options(check)),
     ]
     name = re.sub(r"\W+", "_", promise.lower()).strip("_")
     imports = {
         "everyway.testing": "assert_kept",
         _module(kind): kind.__qualname__.partition(".")[0],
     }
+    if any(argument.startswith("limits=") for argument in arguments):
+        imports["everyway"] = "Limits"
     return "\n".join(
         [
             *(f"from {module} import {what}" for module, what in sorted(imports.items())),
@@ -98,58 +107,79 @@ def _module(kind: type) -> str:
 
 
 def _constructed(model: Any) -> str:
-    """Return the expression that makes a model with its parameters."""
+    """Return the expression that makes a model with its parameters.
+
+    Raises ``UsageError`` if the value of a parameter cannot be written as a literal.
+    """
     kind = type(model)
-    if not isinstance(model, Model):
-        return f"{kind.__qualname__}()"
-    defaults = {parameter.name: parameter.default for parameter in kind.parameters()}
-    values = {name: getattr(model, name) for name in defaults}
-    given = {name: value for name, value in values.items() if value != defaults[name]}
-    # Members of an enumeration would have to be imported as well; as words they are parsed.
-    is_parsed = any(isinstance(value, Enum) for value in given.values())
-    words = {
-        name: value.name.lower().replace("_", "-") if isinstance(value, Enum) else value
-        for name, value in given.items()
+    fields = [field for field in attrs.fields(kind) if field.init] if attrs.has(kind) else []
+    given = {
+        field.alias: value
+        for field in fields
+        if (value := getattr(model, field.name)) != _default(field, model)
     }
-    arguments = ", ".join(f"{name}={value!r}" for name, value in words.items())
-    return f"{kind.__qualname__}{'.configured' if is_parsed else ''}({arguments})"
+    # Members of an enumeration would have to be imported as well; as words they are parsed.
+    is_parsed = isinstance(model, Model) and any(isinstance(value, Enum) for value in given.values())
+    arguments = []
+    for name, value in given.items():
+        word = value.name.lower().replace("_", "-") if is_parsed and isinstance(value, Enum) else value
+        try:
+            ast.literal_eval(repr(word))
+        except (ValueError, SyntaxError):
+            raise UsageError(
+                f"{kind.__qualname__}: {name}={value!r} cannot be written into a test. Write a subclass with this "
+                f"default, and check that."
+            ) from None
+        arguments.append(f"{name}={word!r}")
+    return f"{kind.__qualname__}{'.configured' if is_parsed else ''}({', '.join(arguments)})"
 
 
-def _options(system: Any) -> Iterator[str]:
+def _default(field: attrs.Attribute[Any], model: Any) -> Any:
+    default: Any = field.default
+    if not hasattr(default, "factory"):
+        return default
+    return default.factory(model) if default.takes_self else default.factory()
+
+
+def _system_options(system: Any) -> Iterator[str]:
     """Yield the options under which a system runs, as far as they are not its protocol's own."""
     if not isinstance(system, System):
         return
     for kind, budget in system.faults:
-        if budget:
-            only = f'"{budget.count}:{",".join(budget.only)}"'
+        if budget or kind == "heals":  # without a budget, every partition may heal
+            only = _quoted(f"{budget.count}:{','.join(budget.only)}")
             yield f"{kind}={only if budget.only else budget.count}"
     usual = System(system.protocol)
     for name in ("timeouts", "network"):
         if getattr(system, name) is not getattr(usual, name):
             yield f'{name}="{getattr(system, name).value}"'
+    if system.fairness != usual.fairness:
+        yield f"fairness={_quoted(_fairness_text(system.fairness))}"
 
 
-def followed(system: Any, schedule: Sequence[str]) -> Iterator[list[tuple[Any, Any]]]:
-    """Yield the runs that follow a schedule, given as the texts of its steps.
-
-    Where a step is not possible as it was, the same delivery, timeout or fault counts, whatever the node now does.
-    """
-    waiting: list[list[tuple[Any, Any]]] = [[(None, state)] for state in system.initial()][::-1]
-    count = 0
-    while waiting and count < MOST_RUNS:
-        run = waiting.pop()
-        if len(run) > len(schedule):
-            count += 1
-            yield run
-            continue
-        wanted, steps = schedule[len(run) - 1], list(system.steps(run[-1][1]))
-        same = [step for step in steps if str(step[0]) == wanted]
-        same = same or [step for step in steps if _is_alike(step[0], wanted)]
-        waiting += [[*run, step] for step in reversed(same)]
+def _fairness_text(fairness: Fairness) -> str:
+    """Return fairness as ``Fairness.parsed`` reads it."""
+    words = [fairness.choices.value]
+    base = Fairness.parsed(words[0])
+    for name, value in attrs.asdict(fairness, recurse=False).items():
+        if name == "exempt":
+            words += [f"exempt={handler}" for handler in sorted(value)]
+        elif value != getattr(base, name):
+            words.append(f"{name}={getattr(value, 'value', value)}")
+    return ",".join(words)
 
 
-def _is_alike(action: Any, wanted: str) -> bool:
-    if not isinstance(action, Action) or action.kind is Kind.CHOICE:
-        return False
-    stimulus = str(evolve(action, label=""))
-    return stimulus.endswith(": ") and wanted.startswith(stimulus)
+def _search_options(check: Check) -> Iterator[str]:
+    """Yield the options of a search that can change its verdict."""
+    usual = attrs.asdict(Limits())
+    limits = [
+        f"{name}={None if value == math.inf else value}"
+        for name, value in attrs.asdict(check.limits).items()
+        if value != usual[name]
+    ]
+    if limits:
+        yield f"limits=Limits({', '.join(limits)})"
+    if check.search == "dfs":
+        yield 'search="dfs"'
+    if not check.symmetry:
+        yield "symmetry=False"

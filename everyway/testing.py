@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Unpack
 from everyway import conforms as conforms
 from everyway.checking import Report, run
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
-from everyway.explorer.check import Properties, SystemOptions
+from everyway.explorer.check import Properties
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.explorer.vacuity import assumptions, notices
@@ -198,37 +198,60 @@ def assert_kept(
     schedule: Sequence[str],
     *,
     loop: int | None = None,
-    **options: Unpack[SystemOptions],
+    **options: Unpack[CheckOptions],
 ) -> None:
     """Assert that a schedule does not break a promise; ``everyway check ... --as-test FILE`` writes such tests.
 
     >>> from everyway.models.two_phase_commit import TwoPhaseCommit
     >>> assert_kept(TwoPhaseCommit(), "agreement", ["C: ask for votes", "C crashes"], crashes=1)
 
+    If the schedule cannot happen as it is written, the promise is checked in all runs under the same bounds.
+
     Args:
         subject: as for ``assert_holds``.
         promise: the name of a promise.
-        schedule: the steps, as their actions are written. A schedule that cannot happen breaks nothing.
+        schedule: the steps, as ``--as-test`` writes them.
         loop: for a promise over time: after how many steps the rest repeats for ever.
-        options: the faults, timeouts and network, as for ``everyway.check``.
+        options: the faults and other bounds, as for ``everyway.check``. If ``limits`` are given and stop the check
+            before it finds a violation, the assertion passes with a warning.
 
     Raises:
-        CounterexampleFound: if the promise is broken.
+        CounterexampleFound: if the promise is broken, or the schedule names a node, choice, action or message that the
+            model does not have.
         EverywayError: if the model or the arguments are wrong.
     """
     __tracebackhide__ = True
-    from everyway.counterexamples.replay import ReplayError, replayed
+    from .schedules import replay_schedule, unknown_name
 
-    from .regression import followed
-
-    check = Check.of(subject, promise, deadlock=False, **options)
-    (prop,) = check.properties
-    for schedule_followed in followed(check.system, schedule):
-        try:
-            trace = replayed(check.system, prop, schedule_followed, loop=loop, is_shortest=False)
-        except ReplayError:  # it keeps the promise
-            continue
-        raise CounterexampleFound(f"{prop.name} violated by this schedule: {trace.sentence}", trace)
+    if isinstance(schedule, str) or not all(isinstance(step, str) for step in schedule):
+        raise UsageError(f"a schedule is a list of steps as text, such as ['C crashes'], not {schedule!r}.")
+    options |= {"deadlock": False, "stop_when_decided": True}
+    replay = replay_schedule(Check.of(subject, promise, **options), schedule, loop)
+    if replay.violation is not None:
+        trace = replay.violation
+        raise CounterexampleFound(f"{trace.property} violated by this schedule: {trace.sentence}", trace)
+    if replay.is_conclusive:
+        return
+    report = _checked(subject, promise, options)
+    verdict = next((one for one in report.verdicts if one.outcome is Outcome.VIOLATED), report.verdicts[0])
+    if verdict.outcome is Outcome.VIOLATED:
+        text = f"{_describe(report, verdict)}; the stored schedule no longer shows it, but another run does"
+        raise CounterexampleFound(text, _trace(report, verdict))
+    for number, step in enumerate(schedule[replay.followed :], replay.followed + 1):
+        if complaint := unknown_name(report.system, step):
+            raise CounterexampleFound(
+                f"step {number} of the schedule, '{step}', does not fit {report.system}: {complaint} A check under "
+                f"the same bounds found no violation. Correct the step, or replace the test with assert_holds."
+            )
+    found = report.assumptions
+    if verdict.outcome is Outcome.UNKNOWN:
+        text = f"the schedule can no longer happen, and the check of all other runs was incomplete: {verdict.why}"
+        if options.get("limits") is None or report.stopped_by == "interrupt":
+            raise CounterexampleFound(f"{text}. Pass limits=Limits(...) to accept a partial search.")
+        found += (
+            Finding("partial-search", f"no violation lies beyond the limits; {text}", is_assumption=True),
+        )
+    _report_findings(report.system, found, strict=False)
 
 
 def assert_explained(

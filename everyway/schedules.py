@@ -1,0 +1,263 @@
+"""Stored schedules: how a test spells the steps of a counterexample, and how they are matched with a model.
+
+The spelling is a storage format. It is that of release ed677c3 and must not change, however reports word a step.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import re
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from attrs import frozen
+
+from everyway.counterexamples.replay import ReplayError, replayed
+from everyway.counterexamples.trace import Trace
+from everyway.explorer import Check, Path, Visit
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language import Action, Envelope, Kind, Message, Node, Shared, System, did_you_mean
+from everyway.language.handler import Occasion, handlers_for, message_types
+from everyway.language.message import Call
+from everyway.language.naming import enumerated, hyphenated, shown, spaced
+from everyway.language.node import Server
+from everyway.language.shared import Act, acts
+
+MAX_REPLAYS = 100
+"""A schedule can be followed in several ways. With more than this, it is left to a check of all runs."""
+_SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
+
+# Spelling.
+
+
+def spell(action: Any) -> str:
+    """Return a step as a stored schedule spells it."""
+    if isinstance(action, Act):
+        arguments = f"({', '.join(map(shown, action.arguments))})" if action.arguments else ""
+        return f"{spaced(action.name)}{arguments}"
+    if not isinstance(action, Action):
+        return spaced(action) if isinstance(action, str) and action.isidentifier() else str(action)
+    text = _spell_event(action)
+    if action.label and action.kind is not Kind.OTHER:
+        text += f": {action.label}"
+    if action.writes:
+        text += f" ({', '.join(map(str, action.writes))})"
+    if action.crashed and action.unsent:
+        unsent = enumerated([f"{envelope.message} to {envelope.to}" for envelope in action.unsent])
+        return f"{text} but crashes before sending {unsent}"
+    return f"{text}, crashing in mid-step" if action.crashed else text
+
+
+def _spell_event(action: Action) -> str:
+    """Return what happens in a step, without the node's reaction."""
+    node, envelope = action.node, action.envelope
+    match action.kind:
+        case Kind.CHOICE:
+            return f"{node}"
+        case Kind.DELIVERY if envelope:
+            hung_up = ", which no longer waits" if envelope.call is Call.FORGOTTEN else ""
+            return f"{node} receives {envelope.message} from {envelope.sender}{hung_up}"
+        case Kind.TIMEOUT:
+            return f"{node} times out{' too soon' if action.is_false else ''}"
+        case Kind.RESTART:
+            return f"{node} restarts"
+        case Kind.CRASH:
+            return f"{node} crashes"
+        case Kind.SUSPICION:
+            return f"{node}{' wrongly' if action.is_false else ''} suspects {action.about}"
+        case Kind.LOSS if envelope:
+            return f"the network loses {_spell_envelope(envelope)}"
+        case Kind.DROP if envelope:
+            return f"{_spell_envelope(envelope)} arrives while {envelope.to} is down"
+        case Kind.DUPLICATION if envelope:
+            return f"the network duplicates {_spell_envelope(envelope)}"
+        case Kind.PARTITION:
+            return "partition: " + " | ".join(" ".join(side) for side in action.sides)
+        case Kind.HEAL:
+            return "the partition heals"
+    return action.label or action.kind.value
+
+
+def _spell_envelope(envelope: Envelope) -> str:
+    return f"{envelope.message} from {envelope.sender} to {envelope.to}"
+
+
+# Following.
+
+
+@frozen
+class Run:
+    """A run that follows the first steps of a schedule, or all of them."""
+
+    path: Path
+    is_exact: bool = True
+    """False if a node reacted to an event otherwise than the schedule says."""
+
+
+@frozen
+class Replay:
+    """The result of following a schedule."""
+
+    violation: Trace | None = None
+    """A run that follows the schedule, or a prefix of it, and breaks a promise."""
+    is_conclusive: bool = True
+    """Whether the schedule could be judged as it is written; otherwise the promise must be checked again."""
+    followed: int = 0
+    """The number of steps that could be followed, if there is no violation."""
+
+
+def replay_schedule(check: Check, schedule: Sequence[str], loop: int | None) -> Replay:
+    """Follow a schedule, and judge it by the one property of a check and by the implicit promises."""
+    prop = check.properties[0]
+    safety = [one for one in check.with_implicit_promises().properties if one.kind in _SAFETY]
+    followed, whole = 0, []
+    for run in follow(check.system, schedule):
+        for one in safety:
+            if _ends_in_violation(one, run.path):
+                return Replay(_trace(check, one, run, None))
+        followed = len(run.path) - 1
+        if followed == len(schedule):
+            whole.append(run)
+    is_conclusive = any(run.is_exact for run in whole)
+    if prop.kind in _SAFETY:
+        return Replay(None, is_conclusive, followed)
+    if prop.kind is not PropertyKind.POSSIBLE and (loop is None or 0 <= loop <= len(schedule)):
+        for run in whole[:MAX_REPLAYS]:
+            with suppress(ReplayError):  # this run keeps the promise
+                return Replay(_trace(check, prop, run, loop))
+    # The steps of a lasso may all be possible although it no longer closes, or is no longer fair.
+    is_about_the_end = prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
+    return Replay(None, is_conclusive and is_about_the_end and len(whole) <= MAX_REPLAYS, followed)
+
+
+def _ends_in_violation(prop: Property, path: Path) -> bool:
+    last = path[-1]
+    if prop.kind is not PropertyKind.EVERY_STEP:
+        return prop.is_premise_met(last.state) and prop.judge(last.state) is not None
+    if len(path) == 1:
+        return prop.judge_start(last.state) is not None
+    step = path[-2].state, last.action, last.state
+    return prop.is_premise_met(*step) and prop.judge(*step) is not None
+
+
+def _trace(check: Check, prop: Property, run: Run, loop: int | None) -> Trace:
+    steps = [(visit.action, visit.state) for visit in run.path]
+    return replayed(check.system, prop, steps, loop=loop, is_shortest=False)
+
+
+def follow(system: Any, schedule: Sequence[str]) -> Iterator[Run]:
+    """Yield the runs that follow each prefix of a schedule, shortest first.
+
+    Of the runs of one length that reach the same state, only one is continued. Where a step is not possible as it
+    is spelled, the same delivery, timeout, suspicion or restart counts, however the node reacts.
+    """
+    runs = [Run((Visit(None, state),)) for state in system.initial()]
+    yield from runs
+    for text in schedule:
+        distinct = {(run.path[-1].state, run.is_exact): run for run in reversed(runs)}
+        runs = [longer for run in reversed(distinct.values()) for longer in _extend(system, run, text)]
+        yield from runs
+
+
+def _extend(system: Any, run: Run, text: str) -> list[Run]:
+    steps = [Visit(action, state) for action, state in system.steps(run.path[-1].state)]
+    same = [step for step in steps if text in (spell(step.action), str(step.action))]
+    if same:
+        return [Run((*run.path, step), run.is_exact) for step in same]
+    return [Run((*run.path, step), is_exact=False) for step in steps if _is_same_event(step.action, text)]
+
+
+def _is_same_event(action: Any, text: str) -> bool:
+    if not isinstance(action, Action) or action.kind is Kind.CHOICE or action.crashed:
+        return False
+    event = _spell_event(action)
+    return text == event or text.startswith(f"{event}: ")
+
+
+# Names that a model does not have.
+
+_STEP_PATTERNS = [
+    r"the partition heals",
+    r"partition: .*",
+    r"the network (?:loses|duplicates) (?P<message>.*) from (?P<node>.+?) to (?P<other>.+)",
+    r"(?P<message>.*) from (?P<node>.+?) to .+ arrives while (?P<other>.+) is down",
+    r"(?P<node>[^:]+?) receives (?P<message>.*?) from (?P<other>[^:,]+)(?:, which no longer waits)?: .*",
+    r"(?P<node>[^:]+?)(?: wrongly)? suspects (?P<other>[^:]+): .*",
+    r"(?P<node>[^:]+?) (?:times out(?: too soon)?: .*|restarts(?:[:,] .*| \(.*)?|crashes)",
+    r"(?P<node>.+?): (?P<choice>.*)",
+]
+_AFTER_LABEL = r"(?: \(.*|, crashing in mid-step| but crashes before sending .*)?"
+
+
+def unknown_name(system: Any, text: str) -> str:
+    """Return what a step names that the model does not have, as a sentence; empty if nothing is known to be missing."""
+    if isinstance(system, Shared):
+        names = {spaced(act.name) for act in acts(system)}
+        return _missing("action", text.partition("(")[0], names)
+    if not isinstance(system, System):
+        return ""  # a plain transition system does not declare its actions
+    # A message may be worded like a part of a step, so one reading without unknown names is enough.
+    readings = [found for pattern in _STEP_PATTERNS if (found := re.fullmatch(pattern, text, re.DOTALL))]
+    complaints = [_unknown_part(system, found.groupdict()) for found in readings]
+    if not complaints:
+        return "it is not a step of any kind."
+    return complaints[0] if all(complaints) else ""
+
+
+def _unknown_part(system: System, parts: dict[str, str]) -> str:
+    for name in (parts.get("node"), parts.get("other")):
+        is_ambiguous = name is not None and "message" in parts and name.rpartition(" ")[2] in system.start
+        if name is not None and name not in system.start and not is_ambiguous:
+            return _missing("node", name, system.start)
+    if "message" in parts and (messages := _message_names(system)) is not None:
+        return _missing("message", parts["message"].partition(" ")[0], messages)
+    return _unknown_choice(system, parts["node"], parts["choice"]) if "choice" in parts else ""
+
+
+def _unknown_choice(system: System, node: str, text: str) -> str:
+    labels = _choice_labels(type(system.start[node]))
+    if labels is None or any(re.fullmatch(re.escape(one) + _AFTER_LABEL, text, re.DOTALL) for one in labels):
+        return ""
+    return _missing(f"choice of {node}", re.sub(f"{_AFTER_LABEL}$", "", text, count=1), labels)
+
+
+def _missing(what: str, name: str, known: Iterable[str]) -> str:
+    return "" if name in known else f"there is no {what} called '{name}'.{did_you_mean(name, known)}"
+
+
+def _message_names(system: System) -> set[str] | None:
+    """Return the first words of all messages; None if a message class has a spelling of its own."""
+    kinds = list(message_types(system.node_classes))
+    modules = {base.__module__ for kind in system.node_classes for base in kind.__mro__}
+    for kind in kinds:  # the list grows
+        kinds += type.__subclasses__(kind)
+    kinds += [  # those that are sent but not handled
+        value
+        for module in modules
+        for value in vars(sys.modules.get(module, object)).values()
+        if isinstance(value, type) and issubclass(value, Message)
+    ]
+    if any(vars(Message)["__str__"] is not kind.__str__ for kind in kinds):
+        return None
+    return {hyphenated(kind.__name__) for kind in kinds}
+
+
+def _choice_labels(kind: type[Node]) -> set[str] | None:
+    """Return the labels that a node's choices can have; None if ``Step.named`` may compute one."""
+    if issubclass(kind, Server):
+        return None
+    labels = {handler.words for handler in handlers_for(kind, Occasion.CHOICE)}
+    for name in {base.__module__ for base in kind.__mro__} - {base.__module__ for base in Node.__mro__}:
+        try:
+            tree = ast.parse(inspect.getsource(sys.modules[name]))
+        except (KeyError, OSError, TypeError, SyntaxError):
+            return None
+        for call in ast.walk(tree):
+            if isinstance(call, ast.Call) and getattr(call.func, "attr", "") == "named":
+                if len(call.args) != 1 or not isinstance(call.args[0], ast.Constant):
+                    return None
+                labels.add(str(call.args[0].value))
+    return labels
