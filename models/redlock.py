@@ -1,17 +1,19 @@
 """Redlock: a lock kept by several servers that know nothing of each other; whoever has a majority of them has it.
 
-A client asks every server to set the lock's key to the client's own value if there is none. With the keys of a majority
-it has the lock; otherwise it deletes its keys and gives up. A key runs out after a while, so that a client that crashes
-does not keep the lock for ever.
+A client notes the time, and asks every server to set the lock's key to the client's own value if there is none. A key
+runs out after a while, so that a client that crashes does not keep the lock for ever. The client has the lock if it
+gets the keys of a majority before that much time has elapsed, and only for the rest of it: the validity time. Otherwise
+it deletes its keys and gives up.
 
 Sanfilippo, "Distributed locks with Redis" (redis.io, 2014), section "The Redlock algorithm"; Kleppmann, "How to do
 distributed locking" (2016), and Sanfilippo's answer, "Is Redlock safe?" (2016).
 
-There is no time here. A key's running out is a timeout of its server. *Late* timeouts, as here, are what Redlock
-assumes: clocks run at about the same rate and nobody pauses for long, so that a key runs out only when nothing else can
-happen. With *early* ones (--timeouts early) a client may pause for longer than its key lives. A clock that jumps
-ahead (--variant clock-jump) makes one server's key run out at any moment, once. As Redis is set up by default, a server
-keeps its key in memory: after a crash and a restart (--crashes 1:server --restarts 1) it is gone.
+A key's running out is a timeout of its server. *Late* timeouts, as here, are what Redlock assumes: clocks run at about
+the same rate, so a client's validity time, which starts before any of its keys is set, also ends before any runs out.
+Messages may take any time. With *early* timeouts (--timeouts early) a client may pause for longer than its key lives,
+and ``everyway timing redlock`` compares the two durations. A clock that jumps ahead (--variant clock-jump) makes one
+server's key run out at any moment, once. As Redis is set up by default, a server keeps its key in memory: after a crash
+and a restart (--crashes 1:server --restarts 1) it is gone.
 """
 
 from __future__ import annotations
@@ -79,7 +81,7 @@ class Server(Node):
         """Return whether a client may delete the key: not another's."""
         return self.key == client
 
-    @timeout(awaiting="key")
+    @timeout(awaiting="key", since="key")
     def let_key_run_out(self) -> Steps:
         if self.key is not None:
             return self.become(key=None).because(f"{self.key}'s key")
@@ -96,11 +98,12 @@ class Phase(Enum):
     HOLDING = "holding"
     DONE = "done"
     GAVE_UP = "gave up"
+    TOO_LATE = "too late"
 
     @property
     def is_over(self) -> bool:
         """Whether a client in this phase does nothing more."""
-        return self in (Phase.DONE, Phase.GAVE_UP)
+        return self in (Phase.DONE, Phase.GAVE_UP, Phase.TOO_LATE)
 
 
 @frozen
@@ -112,22 +115,37 @@ class Client(Node):
     phase: Phase = volatile(Phase.IDLE)
     granted: frozenset[NodeId] = volatile(frozenset())
     denied: frozenset[NodeId] = volatile(frozenset())
+    is_late: bool = volatile(False)
+    """Whether the validity time has elapsed while it was asking."""
 
     @choice
     def ask_for_lock(self) -> Steps:
         if self.phase is Phase.IDLE:
             return self.become(phase=Phase.ASKING).send(self.servers, Acquire())
 
+    @choice
+    def let_validity_elapse(self) -> Steps:
+        """The answers take longer than the validity time.
+
+        As this is a choice, it precedes every late timeout of a key, also across a partition.
+        """
+        if self.phase is Phase.ASKING and not self.is_late:
+            return self.become(is_late=True).named("validity time elapses")
+
     @on(Granted)
     def count_granted(self, _: Granted, server: NodeId) -> Steps:
         if self.phase is not Phase.ASKING:
             return None
         granted = self.granted | {server}
-        if len(granted) >= self.quorum:
-            return self.become(phase=Phase.HOLDING, granted=frozenset(), denied=frozenset()).named(
-                "take lock"
-            )
-        return self.become(granted=granted)
+        if len(granted) < self.quorum:
+            return self.become(granted=granted)
+        if not self.is_in_time():
+            return self.leave(Phase.TOO_LATE).named("give up").because("the validity time has elapsed")
+        return self.enter(Phase.HOLDING).named("take lock")
+
+    def is_in_time(self) -> bool:
+        """Return whether less time has elapsed than a key lives, so that every key that was granted is still set."""
+        return not self.is_late
 
     @on(Denied)
     def count_denied(self, _: Denied, server: NodeId) -> Steps:
@@ -138,26 +156,42 @@ class Client(Node):
             return self.leave(Phase.GAVE_UP).named("give up")
         return self.become(denied=denied)
 
-    @timeout(awaiting="silent")
+    @timeout(awaiting="silent", since="is_active")
     def stop_waiting(self) -> Steps:
+        """The deadline at the end of the validity time, counted from the request: give up, or stop holding."""
         if self.phase is Phase.ASKING:
             return self.leave(Phase.GAVE_UP).named("give up")
+        if self.phase is Phase.HOLDING:
+            return self.leave(Phase.DONE).named("stop holding").because("the validity time has elapsed")
 
     @property
     def silent(self) -> frozenset[NodeId]:
-        """The servers that have not answered."""
-        return self.servers - self.granted - self.denied
+        """The servers whose answers it waits for."""
+        return self.servers - self.granted - self.denied if self.phase is Phase.ASKING else frozenset()
+
+    @property
+    def is_active(self) -> bool:
+        """Whether it asks for the lock or holds it."""
+        return self.phase in (Phase.ASKING, Phase.HOLDING)
 
     @choice
     def release(self) -> Steps:
-        """Leave the critical section."""
+        """Leave the critical section, within the validity time."""
         if self.phase is Phase.HOLDING:
             return self.leave(Phase.DONE)
 
+    @restart
+    def stay_out(self) -> Steps:
+        """Do not ask again: each attempt has a random value of its own, so a second one is another client here."""
+        return self.enter(Phase.GAVE_UP)
+
+    def enter(self, phase: Phase) -> Step:
+        """Return the step to a phase in which answers do not count."""
+        return self.become(phase=phase, granted=frozenset(), denied=frozenset(), is_late=False)
+
     def leave(self, phase: Phase) -> Step:
         """Delete the own keys at all servers: a grant may still be on its way."""
-        left = self.become(phase=phase, granted=frozenset(), denied=frozenset())
-        return left.send(self.servers, Release())
+        return self.enter(phase).send(self.servers, Release())
 
     def __str__(self) -> str:
         return self.phase.name.replace("_", " ")
@@ -210,11 +244,13 @@ class Redlock(Protocol):
         "HOLDING": "near",
         "DONE": "good",
         "GAVE UP": "stop",
+        "TOO LATE": "stop",
     }
     server_class: ClassVar[type[Server]] = Server
     client_class: ClassVar[type[Client]] = Client
-    # No message takes longer than a key lives, clocks are right, and whoever crashed stays silent for as long.
-    assumes = (assume("mutual exclusion", restarts=0, partitions=0, premature=0),)
+    # Clocks are right, nobody pauses, and a server that crashed stays down for as long as a key lives.
+    assumes = (assume("mutual exclusion", restarts=0, premature=0),)
+    may_be_unused = ("stop_waiting", "timeouts")
 
     servers: int = parameter(3, help="how many servers keep the lock", at_least=1)
     clients: int = parameter(2, help="how many clients try to get the lock, each once", at_least=1)
@@ -286,7 +322,7 @@ class Persistent(Redlock):
     """Every server writes its key to disk before it answers (appendfsync always): crashes do no harm any more."""
 
     variant = "persistent"
-    assumes = (assume("mutual exclusion", partitions=0, premature=0),)
+    assumes = (assume("mutual exclusion", premature=0),)
     server_class = PersistentServer
 
 
@@ -317,7 +353,7 @@ class DelayedRestart(Redlock):
     """A server that restarts stays silent for as long as a key lives: crashes do no harm, if clocks are right."""
 
     variant = "delayed-restart"
-    assumes = (assume("mutual exclusion", partitions=0, premature=0),)
+    assumes = (assume("mutual exclusion", premature=0),)
     server_class = ShyServer
 
 
@@ -351,3 +387,17 @@ class DeleteAny(Redlock):
 
     servers: int = parameter(1, help="how many servers keep the lock", at_least=1)
     clients: int = parameter(3, help="how many clients try to get the lock, each once", at_least=1)
+
+
+class CarefreeClient(Client):
+    """Does not look at its clock when it has a majority."""
+
+    def is_in_time(self) -> bool:
+        return True
+
+
+class NoElapsedCheck(Redlock):
+    """Wrong: a client takes the lock however long the answers took; it counts keys that have run out meanwhile."""
+
+    variant = "no-elapsed-check"
+    client_class = CarefreeClient

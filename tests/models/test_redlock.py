@@ -2,7 +2,7 @@
 
 import pytest
 
-from everyway import Faults, Outcome, Timeouts, at_most, check
+from everyway import Faults, Outcome, Timeouts, Timing, at_most, check
 from everyway.models.redlock import Redlock, mutual_exclusion, nobody_gets_it, the_lock_is_free
 
 VARIANTS = Redlock.variants()
@@ -21,7 +21,30 @@ def length(model, prop=mutual_exclusion, timeouts=None, **faults):
 def test_with_right_clocks_and_no_crashes_one_client_at_most_has_the_lock():
     report = check(Redlock(), symmetry=False)
     assert report.outcome is Outcome.HOLDS
-    assert report.statistics.states == 33_552
+    assert report.statistics.states == 98_339
+
+
+@pytest.mark.parametrize("servers", [1, pytest.param(3, marks=pytest.mark.slow)])
+def test_a_grant_that_outlasts_the_validity_time_is_not_counted(servers):
+    assert length(Redlock(servers=servers), partitions=1) is None
+    assert length(VARIANTS["no-elapsed-check"](servers=servers), partitions=1) == {1: 11, 3: 15}[servers]
+
+
+@pytest.mark.parametrize("kind", [Redlock, VARIANTS["persistent"], VARIANTS["delayed-restart"]])
+def test_mutual_exclusion_is_promised_under_partitions(kind):
+    assert all(one.allows("mutual exclusion", Faults(partitions=3)) for one in kind.assumes)
+
+
+@pytest.mark.parametrize(("lifetime", "outcome"), [("10ms", Outcome.HOLDS), ("8ms", Outcome.VIOLATED)])
+def test_the_lock_is_safe_if_keys_outlive_the_validity_time(lifetime, outcome):
+    timing = Timing("1..2ms", timeouts={"client": "10ms", "server": lifetime})
+    report = check(Redlock(servers=1), [mutual_exclusion], timing=timing, stop_when_decided=True)
+    assert report.outcome is outcome
+
+
+@pytest.mark.parametrize("variant", ["persistent", "delayed-restart"])
+def test_a_client_that_restarts_does_not_count_the_grants_of_its_first_attempt(variant):
+    assert length(VARIANTS[variant](servers=1), crashes=2, restarts=2) is None
 
 
 @pytest.mark.slow
