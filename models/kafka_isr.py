@@ -30,7 +30,6 @@ from everyway.language import (
     Step,
     Steps,
     World,
-    assume,
     choice,
     durable,
     on,
@@ -99,11 +98,13 @@ class Fetch(Message):
 
 @frozen
 class Records(Message):
-    """The leader: these records, and the high watermark."""
+    """The leader: these records, the high watermark, and the offset of the first record."""
 
     epoch: int
     records: Log
     watermark: int
+    offset: int | None = None
+    """None stands for wherever the follower's log ends."""
 
     def __str__(self) -> str:
         return f"{len(self.records) or 'no'} records, {self.watermark} safe"
@@ -243,12 +244,10 @@ class Broker(Node):
         watermark = self.reached(isr, ends)
         records = self.log[fetch.offset :]
         noted = self.become(ends=ends, isr=isr, watermark=watermark)
-        if records or watermark > fetch.watermark:
-            noted = noted.send(follower, Records(self.epoch, records, watermark))
-        elif (ends, isr, watermark) == (self.ends, self.isr, self.watermark) and not returns:
+        has_news = bool(records) or watermark > fetch.watermark
+        if not has_news and not returns and noted.state == self:
             return LATER
-        else:
-            noted = noted.send(follower, Records(self.epoch, (), watermark))
+        noted = noted.send(follower, Records(self.epoch, records, watermark, fetch.offset))
         return noted.send(self.controller, Expand(self.epoch, follower)) if returns else noted
 
     counts_pending: ClassVar[bool] = True
@@ -256,7 +255,9 @@ class Broker(Node):
 
     @on(Records)
     def take(self, records: Records) -> Steps:
-        if records.epoch == self.epoch and not self.leads and self.is_fetching:
+        """Append records that continue the log; a repeated answer to an earlier fetch does not."""
+        continues = records.offset in (None, len(self.log))
+        if records.epoch == self.epoch and not self.leads and self.is_fetching and continues:
             log = (*self.log, *records.records)
             return self.become(log=log, watermark=min(len(log), records.watermark), is_fetching=False)
 
@@ -336,7 +337,7 @@ class KafkaIsr(Protocol):
     broker_class: ClassVar[type[Broker]] = Broker
     controller_class: ClassVar[type[Controller]] = Controller
     observer_class: ClassVar[type[Acknowledged]] = Acknowledged
-    assumes = (assume(duplicates=0),)  # brokers talk over TCP
+    may_be_unused = (Register, Expand, LeaderAndIsr, AskEnd, End)
 
     brokers: int = parameter(2, help="how many brokers there are", at_least=1)
     records: int = parameter(2, help="how many records a log has at most", at_least=1)

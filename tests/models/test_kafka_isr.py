@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from everyway.language import at_most
+from everyway.language import System, at_most
 from everyway.models import kafka_isr
 from everyway.models.kafka_isr import KafkaIsr
 from everyway.testing import assert_holds, assert_violated
@@ -40,3 +40,14 @@ def test_a_variant_loses_an_acknowledged_record(variant, length, faults):
 @pytest.mark.parametrize("variant", ["high-watermark-truncation", "unclean-election", "pending-not-counted"])
 def test_with_one_crash_and_no_restart_it_does_not_show(variant):
     assert_holds(KafkaIsr.variants()[variant](), LOST, crashes=at_most(1, "broker"))
+
+
+@pytest.mark.parametrize("faults", [{"duplicates": 2}, {"duplicates": 1, "suspicions": 1}], ids=str)
+def test_repeated_messages_do_no_harm(faults):
+    assert_holds(KafkaIsr(), [LOST, kafka_isr.logs_agree], **faults)
+
+
+def test_records_are_appended_only_at_their_offset():
+    follower = System(KafkaIsr()).start["B2"].become(log=(1,), is_fetching=True).state
+    assert follower.take(kafka_isr.Records(1, (1,), watermark=0, offset=0)) is None
+    assert follower.take(kafka_isr.Records(1, (1,), watermark=0, offset=1)).state.log == (1, 1)
