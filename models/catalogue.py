@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from everyway.language.errors import UsageError, did_you_mean
+from everyway.language.spelling import match_case
 
 PLACES: Mapping[str, str] = {
     "2pc": "everyway.models.two_phase_commit:TwoPhaseCommit",
@@ -56,10 +57,11 @@ SUMMARIES = Path(__file__).with_name("summaries.txt")
 
 
 def model(name: str) -> type[Any]:
-    """Return the model of this name.
+    """Return the model of this name, in any letter case.
 
     Raises ``UsageError`` for an unknown name, naming the nearest.
     """
+    name = match_case(name, PLACES)
     if name not in PLACES:
         raise UsageError(
             f"unknown model '{name}'.{did_you_mean(name, PLACES)} `everyway list` shows all {len(PLACES)}."

@@ -1,8 +1,13 @@
 """The list of the library's models."""
 
 from everyway.cli.description import summaries
-from everyway.models.catalogue import SUMMARIES
+from everyway.models.catalogue import SUMMARIES, model
 
 
 def test_the_summaries_are_those_of_the_models():
     assert SUMMARIES.read_text(encoding="utf-8") == summaries(), "run: python docs/generate.py summaries"
+
+
+def test_names_ignore_letter_case():
+    assert model("2PC") is model("2pc")
+    assert model("Kafka-ISR").name == "kafka-isr"
