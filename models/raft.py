@@ -276,6 +276,7 @@ class Raft(Protocol):
     tones: ClassVar[dict[str, str]] = {"FOLLOWER": "idle", "CANDIDATE": "wait", "LEADER": "good"}
     server_class: ClassVar[type[Server]] = Server
     assumes = (assume("can elect", "can commit", "everybody can catch up", crashes=1),)  # a majority stays up
+    may_be_unused = ("repeat", "send_empty_heartbeat")
 
     servers: int = parameter(3, help="how many servers there are", at_least=1)
     terms: int = parameter(2, help="in how many terms elections are held", at_least=1)
@@ -299,8 +300,8 @@ class Raft(Protocol):
 
     @property
     def candidates(self) -> list[NodeId]:
-        """The servers that may stand for election."""
-        return self.names[: max(self.servers - self.bystanders, 0)]
+        """The servers that may stand for election: at least one, however many bystanders are asked for."""
+        return self.names[: max(self.servers - self.bystanders, 1)]
 
     def server(self, name: NodeId) -> Server:
         """Return a server at the start."""
@@ -322,15 +323,26 @@ class Raft(Protocol):
         return [others] if self.turns else [self.candidates, others]
 
     def state_constraint(self, world: World) -> bool:
-        """A term is left for somebody whose log is good enough, or the last term's leader can repeat what was lost."""
-        if all(server.term < self.terms for server in world.nodes(Server)):
-            live = world.live(Server)
-            newest = max((server.last for server in live), default=None)
-            return any(self.terms in one.candidacies and one.last == newest for one in live)
+        """A term is left for somebody whose log is good enough, or the last term's leader can repeat what was lost.
+
+        Elsewhere only the bounds and reductions (``terms``, ``heartbeats``, ``bystanders``, ``turns``, no ``refusals``)
+        may keep the servers from recovering, which says nothing about Raft.
+        """
+        if any(server.term == self.terms for server in world.nodes(Server)):
+            return any(one.term == self.terms and self.can_replicate(one, world) for one in leaders(world))
+        live = world.live(Server)
+        newest = max((server.last for server in live), default=None)
+        # A leader does not stand for election, and without refusals it may never learn that its term is over.
         return any(
-            leader.term == self.terms and (world.network is Network.SET or leader.beats < self.heartbeats)
-            for leader in leaders(world)
+            one.state is not State.LEADER or self.can_replicate(one, world)
+            for one in live
+            if self.terms in one.candidacies and one.last == newest
         )
+
+    def can_replicate(self, leader: Server, world: World) -> bool:
+        """Return whether every live server is still in the leader's term or before it, and can be sent its log."""
+        can_resend = world.network is Network.SET or leader.beats < self.heartbeats
+        return can_resend and all(server.term <= leader.term for server in world.live(Server))
 
     def promises(self) -> Iterable[Property]:
         safety = [

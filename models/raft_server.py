@@ -5,7 +5,7 @@ figure 2. An election timeout may fire at any moment. Nobody looks into a client
 it; each is another one, so that none can be lost or replaced unseen.
 
 Answers that tell nothing new are not sent: a no to a candidate of the own term, and that logs agree up to 0. That its
-term is over a server can also hear from the new term's candidate, whose requests the network does not forget; with
+term is over a server hears from the new term's candidate, unless that one crashes before it has asked everybody; with
 ``refusals`` it is told in an answer as well, as in figure 2, which makes many more states and no other verdicts.
 """
 

@@ -8,6 +8,10 @@ import pytest
 from everyway import Faults, Outcome, at_most, check
 from everyway.models.raft import (
     Raft,
+    a_leader_is_elected,
+    can_commit,
+    can_elect,
+    everybody_can_catch_up,
 )
 
 
@@ -32,3 +36,29 @@ def test_figure_3_holds(terms, entries, states):
 def test_a_server_alone_leads_and_commits():
     report = check(Raft(servers=1), faults=Faults(crashes=at_most(1, "server"), restarts=1))
     assert report.outcome is Outcome.HOLDS
+
+
+# Reductions and bounds.
+
+RECOVERY = [a_leader_is_elected, can_elect, can_commit, everybody_can_catch_up]
+
+
+@pytest.mark.slow
+def test_a_leader_that_never_hears_of_a_newer_term_is_no_violation():
+    assert length(Raft(terms=3, bystanders=1, turns=True), everybody_can_catch_up, Faults(crashes=1)) is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("bystanders", "turns", "terms", "entries"),
+    [(0, True, 4, 0), (1, False, 3, 0), (1, True, 3, 0), (2, False, 2, 1), (3, False, 1, 1)],
+)
+def test_no_reduction_keeps_the_servers_from_recovering(bystanders, turns, terms, entries):
+    model = Raft(terms=terms, entries=entries, bystanders=bystanders, turns=turns)
+    assert check(model, RECOVERY, faults=Faults(crashes=1)).outcome is Outcome.HOLDS
+
+
+@pytest.mark.parametrize("network", ["bag", "fifo"])
+def test_a_leader_without_heartbeats_left_is_no_violation(network):
+    model = Raft(servers=2, bystanders=1)
+    assert check(model, RECOVERY, faults=Faults(losses=1), network=network).outcome is Outcome.HOLDS
