@@ -41,6 +41,7 @@ from everyway.language import (
 from everyway.models.two_phase_commit import (
     Coordinator,
     ForgetfulParticipant,
+    Inquire,
     Participant,
     Phase,
     Prepare,
@@ -208,6 +209,7 @@ class Acid(Protocol):
     }
     server_class: ClassVar[type[Server]] = Server
     assumes = (assume("reads end", losses=0, crashes=0, partitions=0),)
+    may_be_unused = (Inquire, "answer")
 
     servers: int = parameter(2, help="how many servers keep an item each", at_least=1)
     readers: int = parameter(1, help="how many transactions read all items", at_least=0)

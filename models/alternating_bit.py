@@ -168,6 +168,7 @@ class AlternatingBit(Protocol):
     }
     sender_class: ClassVar[type[Sender]] = Sender
     receiver_class: ClassVar[type[Receiver]] = Receiver
+    may_be_unused = ("timeouts",)
 
     items: int = parameter(3, help="how many items are sent", at_least=1)
 

@@ -55,6 +55,7 @@ from everyway.language import (
     Step,
     Steps,
     World,
+    assume,
     choice,
     durable,
     on,
@@ -63,6 +64,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
+from everyway.language.assumption import Assumption
 
 
 @frozen(order=True)
@@ -654,6 +656,9 @@ class SessionStore(Protocol):
 
     name: ClassVar[str] = "session-store"
     client_class: ClassVar[type[Client]] = Client
+    # A read waits for the version that its session has met, which only a crashed replica may have.
+    assumes: ClassVar[tuple[Assumption, ...]] = (assume("every read is answered", crashes=0),)
+    may_be_unused = ("timeouts",)
 
     replicas: int = parameter(2, help="how many replicas there are", at_least=1)
     writes: int = parameter(1, help="how often the first session writes", at_least=0)
@@ -716,6 +721,7 @@ class Sticky(SessionStore):
     """Sessions carry nothing, but each stays with one replica."""
 
     variant = "sticky"
+    assumes = ()
     client_class = RoamingClient
 
     def client(self, replicas: tuple[NodeId, ...], writes: int) -> Client:

@@ -183,6 +183,7 @@ class Bully(Protocol):
     }
     process_class: ClassVar[type[Process]] = Process
     assumes = (assume(losses=0, restarts=0, partitions=0, premature=0, suspicions=0),)
+    may_be_unused = ("timeouts",)
 
     processes: int = parameter(3, help="how many processes there are", at_least=1)
     elections: int = parameter(2, help="how many elections each process holds", at_least=1, more="helps")

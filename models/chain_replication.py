@@ -429,6 +429,7 @@ class ChainReplication(Protocol):
         assume(losses=0, restarts=0, partitions=0, suspicions=0),
         assume("available", crashes=1),  # the second may be the master, which does not fail
     )
+    may_be_unused = (Configuration,)
 
     servers: int = parameter(3, help="how many servers are in the chain", at_least=1)
     writers: int = parameter(1, help="how many clients write, each a value of its own", at_least=0)

@@ -110,9 +110,14 @@ class Client(Node):
 
     @timeout(awaiting="asked")
     def stop_waiting(self) -> Steps:
-        """Look elsewhere: the server may be down, or have been, or the call or its answer is lost."""
+        """Look elsewhere: the server may be down, or a message lost. If all are suspected, call all of them again."""
         if self.asked:
             return self.look_elsewhere(self.asked)
+        if self.left:
+            function = min(self.left)
+            servers = {server for server, functions in self.offers if function in functions}
+            if servers <= self.suspected:
+                return self.send(servers, Request(function)).named("call all again")
 
     def __str__(self) -> str:
         return f"NEEDS {' '.join(map(str, sorted(self.left)))}" if self.left else "DONE"
@@ -172,7 +177,8 @@ class Cluster(Protocol):
 
     name: ClassVar[str] = "cluster"
     tones: ClassVar[dict[str, str]] = {"DONE": "good"}
-    assumes = (assume("every call is answered", partitions=0),)
+    assumes = (assume("every call is answered", partitions=0, crashes=2),)  # one of three servers stays up
+    may_be_unused = ("timeouts",)
 
     functions: int = parameter(2, help="how many functions the service has", at_least=1)
     copies: int = parameter(3, help="how many servers there are", at_least=1)
@@ -203,6 +209,7 @@ class Split(Cluster):
     """Each server offers one function: every part is needed, and any crash takes one away."""
 
     variant: ClassVar[str] = "split"
+    assumes = (assume("every call is answered", partitions=0, crashes=0),)
 
     functions: int = parameter(2, help="how many functions the service has", at_least=1)
     copies: int = parameter(1, help="how many servers offer each function", at_least=1)
@@ -221,6 +228,7 @@ class Hybrid(Split):
     """Each function has servers of its own, of which one is enough: it stands a crash less than it has copies."""
 
     variant: ClassVar[str] = "hybrid"
+    assumes = (assume("replication masks crashes", "every call is answered", partitions=0, crashes=1),)
 
     functions: int = parameter(2, help="how many functions the service has", at_least=1)
     copies: int = parameter(2, help="how many servers offer each function", at_least=1)
@@ -520,9 +528,11 @@ def rank(job: str) -> tuple[bool, str]:
 
 
 def core_is_served(world: World) -> bool | str:
-    """Every job of the core is being served, or there are fewer workers up than such jobs."""
+    """Every job of the core is being served, unless the gateway is down or fewer workers are up than it has jobs."""
     workers = world.live(Worker)
     (gateway,) = world.nodes(Gateway)
+    if not world.is_up(gateway):
+        return True
     jobs = {*gateway.waiting, *gateway.refused, *(job for job, _ in gateway.placed)}
     core = {job for job in jobs if is_core(job)}
     left = sorted(core - {worker.job for worker in workers})
@@ -530,7 +540,7 @@ def core_is_served(world: World) -> bool | str:
 
 
 core_available: Property = eventually_always(core_is_served, name="core available")
-"""Whichever workers are down: as long as enough are left for the core, all of it is served, at last and for good."""
+"""As long as the gateway and enough workers are up, all jobs of the core are served, at last and for good."""
 
 
 @possible
@@ -552,6 +562,7 @@ class LoadShedding(Protocol):
     tones: ClassVar[dict[str, str]] = {"FREE": "idle", "SERVES": "good"}
     gateway_class: ClassVar[type[Gateway]] = Gateway
     assumes = (assume(losses=0, partitions=0, suspicions=0),)
+    may_be_unused = (Free,)
 
     workers: int = parameter(2, help="how many workers there are, each for one job", at_least=1)
     core: int = parameter(1, help="how many jobs are of the core", at_least=1)

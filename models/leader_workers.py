@@ -334,6 +334,7 @@ class LeaderWorkers(Protocol):
         assume(losses=0, partitions=0),
         assume("at least once", "exactly once", crashes=0, suspicions=0),
     )
+    may_be_unused = (Back,)
 
     tasks: int = parameter(2, help="how many tasks there are", at_least=1)
     workers: int = parameter(2, help="how many workers there are", at_least=1)

@@ -319,6 +319,7 @@ class Outbox(Protocol):
     producer_class: ClassVar[type[Producer]] = Producer
     broker_class: ClassVar[type[Broker]] = Broker
     consumer_class: ClassVar[type[Consumer]] = Consumer
+    may_be_unused = ("timeouts",)
 
     orders: int = parameter(2, help="how many orders come in", at_least=1)
     relays: int = parameter(1, help="how many relays read the table of messages", at_least=1)

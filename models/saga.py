@@ -224,6 +224,7 @@ class Saga(Protocol):
     }
     orchestrator_class: ClassVar[type[Orchestrator]] = Orchestrator
     service_class: ClassVar[type[Service]] = Service
+    may_be_unused = ("timeouts",)
 
     steps: int = parameter(3, help="how many steps there are, each at a service of its own", at_least=1)
 

@@ -303,6 +303,7 @@ class SplitBrain(Protocol):
     }
     member_class: ClassVar[type[Member]] = Member
     wiring_class: ClassVar[type[Wiring]] = Wiring
+    may_be_unused = (Back,)
 
     members: int = parameter(3, help="how many equal nodes there are", at_least=2, no_more_than=9)
     cuts: int = parameter(1, help="how often the network falls into pieces", at_least=0)
@@ -645,7 +646,8 @@ class Election(Protocol):
     """Equal nodes stand for election whenever they like: at most one wins, and it may take for ever until one does.
 
     If the leader goes down, the others elect another. That rests on messages that arrive and on suspicions that are
-    right: with ``--suspicions 1`` two may lead, and with ``--losses 1`` a candidate may wait for ever.
+    right: with ``--suspicions 1`` two may lead, and with ``--losses 1`` a candidate may wait for ever. Candidacies have
+    no numbers, so a repeated answer counts for the next one, and a candidate may withdraw although it has a vote.
     """
 
     name: ClassVar[str] = "election"
@@ -658,7 +660,8 @@ class Election(Protocol):
         "OUT": "stop",
     }
     voter_class: ClassVar[type[Voter]] = Voter
-    assumes = (assume(losses=0, partitions=0, suspicions=0),)
+    assumes = (assume(losses=0, partitions=0, suspicions=0), assume("election possible", duplicates=0))
+    may_be_unused = (Out,)
 
     voters: int = parameter(3, help="how many equal nodes there are", at_least=2, no_more_than=3)
 

@@ -351,7 +351,11 @@ class ThreePhaseCommit(Protocol):
         "ABORTED": "stop",
     }
     coordinator_class: ClassVar[type[Coordinator]] = Coordinator
-    assumes = (assume(losses=0, partitions=0, premature=0),)
+    assumes = (
+        assume(losses=0, partitions=0, premature=0),
+        assume("non-blocking", crashes=2),  # after a total failure, those who restart wait for the others
+    )
+    may_be_unused = (Inquire, StateRequest, StateReport, "learn_decision", "count_ack", "timeouts")
 
     participants: int = parameter(2, help="how many participants vote", at_least=1)
 

@@ -193,6 +193,7 @@ class TwoPhaseCommit(Protocol):
     coordinator_class: ClassVar[type[Coordinator]] = Coordinator
     participant_class: ClassVar[type[Participant]] = Participant
     assumes = (assume("non-blocking", crashes=0, partitions=0),)
+    may_be_unused = (Inquire, "timeouts")
 
     participants: int = parameter(2, help="how many participants vote", at_least=1)
 

@@ -38,6 +38,11 @@ def test_a_client_that_is_not_answered_in_time_calls_another_server():
     assert_holds(Cluster(), answered, timeouts="early")
 
 
+@pytest.mark.parametrize("faults", [{"losses": 3}, {"crashes": 2, "losses": 1}, {"suspicions": 3}], ids=str)
+def test_a_client_that_suspects_every_server_calls_them_again(faults):
+    assert_holds(Cluster(functions=1), cluster.every_call_is_answered, **faults)
+
+
 def test_what_servers_hold_survives_a_crash():
     report = assert_holds(VARIANTS["stateful"](), cluster.reads_are_fresh, crashes=1, restarts=1)
     assert report.statistics.states == 734
@@ -108,6 +113,10 @@ def test_base_core_available():
 def test_what_was_refused_is_served_once_a_worker_is_back():
     assert_holds(LoadShedding(), cluster.core_available, restarts=1, **workers(1))
     assert_holds(LoadShedding(workers=2, core=2, extra=0), cluster.core_available, restarts=1, **workers(1))
+
+
+def test_the_core_is_served_again_once_the_gateway_is_back():
+    assert_holds(LoadShedding(), cluster.core_available, crashes=1, restarts=1)
 
 
 def test_base_core_available_not_if_any_job_may_be_refused():
