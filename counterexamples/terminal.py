@@ -16,6 +16,7 @@ from attrs import define, field, frozen
 from rich.cells import cell_len
 from rich.text import Text
 
+from everyway.language.deprecation import accept_old_keywords, alias_attribute, deprecated
 from everyway.language.naming import enumerated
 from everyway.language.printable import printable
 
@@ -52,21 +53,21 @@ class Glyphs:
 
     lifeline: str
     dead: str
-    track: str
-    right_turn: str
-    left_turn: str
-    own_turn: str
-    dash: str
-    right: str
-    left: str
-    cross: str
-    lost: str
-    rule: str
-    wall: str
-    circle: str
-    good: str
-    ellipsis: str
-    is_ascii: bool
+    track: str = "│"
+    right_turn: str = "╰"
+    left_turn: str = "╯"
+    own_turn: str = "╮"
+    dash: str = "─"
+    right: str = "▶"
+    left: str = "◀"
+    cross: str = "✗"
+    lost: str = "╌"
+    rule: str = "═"
+    wall: str = "║"
+    circle: str = "●"
+    good: str = "✓"
+    ellipsis: str = "…"
+    is_ascii: bool = False
 
     def written(self, words: str) -> str:
         """Return words in characters that the terminal has, on one line, and none that commands it."""
@@ -102,8 +103,29 @@ class Glyphs:
         if not is_empty:
             yield line
 
+    @property
+    @deprecated("Glyphs.clock is deprecated: diagrams name timeouts in words.")
+    def clock(self) -> str:
+        """Deprecated."""
+        return "timeout " if self.is_ascii else "◷ "
 
-FINE = Glyphs("┃", "┊", "│", "╰", "╯", "╮", "─", "▶", "◀", "✗", "╌", "═", "║", "●", "✓", "…", is_ascii=False)
+    @property
+    @deprecated("Glyphs.again is deprecated: diagrams name restarts in words.")
+    def again(self) -> str:
+        """Deprecated."""
+        return "restart " if self.is_ascii else "↻ "
+
+    @property
+    @deprecated("Glyphs.arrow is deprecated: use written('→').")
+    def arrow(self) -> str:
+        """Deprecated."""
+        return self.written("→")
+
+
+accept_old_keywords(Glyphs, {"deed": "circle", "clock": None, "again": None, "arrow": None})
+alias_attribute(Glyphs, "deed", "circle")
+
+FINE = Glyphs("┃", "┊")
 PLAIN = Glyphs("|", ".", ":", "`", "'", ".", "-", ">", "<", "x", "~", "=", "#", "o", "ok", "~", is_ascii=True)
 _ASCII = str.maketrans(
     {

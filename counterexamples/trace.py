@@ -15,9 +15,21 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language.action import Kind
+from everyway.language.deprecation import Call, accept_old_keywords, deprecated, warn, with_old_arguments
 from everyway.language.protocol import Tone
 
-__all__ = ["Cause", "Change", "Fate", "Kind", "Lifeline", "Tone", "Trace", "TraceMessage", "TraceStep"]
+__all__ = [
+    "Cause",
+    "Change",
+    "Fate",
+    "Guilt",
+    "Kind",
+    "Lifeline",
+    "Tone",
+    "Trace",
+    "TraceMessage",
+    "TraceStep",
+]
 
 
 class Fate(Enum):
@@ -111,6 +123,44 @@ class TraceStep:
     story: str = ""
     """The step as a sentence without its full stop, e.g. "P1 receives pre-commit from C and gets ready"."""
 
+    @property
+    @deprecated("TraceStep.is_barrier is deprecated: use step.kind and step.action.is_late.")
+    def is_barrier(self) -> bool:
+        """Deprecated: whether the step is a late timeout, a partition or its end."""
+        return getattr(self.action, "is_late", False) or self.kind in (Kind.PARTITION, Kind.HEAL)
+
+
+class Guilt(str):
+    """The name of a node that broke the promise. Its attributes, and constructing one, are deprecated."""
+
+    _why = ""
+
+    def __new__(cls, node: str, why: str = "") -> Guilt:
+        """Deprecated: use the node's name, or a ``Cause``."""
+        warn("Guilt is deprecated: Trace.guilty holds the names of nodes, and Trace.blame the causes.")
+        return cls._of(node, why)
+
+    @classmethod
+    def _of(cls, node: str, why: str) -> Guilt:
+        guilt = str.__new__(cls, node)
+        guilt._why = why
+        return guilt
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return self._of, (str(self), self._why)
+
+    @property
+    @deprecated("Guilt.node is deprecated: the items of Trace.guilty are the names themselves.")
+    def node(self) -> str:
+        """Deprecated: the name itself."""
+        return str(self)
+
+    @property
+    @deprecated("Guilt.why is deprecated: use Trace.blame, or the node's state in Trace.states.")
+    def why(self) -> str:
+        """Deprecated: the node's last state, as text."""
+        return self._why
+
 
 @frozen
 class Cause:
@@ -168,9 +218,11 @@ class Trace:
         return self.sentence if self.is_violation else self.headline
 
     @builtins.property
-    def guilty(self) -> tuple[str, ...]:
-        """The nodes that broke the promise."""
-        return tuple(dict.fromkeys(node for _, node in sorted(self.rings) if node))
+    def guilty(self) -> tuple[Guilt, ...]:
+        """The names of the nodes that broke the promise."""
+        last = dict(self.initial) | {step.node: step.chip for step in self.steps if step.node and step.chip}
+        nodes = dict.fromkeys(node for _, node in sorted(self.rings) if node)
+        return tuple(Guilt._of(node, last.get(node, "")) for node in nodes)
 
     @builtins.property
     def rings(self) -> frozenset[tuple[int, str]]:
@@ -194,3 +246,14 @@ class Trace:
         if not self.shadow or (number and self.shadow[number] == self.shadow[number - 1]):
             return ""
         return self.shadow[number]
+
+
+def _guilty_as_blame(*args: Any, **kwargs: Any) -> Call:
+    if "guilty" in kwargs:
+        warn("Trace(guilty=...) is deprecated: use blame=.")
+        kwargs["blame"] = tuple(Cause(0, str(node)) for node in kwargs.pop("guilty"))
+    return args, kwargs
+
+
+accept_old_keywords(TraceStep, {"is_barrier": None}, is_barrier=False)
+Trace.__init__ = with_old_arguments(Trace.__init__, {"guilty": ()}, _guilty_as_blame)  # type: ignore[method-assign]

@@ -4,6 +4,7 @@ Write the protocol as frozen attrs classes with pure handlers, say what it promi
 interleaving, loss, duplication, crash, restart, partition and timeout up to stated bounds.
 """
 
+from everyway import deprecated as _deprecated
 from everyway.checking import Report, check, probability
 from everyway.climbing import climb, strength
 from everyway.comparing import compare
@@ -68,6 +69,8 @@ from everyway.language import (
     volatile,
 )
 from everyway.simulating import Simulation, simulate
+
+_deprecated.install([Report, Simulation])
 
 __version__ = "0.1.0"
 

@@ -35,6 +35,7 @@ from everyway.language.printable import printable
 from everyway.language.quantity import Count, parse_count
 
 from .cli.interruption import interruptible
+from .deprecated import OldReportAttributes, progress_callback
 
 if TYPE_CHECKING:
     from everyway.counterexamples.explanation import Explanation
@@ -46,7 +47,7 @@ if TYPE_CHECKING:
 
 
 @frozen
-class Report:
+class Report(OldReportAttributes):
     """The result of a check: a verdict for each property, and how much of the space they cover."""
 
     check: Check
@@ -226,6 +227,9 @@ def check(
     on_progress: ProgressCallback | None = None,
     checkpoints: Path | str | None = None,
     resumes: bool = False,
+    request: Mapping[str, Any] | None = None,
+    watcher: ProgressCallback | None = None,
+    threads: int | None = None,
     **options: Unpack[CheckOptions],
 ) -> Report:
     """Check a protocol under faults, a system, or any object with ``initial()`` and ``steps(state)``.
@@ -240,15 +244,21 @@ def check(
         on_progress: called several times a second.
         checkpoints: a folder in which the search is kept, every few minutes and when it is stopped.
         resumes: go on from the checkpoint in that folder.
+        request: stored with the checkpoint: how the check was asked for.
+        watcher: deprecated: use ``on_progress``.
+        threads: deprecated: has no effect.
         options: faults, bounds, and how to search; ``everyway.explorer.CheckOptions`` explains each.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
         UsageError: if the arguments make no sense together.
     """
+    on_progress = progress_callback(on_progress, watcher, threads)
     asked = Check.of(subject, properties, **options)
     with interruptible() as heeding:
-        return run(asked, on_progress=heeding(on_progress), checkpoints=checkpoints, resumes=resumes)
+        return run(
+            asked, on_progress=heeding(on_progress), checkpoints=checkpoints, resumes=resumes, request=request
+        )
 
 
 def run(

@@ -16,6 +16,7 @@ from everyway.language.quantity import Count, Duration, parse_count, parse_durat
 
 from .checking import Report, findings
 from .cli.interruption import interruptible
+from .deprecated import progress_callback
 
 DEFAULT_WALKS = 10_000
 DEFAULT_STEPS = 200
@@ -63,6 +64,8 @@ def simulate(
     fault_rate: float = DEFAULT_FAULT_RATE,
     max_seconds: Duration | None = None,
     on_progress: ProgressCallback | None = None,
+    watcher: ProgressCallback | None = None,
+    threads: int | None = None,
     **options: Unpack[CheckOptions],
 ) -> Simulation:
     """Walk at random through a protocol under faults, a system, or any object with ``initial()`` and ``steps(state)``.
@@ -82,6 +85,8 @@ def simulate(
         fault_rate: how likely a step is a fault where one could happen, from 0 to 1.
         max_seconds: when to stop although walks are left.
         on_progress: called several times a second.
+        watcher: deprecated: use ``on_progress``.
+        threads: deprecated: has no effect.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
@@ -93,6 +98,7 @@ def simulate(
     """
     from everyway.explorer.walks import walk
 
+    on_progress = progress_callback(on_progress, watcher, threads)
     walks, steps = parse_count(walks, "walks"), parse_count(steps, "steps")
     max_seconds = parse_duration(max_seconds, "max_seconds")
     for name in ("search", "limits", "timing", "symmetry", "stop_when_decided"):

@@ -31,6 +31,7 @@ from everyway.language import (
     did_you_mean,
 )
 from everyway.language.declaration import call_declaration
+from everyway.language.deprecation import warn
 from everyway.language.fairness import describe_fairness
 from everyway.language.naming import shown
 from everyway.language.timing import Timing
@@ -43,6 +44,9 @@ Search = Literal["bfs", "dfs", "walks"]
 
 Engine = Literal["auto", "reference"]
 """``reference``: the plain semantics, state by state. ``auto``: tables for protocols, which give the same, sooner."""
+
+OldEngine = Literal["plain", "tables"]
+"""Deprecated: both mean ``auto``."""
 
 Properties = Property | str | Iterable[Property | str] | None
 """What may be asked for: properties, or names of promises of the protocol; None for all that it promises."""
@@ -81,7 +85,7 @@ class CheckOptions(SystemOptions, total=False):
     """``"bfs"`` for shortest counterexamples, ``"dfs"`` for depth first."""
     limits: Limits | None
     """When to stop although states are left; by default at 20 million states."""
-    engine: Engine
+    engine: Engine | OldEngine
     symmetry: bool
     """Whether to count states that differ only in the names of interchangeable nodes as one."""
     stop_when_decided: bool
@@ -94,6 +98,15 @@ class CheckOptions(SystemOptions, total=False):
 
 def _tuple(properties: Iterable[Property]) -> tuple[Property, ...]:
     return tuple(properties)
+
+
+def _engine(name: Engine | OldEngine) -> Engine:
+    if name == "plain" or name == "tables":
+        warn(
+            f"engine='{name}' is deprecated: there is one table engine, so use engine='auto' or leave it out."
+        )
+        return "auto"
+    return name
 
 
 @frozen
@@ -109,7 +122,7 @@ class Check:
     timing: Timing | None = None
     search: Search = "bfs"
     limits: Limits = field(factory=Limits)
-    engine: Engine = "auto"
+    engine: Engine = field(default="auto", converter=_engine)
     symmetry: bool = True
     stop_when_decided: bool = False
     spill: Path | None = field(default=None, converter=attrs.converters.optional(Path))

@@ -41,7 +41,9 @@ from .preparation import (
     WORDS,
     ModelCommand,
     StrictOption,
+    ThreadsOption,
     check_of,
+    engine_of,
     environment_of,
     memory_of,
     request_of,
@@ -104,6 +106,7 @@ def check(
     max_seconds: MaxSecondsOption = None,
     memory: MemoryOption = "",
     engine: EngineOption = "auto",
+    threads: ThreadsOption = "",
     symmetry: Annotated[
         bool,
         typer.Option(
@@ -157,10 +160,10 @@ def check(
         "timing": timing_of(time),
         "search": search,
         "limits": Limits(max_depth, max_states, max_seconds, memory_of(memory)),
-        "engine": engine,
+        "engine": engine_of(engine),
         "symmetry": symmetry,
         "spill": spill,
-        "strict": strict,
+        "strict": bool(context.params["strict"]),  # unless it is a parameter of the model
     }
     asked, request = check_of(subject, property, deadlock, options), request_of(context)
     if spill is not None:

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from typing import Annotated, Any
+from typing import Annotated, Any, get_args
 
 import typer
 from typer.core import TyperCommand
 
+from everyway.deprecated import THREADS_ADVICE
 from everyway.explorer import Check, CheckOptions
-from everyway.explorer.check import SystemOptions
-from everyway.language import FAULT_KINDS, EverywayError, UsageError
+from everyway.explorer.check import OldEngine, SystemOptions
+from everyway.language import FAULT_KINDS, EverywayError, Model, UsageError
 from everyway.language.quantity import parse_size
 
 from .description import print_parameters
@@ -26,6 +27,15 @@ StrictOption = Annotated[
     bool,
     typer.Option("--strict", help="Fail (exit code 1) on a notice, such as a fault that cannot occur."),
 ]
+ThreadsOption = Annotated[
+    str,
+    typer.Option(
+        help="Deprecated: has no effect.", metavar="N", show_default=False, rich_help_panel="Search"
+    ),
+]
+_SHARED_WITH_MODELS = ("--strict", "--threads")
+"""Options that leave their name to a model's parameter, as models had these names before the command did."""
+_BOOLEANS = ("yes", "no", "true", "false")
 
 
 class ModelCommand(TyperCommand):
@@ -34,7 +44,7 @@ class ModelCommand(TyperCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Keep the words as they were typed: the help is printed before the model is known."""
         ctx.meta[WORDS] = list(args)
-        return super().parse_args(ctx, args)
+        return super().parse_args(ctx, _without_value_of_strict(args))
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         """Print the usual help, and what the model adds to it."""
@@ -46,6 +56,35 @@ class ModelCommand(TyperCommand):
                 except EverywayError:
                     continue  # `everyway check` will explain it
                 return
+
+
+def _without_value_of_strict(words: Sequence[str]) -> list[str]:
+    """Return the words of a command with ``--strict VALUE``, which can only be a model's parameter, as ``--param``."""
+    rewritten: list[str] = []
+    for word in words:
+        if word.startswith("--strict="):
+            rewritten += ["--param", word.removeprefix("--")]
+        elif rewritten[-1:] == ["--strict"] and (word.lower() in _BOOLEANS or word.isdecimal()):
+            rewritten[-1:] = ["--param", f"strict={word}"]
+        else:
+            rewritten.append(word)
+    return rewritten
+
+
+def warn_of_threads(threads: str) -> None:
+    """Say that ``--threads`` has no effect, if it was given."""
+    if threads:
+        typer.echo(f"warning: --threads is deprecated: {THREADS_ADVICE}.", err=True)
+
+
+def engine_of(name: str) -> str:
+    """Return the engine that ``--engine`` means, and say so if its name is deprecated."""
+    if name not in get_args(OldEngine):
+        return name
+    typer.echo(
+        f"warning: --engine {name} is deprecated: there is one table engine, so leave it out.", err=True
+    )
+    return "auto"
 
 
 def options_of(command: Any) -> list[str]:
@@ -61,7 +100,21 @@ def subject_of(context: typer.Context, options: ModelOptions) -> Any:
     model, words = _model_and_parameters(context, options.model)
     if context.obj is not None:  # `everyway resume`: the words are those of a folder that may be anybody's
         model = context.obj.agreed(model)
-    return build(find_target(model, options.variant), words, options.param, options_of(context.command))
+    return subject_with_words(context, find_target(model, options.variant), words, options.param)
+
+
+def subject_with_words(context: typer.Context, kind: type, words: Sequence[str], pairs: Sequence[str]) -> Any:
+    """Return a model with its parameters. One that is called like a newer option takes that option's value.
+
+    The value is then removed from ``context.params``, so the command reads these options there.
+    """
+    own = {f"--{one.name}" for one in kind.parameters()} if issubclass(kind, Model) else set()
+    for option in own.intersection(_SHARED_WITH_MODELS):
+        if value := context.params.get(option[2:]):
+            word = option if value is True else f"{option}={value}"
+            words, context.args, context.params[option[2:]] = [*words, word], [*context.args, word], None
+    warn_of_threads(context.params.get("threads") or "")
+    return build(kind, words, pairs, options_of(context.command))
 
 
 def request_of(context: typer.Context) -> dict[str, Any]:

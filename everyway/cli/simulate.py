@@ -26,7 +26,15 @@ from .options import (
     limit,
 )
 from .pictures import refuse_unsavable, save_pictures
-from .preparation import ModelCommand, StrictOption, environment_of, subject_of, words_of
+from .preparation import (
+    ModelCommand,
+    StrictOption,
+    ThreadsOption,
+    engine_of,
+    environment_of,
+    subject_of,
+    words_of,
+)
 from .progress import progress
 from .summary import counted, print_report
 
@@ -59,6 +67,7 @@ def simulate(
     ] = 0.1,
     max_seconds: MaxSecondsOption = None,
     engine: EngineOption = "auto",
+    threads: ThreadsOption = "",
     deadlock: DeadlockOption = None,
     strict: StrictOption = False,
     pictures: PictureOptions,
@@ -70,9 +79,10 @@ def simulate(
     found violated is violated; nothing is found to hold.
     """
     refuse_unsavable(pictures)
-    options: Any = {**environment_of(environment), "engine": engine, "strict": strict}
+    options: Any = {**environment_of(environment), "engine": engine_of(engine)}
     options["deadlock"] = False if property and deadlock is None else deadlock
     subject = subject_of(context, model)
+    options["strict"] = bool(context.params["strict"])  # unless it is a parameter of the model
     with interruptible() as heeding:
         with progress(is_wanted=not report.quiet) as shower:
             found = run(

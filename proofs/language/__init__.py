@@ -3,6 +3,8 @@
 Nothing here needs z3: a theory can be read, printed and evaluated on finite structures without it.
 """
 
+from everyway.language.deprecation import deprecated
+
 from .formula import (
     FALSE,
     TRUE,
@@ -56,5 +58,12 @@ __all__ = [
     "lemma",
     "never",
     "steps",
+    "told",
     "when",
 ]
+
+
+@deprecated("told is deprecated: use format_formula.")
+def told(formula: Formula, *, ascii_only: bool = False) -> str:
+    """Deprecated: use ``format_formula``."""
+    return format_formula(formula, ascii_only=ascii_only)

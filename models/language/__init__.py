@@ -1,0 +1,49 @@
+"""Deprecated: the name that ``everyway.language`` had in release 0c5600c. Its modules are here, too."""
+
+import importlib
+import sys
+from types import ModuleType
+
+from everyway import language
+from everyway.language import *  # noqa: F403
+from everyway.language.deprecation import warn
+
+_MODULES = (
+    *("action", "behaviour", "declaration", "duration", "errors", "fairness", "faults", "handler", "message"),
+    *(
+        "naming",
+        "network",
+        "node",
+        "observer",
+        "protocol",
+        "step",
+        "system",
+        "timed_system",
+        "timing",
+        "world",
+    ),
+)
+_MOVED = {
+    "duration": {"told_time": ("duration", "format_time")},
+    "fairness": {"told_fairness": ("fairness", "describe_fairness")},
+    "protocol": {"Parameter": ("model", "Parameter"), "parameter": ("model", "parameter")},
+}
+"""For each module the names that it has lost, each with the module and the name that it has today."""
+
+__all__ = list(language.__all__)
+
+
+def _old_module(name: str) -> ModuleType:
+    """Return a module with the public names of one of ``everyway.language``, and those that it had."""
+    current = importlib.import_module(f"{language.__name__}.{name}")
+    module = ModuleType(f"{__name__}.{name}", f"Deprecated: use ``{current.__name__}``.")
+    vars(module).update({key: value for key, value in vars(current).items() if not key.startswith("_")})
+    for old, (home, new) in _MOVED.get(name, {}).items():
+        setattr(module, old, getattr(importlib.import_module(f"{language.__name__}.{home}"), new))
+    return module
+
+
+warn("everyway.models.language is deprecated: import from everyway.language, or from everyway.")
+for _name in _MODULES:
+    sys.modules[f"{__name__}.{_name}"] = _old_module(_name)
+    globals().setdefault(_name, sys.modules[f"{__name__}.{_name}"])
