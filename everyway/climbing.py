@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -12,10 +13,11 @@ import attrs
 
 from everyway.explorer import Statistics
 from everyway.explorer.check import Properties, as_system
+from everyway.explorer.deadline import try_until
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.language import Fairness, Faults, Model, Network, Timeouts, UsageError
-from everyway.language.duration import interval
 from everyway.language.errors import exits_refused
+from everyway.language.quantity import Duration, Size, parse_duration, parse_size
 
 from .cli.interruption import interruptible
 
@@ -44,12 +46,14 @@ def climb(
     subject: Any,
     properties: Properties = None,
     *,
-    within: float | str = DEFAULT_CLIMB,
+    within: Duration = DEFAULT_CLIMB,
     workers: Place = None,
     on_progress: Callable[[Climb], None] | None = None,
     checkpoints: Path | str | None = None,
     resumes: bool = False,
     request: Mapping[str, Any] | None = None,
+    max_memory: Size | None = None,
+    strict: bool = False,
     **options: Unpack[ClimbOptions],
 ) -> Frontier:
     """Find out which faults and sizes a model stands, without being told any bounds.
@@ -70,6 +74,9 @@ def climb(
         checkpoints: a folder in which the results are kept, so that another climb can go on with them.
         resumes: go on with the climb that is kept in that folder.
         request: stored there: how the climb was asked for.
+        max_memory: the memory limit of all its processes on this machine together, in bytes or as ``"4G"``; by
+            default most of what is free.
+        strict: whether a notice makes the outcome "violated".
         options: what all checks have in common.
 
     Raises:
@@ -80,12 +87,13 @@ def climb(
     from everyway.explorer.frontier.frontier import frontier_of
     from everyway.explorer.frontier.journal import Journal
 
-    with _begun(subject, properties, options, within, workers, on_progress) as (asked, settings):
+    begun = time.monotonic()
+    with _begun(subject, properties, options, within, workers, on_progress, max_memory) as (asked, settings):
         made = Climb(*asked, **settings)
         if checkpoints is not None:
             made.journal = Journal(Path(checkpoints), made.check, resumes, request or {})
         made.run()
-    return frontier_of(made)
+    return attrs.evolve(frontier_of(made), seconds=time.monotonic() - begun, is_strict=strict)
 
 
 @exits_refused()
@@ -93,10 +101,11 @@ def strength(
     subject: Any,
     properties: Properties = None,
     *,
-    within: float | str = DEFAULT_CLIMB,
+    within: Duration = DEFAULT_CLIMB,
     workers: Place = None,
     on_progress: Callable[[Trial], None] | None = None,
     frontier: Frontier | None = None,
+    max_memory: Size | None = None,
     **options: Unpack[ClimbOptions],
 ) -> Strength:
     """Find out which mistakes in a model's code its promises would notice.
@@ -118,28 +127,48 @@ def strength(
     """
     from everyway.explorer.frontier.strength import Trial
 
-    broken = None if frontier is None else [one.verdict.property.name for one in frontier.mistakes]
-    with _begun(subject, properties, options, within, workers, on_progress) as (asked, settings):
-        return Trial(*asked, broken=broken, **settings).run()
+    begun = time.monotonic()
+    broken = None if frontier is None else {one.verdict.property.name: None for one in frontier.mistakes}
+    with _begun(subject, properties, options, within, workers, on_progress, max_memory) as (asked, settings):
+        found = Trial(*asked, broken=None if broken is None else list(broken), **settings).run()
+    return attrs.evolve(found, seconds=time.monotonic() - begun)
 
 
 def survival(
-    subject: Any, properties: Properties, most: Faults, within: float | str, **options: Unpack[ClimbOptions]
+    subject: Any, properties: Properties, most: Faults, within: Duration, **options: Unpack[ClimbOptions]
 ) -> Frontier:
     """Return which combinations of faults, up to some, a model stands with its parameters; ``is_done`` tells whether
     that is known of all. It runs in this process, as tests often do so beside others."""
-    from everyway.explorer.frontier.axes import box
+    from everyway.explorer.frontier.axes import box, top_of
     from everyway.explorer.frontier.climb import Climb
+    from everyway.explorer.frontier.extent import Extent
     from everyway.explorer.frontier.frontier import frontier_of
 
-    with _begun(subject, properties, options, within, 1, None) as (asked, settings):
-        made = Climb(*asked, axes=box(as_system(asked[0]), most), most_raises=math.inf, **settings)
+    with _begun(subject, properties, options, within, 1, None, None) as ((model, question, _), settings):
+        axes = box(as_system(model), most)
+        least, goals = Faults(heals=most.heals), top_of(axes)
+        made = Climb(model, question, least, axes=axes, most_raises=math.inf, goals=goals, **settings)
         made.run()
-    return attrs.evolve(frontier_of(made), is_done=made.holds_at_the_top)
+    found = frontier_of(made, [kind for kind, budget in most if budget])
+    extent = Extent(made, found.impossible)
+    return attrs.evolve(
+        found, is_done=all(extent.holds(name, top) for name in made.properties for top in goals)
+    )
 
 
-def trace_of(found: Break) -> Trace | None:
-    """Return the counterexample of a break, run again by the plain semantics; None for something that never happens."""
+def trace_of(found: Break, deadline: float = math.inf) -> Trace | None:
+    """Return the counterexample of a break, run again by the plain semantics.
+
+    None for something that never happens, or if the first replay did not end by its deadline, a value of
+    ``time.monotonic()``.
+    """
+    if not found.replays:
+        found.replays.append(try_until(deadline, lambda: _replay(found)))
+    trace: Trace | None = found.replays[0]
+    return trace
+
+
+def _replay(found: Break) -> Trace | None:
     from everyway.counterexamples.replay import replayed
 
     verdict = found.verdict
@@ -154,17 +183,12 @@ def trace_of(found: Break) -> Trace | None:
     )
 
 
-def seconds(within: float | str) -> float:
+def seconds(within: Duration) -> float:
     """Return a time in seconds; it may be given as "30s".
 
     Raises ``UsageError`` if it is none.
     """
-    if not isinstance(within, str):
-        return within
-    found = interval(within, "within")
-    if found.high != found.low:
-        raise UsageError(f"within needs a single time such as 30s, not '{within}'.")
-    return float(found.low)
+    return parse_duration(within, "within")
 
 
 @contextmanager
@@ -172,16 +196,17 @@ def _begun(
     subject: Any,
     properties: Properties,
     options: ClimbOptions,
-    within: float | str,
+    within: Duration,
     workers: Place,
     on_progress: Callable[[Any], None] | None,
+    max_memory: Size | None,
 ) -> Iterator[tuple[tuple[Model, Question, Faults | None], dict[str, Any]]]:
     """Yield what is asked of which model and under which faults at least; and until when, where, and who is told.
 
     At the end all that was kept from check to check is let go.
     """
     from everyway.explorer.frontier.rungs import Question, forget
-    from everyway.explorer.frontier.workers import executor_at
+    from everyway.explorer.frontier.workers import executor_at, plan_workers
 
     model = subject() if isinstance(subject, type) else subject
     if not isinstance(model, Model):
@@ -192,13 +217,17 @@ def _begun(
     asked: Any = properties if several or properties is None else [properties]
     others = {name: value for name, value in options.items() if name != "faults" and value is not None}
     question = Question(None if asked is None else tuple(asked), tuple(others.items()))
-    limit = seconds(within)
-    with _watched(on_progress) as watch, executor_at(workers, (model, question)) as executor:
-        yield (
-            (model, question, options.get("faults")),
-            {"within": limit, "executor": executor, "on_progress": watch},
-        )
-    forget()
+    deadline = time.monotonic() + seconds(within)
+    workers, memory = plan_workers(workers, parse_size(max_memory, "max_memory"))
+    try:
+        with _watched(on_progress) as watch, executor_at(workers, (model, question)) as executor:
+            left = deadline - time.monotonic()
+            yield (
+                (model, question, options.get("faults")),
+                {"within": left, "max_memory": memory, "executor": executor, "on_progress": watch},
+            )
+    finally:
+        forget()
 
 
 @contextmanager

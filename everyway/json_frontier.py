@@ -12,13 +12,26 @@ from everyway.explorer.frontier.frontier import Break, Combination, Frontier, St
 from everyway.explorer.frontier.strength import Attempt, Strength
 
 from .json_report import EXIT_CODES, INTERRUPTED, trace_as_json
+from .json_report import as_json as report_as_json
 
 if TYPE_CHECKING:
+    from .checking import Report
     from .comparing import Comparison
 
 SCHEMA = "everyway-frontier/1"
 COMPARISON_SCHEMA = "everyway-comparison/1"
 STRENGTH_SCHEMA = "everyway-strength/1"
+BASE_CHECK_KEYS = (
+    "limits",
+    "search",
+    "is_complete",
+    "stopped_by",
+    "stopped",
+    "verdicts",
+    "statistics",
+    "findings",
+    "growth",
+)
 
 
 def exit_code(frontier: Frontier) -> int:
@@ -44,7 +57,18 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "states": frontier.states,
         "seconds": round(frontier.seconds, 3),
         "notices": list(frontier.notices),
+        "assumptions": list(frontier.assumptions),
+        "overall_findings": [asdict(finding) for finding in frontier.findings],
+        "cannot_occur": dict(frontier.impossible),
+        "covered": [_combination(one) for one in frontier.covered],
+        "not_covered": [_combination(one) for one in frontier.not_covered],
     }
+
+
+def base_check_as_json(report: Report) -> dict[str, Any]:
+    """Return the fields that the JSON of a climb takes from its base check, the single check where it begins."""
+    values = report_as_json(report)
+    return {key: values[key] for key in BASE_CHECK_KEYS}
 
 
 def comparison_as_json(comparison: Comparison) -> dict[str, Any]:

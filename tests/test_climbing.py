@@ -186,8 +186,8 @@ def test_an_error_in_the_model_ends_the_climb() -> None:
 def test_what_makes_no_sense_is_refused() -> None:
     with pytest.raises(UsageError, match="Did you mean 'crashes'"):
         assume(crashs=0)
-    with pytest.raises(UsageError, match="needs a unit"):
-        climb(Transfer(), within="30")
+    with pytest.raises(UsageError, match="unknown unit"):
+        climb(Transfer(), within="30y")
 
 
 @pytest.mark.slow

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -10,21 +11,27 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
-from attrs import frozen
+from attrs import evolve, frozen
 
-from everyway.explorer import Outcome
+from everyway.explorer import Limits, Outcome
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.language import Protocol, UsageError
+from everyway.language.quantity import parse_duration
 
 from .options import ModelOptions, ReportOptions
 from .pictures import save_as_page
-from .preparation import WORDS, request_of, words_of
+from .preparation import WORDS, memory_of, request_of, words_of
 
 if TYPE_CHECKING:
     from everyway.explorer.frontier.climb import Climb
+    from everyway.explorer.frontier.frontier import Frontier
 
 CLIMBING = 0.75
 """The share of the time that goes into the climb; the rest shows what its promises are worth."""
+BASE_CHECK = 0.3
+"""The largest share that goes into the base check, which the JSON reports as a single check."""
+OVERTIME_SHARE, OVERTIME_SECONDS = 0.05, 0.5
+"""Counterexamples are still replayed and drawn until the time is exceeded by this share plus these seconds."""
 _PANEL = "Without bounds"
 WithinOption = Annotated[
     str,
@@ -74,10 +81,12 @@ NO_BOUNDS = {
     "quiet",
     "theme",
     "debug",
+    "strict",
 }
 """The options that say nothing of bounds, nor of how to search; with any other a check is a single one."""
 SHARED = NO_BOUNDS | {
     "param",
+    "memory",
     "losses",
     "duplicates",
     "crashes",
@@ -131,45 +140,79 @@ def run_climb(
         page: where the page of the frontier is saved.
         report: how to print it.
     """
-    from everyway.climbing import climb, seconds, strength
+    from everyway.climbing import climb, strength
     from everyway.json_frontier import exit_code
 
     from .frontier import long_enough, print_frontier
 
-    begun, limit = time.monotonic(), seconds(climbing.within or DEFAULT_CLIMB)
+    begun, limit = time.monotonic(), parse_duration(climbing.within or DEFAULT_CLIMB, "--within")
+    deadline = begun + limit
+    overtime = deadline + OVERTIME_SHARE * limit + OVERTIME_SECONDS
+    options["max_memory"] = memory_of(context.params.get("memory") or "")
+    base = _base_check(subject, options, BASE_CHECK * limit) if report.json and not report.brief else {}
+    is_interrupted = base.get("stopped_by") == "interrupt"
     # A traceback does not come out of another process.
     options["workers"] = 1 if context.params.get("debug") else place(climbing.on)
     with climb_status(is_wanted=not report.quiet) as show:
         found = climb(
             subject,
-            within=CLIMBING * limit,
+            within=0 if is_interrupted else _seconds_until(begun + CLIMBING * limit),
             on_progress=show,
             checkpoints=checkpoint,
             resumes=context.obj is not None,
             request=request_of(context),
+            strict=bool(context.params.get("strict")),
             **options,
         )
-    left = limit - (time.monotonic() - begun)
-    times = long_enough(found, left / 2)
+    found = evolve(found, is_interrupted=found.is_interrupted or is_interrupted)
+    _replay_breaks(found, overtime)
+    runs = None
+    if page is not None:
+        from everyway.frontier_page import draw_runs
+
+        runs = draw_runs(found, overtime)
+    times = long_enough(found, _seconds_until(deadline) / 2)
     worth = None
     # That they hold says little if they are weak.
     if found.outcome is Outcome.HOLDS and not found.is_interrupted:
         with status(is_wanted=not report.quiet) as say_so:
             if say_so is not None:
                 say_so("trying which mistakes in its code the promises would notice")
-            left = limit - (time.monotonic() - begun)
-            worth = strength(subject, within=left, frontier=found, **options)
-    print_frontier(found, report, words_of(context, model), worth, times)
+            worth = strength(subject, within=_seconds_until(deadline), frontier=found, **options)
+    found = evolve(found, seconds=time.monotonic() - begun)
+    print_frontier(found, report, words_of(context, model), worth, times, base)
     if page is not None:
         from everyway.frontier_page import frontier_page
 
         save_as_page(
-            lambda command: frontier_page(found, command=command),
+            lambda command: frontier_page(found, command=command, runs=runs),
             page,
             context.meta.get(WORDS, []),
             silent=report.json or report.quiet,
         )
     return exit_code(found)
+
+
+def _seconds_until(deadline: float) -> float:
+    return max(0.0, deadline - time.monotonic())
+
+
+def _base_check(subject: Any, options: dict[str, Any], seconds: float) -> dict[str, Any]:
+    """Run the single check at which the climb begins; return the fields that it contributes to the JSON."""
+    from everyway.checking import check
+    from everyway.json_frontier import base_check_as_json
+
+    shared = {name: value for name, value in options.items() if name != "max_memory"}
+    limits = Limits(max_seconds=None if seconds == math.inf else seconds, max_memory=options["max_memory"])
+    return base_check_as_json(check(subject, limits=limits, **shared))
+
+
+def _replay_breaks(found: Frontier, deadline: float) -> None:
+    """Replay the counterexamples, the most important first. Those for which there is no time are not shown."""
+    from everyway.climbing import trace_of
+
+    for one in (*found.mistakes, *(one for standing in found.standings for one in standing.breaks)):
+        trace_of(one, deadline)
 
 
 def place(on: str) -> str | int | None:

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import re
 import shlex
-from collections.abc import Collection, Iterator, Sequence
-from typing import TYPE_CHECKING
+import time
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from everyway.climbing import trace_of
 from everyway.explorer import Outcome
+from everyway.explorer.deadline import try_until
+from everyway.explorer.frontier.extent import is_single
 from everyway.explorer.frontier.frontier import (
     Break,
     Combination,
     Frontier,
     Standing,
+    cannot_occur,
     counted_faults,
     plural,
 )
@@ -23,7 +28,7 @@ from everyway.language.naming import enumerated
 
 from .brief import frontier_in_brief
 from .options import ReportOptions
-from .summary import ASCII_MARKS, COLUMN, MARKS, STYLES, counted, subject
+from .summary import ASCII_MARKS, MARKS, STYLES, counted, print_section, subject
 from .terminal import can_show_all, console, print_json, say
 
 if TYPE_CHECKING:
@@ -35,6 +40,8 @@ MOST_LISTED = 4
 """So many combinations that break a promise are listed."""
 MOST_BEYOND = 2
 """So many are listed that it survives, beside all those of a certain number of faults."""
+MAX_MIXED = 2
+"""How many combinations of several faults or sizes are listed as covered, and as not covered."""
 
 
 def print_frontier(
@@ -43,6 +50,7 @@ def print_frontier(
     words: Sequence[str],
     worth: Strength | None = None,
     times: tuple[str, tuple[str, ...]] | None = None,
+    base: Mapping[str, Any] | None = None,
 ) -> None:
     """Print a frontier: each promise with what it survives and what breaks it, and the shortest counterexample.
 
@@ -52,6 +60,7 @@ def print_frontier(
         words: the model as it was named on the command line, for the commands that show more.
         worth: which mistakes in its code the promises noticed, if that was tried.
         times: what ``long_enough`` returned.
+        base: the fields of the JSON that come from the base check.
     """
     if options.brief:
         print_json(frontier_in_brief(frontier, words, worth), ascii_only=options.ascii)
@@ -61,7 +70,8 @@ def print_frontier(
             None if worth is None else {"noticed": len(worth.noticed), "unnoticed": len(worth.unnoticed)}
         )
         timing = None if times is None else {"property": times[0], "holds": times[1]}
-        print_json({**as_json(frontier), "strength": noticed, "timing": timing}, ascii_only=options.ascii)
+        values = {**as_json(frontier), "strength": noticed, "timing": timing, **(base or {})}
+        print_json(values, ascii_only=options.ascii)
         return
     out = console()
     ascii_only = options.ascii or not can_show_all(out)
@@ -72,20 +82,58 @@ def print_frontier(
         say(out, f"checked with ever more faults; {setting}", "dim", ascii_only=ascii_only)
     out.print()
     _print_standings(frontier, out, ascii_only)
+    if frontier.assumptions or frontier.impossible or frontier.fails_on_notices:
+        out.print()
+    print_section(out, "assumes", frontier.assumptions, "yellow", ascii_only=ascii_only)
+    print_section(out, "faults", impossible_faults(frontier), ascii_only=ascii_only)
+    if frontier.fails_on_notices:
+        print_section(
+            out, "strict", ["the check fails because of its notices"], "bold red", ascii_only=ascii_only
+        )
     if frontier.mistakes and not options.quiet:
         print_trace(frontier.mistakes[0], out, ascii_only)
     out.print()
     sections = {
         "visited": _visited(frontier),
+        **extent_sections(frontier),
         "strength": _worth(worth),
         "timing": _times(times),
         "more": commands(frontier, words),
         "notice": iter(frontier.notices),
     }
     for lead, lines in sections.items():
-        for number, line in enumerate(lines):
-            head, style = "" if number else lead, "yellow" if lead == "notice" else ""
-            say(out, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
+        print_section(out, lead, lines, "yellow" if lead == "notice" else "", ascii_only=ascii_only)
+
+
+def impossible_faults(frontier: Frontier) -> list[str]:
+    """Return which faults never struck and why, except those that a notice reports already."""
+    by_reason: dict[str, list[str]] = {}
+    for kind, reason in frontier.impossible.items():
+        if cannot_occur([kind], reason) not in frontier.notices:
+            by_reason.setdefault(reason, []).append(kind)
+    return [cannot_occur(kinds, reason) for reason, kinds in by_reason.items()]
+
+
+def extent_sections(frontier: Frontier) -> dict[str, list[str]]:
+    """Return, by label, what a search that found no mistake has covered, and the next that it has not."""
+    if frontier.mistakes:
+        return {}
+    covered, left = _listed(frontier.covered), _listed(frontier.not_covered)
+    return {
+        "covered": [f"up to {covered}" if any(one.size for one in frontier.covered) else covered]
+        * bool(covered),
+        "next": [f"not covered: {left}"] * bool(left),
+    }
+
+
+def _listed(combinations: Sequence[Combination]) -> str:
+    """Return all combinations of one fault or parameter, and the first of the others."""
+    single = [one for one in combinations if is_single([*one.faults, *one.parameters])]
+    mixed = [one for one in combinations if one not in single]
+    words = [one.describe() for one in (*single, *mixed[:MAX_MIXED])]
+    words = [re.sub(r"^nothing failing \((.*)\)$", r"\1", one) for one in words]
+    more = len(mixed) - MAX_MIXED
+    return "; ".join(words) + (f"; and {counted(more, 'other combination')}" if more > 0 else "")
 
 
 def _print_standings(frontier: Frontier, out: Console, ascii_only: bool) -> None:
@@ -124,7 +172,9 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
         yield "not decided: there are too many states even with nothing failing", False
     expected = [one for one in standing.breaks if not one.is_mistake]
     if expected:
-        listed = [f"{one.combination} ({counted(one.length, 'step')})" for one in expected[:MOST_LISTED]]
+        listed = [
+            f"{one.combination.describe()} ({counted(one.length, 'step')})" for one in expected[:MOST_LISTED]
+        ]
         more = f", and {len(expected) - MOST_LISTED} more" if len(expected) > MOST_LISTED else ""
         yield f"not meant to survive {'; '.join(listed)}{more}", False
 
@@ -132,30 +182,44 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
 def cause(found: Break) -> str:
     """Return what breaks a promise, in how many steps, and how."""
     if found.verdict.path is None:
-        return f"with {found.combination}: it never happens"
+        return f"with {found.combination.describe()}: it never happens"
     trace = trace_of(found)
     is_alone = not found.combination.faults
-    how = f"{'with' if is_alone else 'by'} {found.combination}"
+    how = f"{'with' if is_alone else 'by'} {found.combination.describe()}"
     steps = f", {counted(found.length, 'step')}" if found.length else " from the start"
-    return f"{how}{steps}: {trace.sentence if trace is not None else ''}"
+    return f"{how}{steps}: {trace.sentence if trace is not None else 'there was no time to replay the run'}"
 
 
 def survived(standing: Standing, kinds: Collection[str]) -> str:
     """Return in words which faults a promise survives, of the kinds that concern the model."""
     number, alone = standing.any_of
     parts = []
-    if number and set(alone) == set(kinds) - {"restarts"}:
+    if number and set(alone) == set(kinds) - {"restarts"} and len(alone) > 1:
         parts.append("any single fault" if number == 1 else f"any {number} faults")
-    elif number == 1:
-        parts.append(enumerated([counted_faults(1, kind) for kind in alone], "or"))
     elif number:
-        parts.append(f"any {number} {enumerated([plural(kind) for kind in alone], 'or')}")
-    parts += [str(one) for one in standing.survived if _is_beyond(one, number, alone)][:MOST_BEYOND]
+        names = [counted_faults(1, kind) if number == 1 else plural(kind) for kind in alone]
+        if "crashes" in alone and "restarts" in kinds:
+            names[alone.index("crashes")] += " (with or without restart)"
+        parts.append(f"{f'any {number} ' if number > 1 else ''}{enumerated(names, 'or')}")
+    most = {kind: standing.budgets.most_occurred(kind) for kind in alone}
+    if fewer := [counted_faults(count, kind) for kind, count in most.items() if count < number]:
+        parts[0] += f", though no run has more than {enumerated(fewer, 'or')}"
+    beyond = [one for one in standing.survived if _is_beyond(one, number, alone)]
+    parts += [_describe_survived(standing, one, kinds) for one in beyond[:MOST_BEYOND]]
     return f"survives {'; '.join(parts)}" if parts else "holds with nothing failing"
 
 
+def _describe_survived(standing: Standing, one: Combination, kinds: Collection[str]) -> str:
+    """Return a combination that a promise survives, in words that say whether crashed nodes restart."""
+    crashes = one.faults.get("crashes", 0)
+    if crashes and "restarts" in kinds and standing.budgets.holds_with_any_restarts(one.faults):
+        faults = {kind: count for kind, count in one.faults.items() if kind != "restarts"}
+        return Combination(faults).describe(" with or without restart")
+    return one.describe(" without restart")
+
+
 def _is_beyond(one: Combination, number: int, kinds: Collection[str]) -> bool:
-    """Return whether a combination is not among all those of so many faults of some kinds."""
+    """Return whether a combination is not among all those of a number of faults of some kinds."""
     faults = {kind: count for kind, count in one.faults.items() if kind != "restarts"}
     return bool(faults) and (sum(faults.values()) > number or not faults.keys() <= set(kinds))
 
@@ -175,12 +239,14 @@ def print_trace(found: Break, out: Console, ascii_only: bool) -> None:
 def _visited(frontier: Frontier) -> Iterator[str]:
     checks, states = counted(frontier.checks, "check"), counted(frontier.states, "state")
     yield f"{checks}, {states} in all, in {frontier.seconds:.1f} s"
-    if frontier.grown:
+    if frontier.grown and frontier.mistakes:  # otherwise the sizes are listed as covered
         sizes = [f"{name.replace('_', ' ')} = {value}" for name, value in frontier.grown.items()]
         yield f"with nothing failing also all states of {enumerated(sizes, 'and')}"
+    if frontier.is_out_of_memory:
+        yield "the memory limit ended some checks: --memory sets another limit"
     if frontier.is_interrupted:
         yield "interrupted: there is more to look at"
-    elif not frontier.is_done:
+    elif not frontier.is_done and not frontier.is_out_of_memory:
         yield "there is more to look at: --within takes another time, such as 10s or 300s"
 
 
@@ -212,9 +278,13 @@ def long_enough(frontier: Frontier, seconds: float) -> tuple[str, tuple[str, ...
     timed = _timed(frontier)
     if timed is None or frontier.is_interrupted:
         return None
-    from everyway.proofs.commands.timing import condition
 
-    words = condition(timed.check.system, timed.verdict.property, seconds)
+    def solve() -> tuple[str, ...]:
+        from everyway.proofs.commands.timing import condition
+
+        return condition(timed.check.system, timed.verdict.property, seconds)
+
+    words = try_until(time.monotonic() + seconds, solve)
     return (timed.verdict.property.name, words) if words else None
 
 

@@ -13,12 +13,13 @@ from everyway.climbing import strength as run
 from everyway.explorer.frontier.strength import Attempt, Strength
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.json_frontier import strength_as_json
+from everyway.language.quantity import parse_duration
 
 from .brief import strength_in_brief
 from .climb import ClimbOptions, place, status
 from .command import INTERRUPTED, command
-from .options import EnvironmentOptions, ModelOptions, PropertyOption, ReportOptions
-from .preparation import ModelCommand, environment_of, subject_of
+from .options import EnvironmentOptions, MemoryOption, ModelOptions, PropertyOption, ReportOptions
+from .preparation import ModelCommand, environment_of, memory_of, subject_of
 from .summary import ASCII_MARKS, COLUMN, MARKS, counted, subject
 from .terminal import can_show_all, console, print_json, say
 
@@ -46,6 +47,7 @@ def strength(
     property: PropertyOption = [],  # noqa: B006
     environment: EnvironmentOptions,
     climbing: ClimbOptions,
+    memory: MemoryOption = "",
     report: ReportOptions,
 ) -> int:
     """Find out what a protocol's promises are worth: which mistakes in its code would they notice?
@@ -57,13 +59,14 @@ def strength(
     options: Any = {**environment_of(environment), "deadlock": False if property else None}
     asked = subject_of(context, model)
     with _progress(is_wanted=not report.quiet) as show:
-        limit = climbing.within or DEFAULT_CLIMB
+        limit = parse_duration(climbing.within or DEFAULT_CLIMB, "--within")
         found = run(
             asked,
             list(property) or None,
             within=limit,
             workers=place(climbing.on),
             on_progress=show,
+            max_memory=memory_of(memory),
             **options,
         )
     if report.json:
@@ -93,7 +96,7 @@ def _print(found: Strength, options: ReportOptions) -> None:
 
 def _headline(found: Strength) -> str:
     """Return in words how many mistakes the promises notice, of those promises that the model keeps as it is."""
-    if len(found.broken) == len(found.check.properties):
+    if found.breaks_all_promises:
         return "it breaks all of its promises as it is: mend that first"
     mistakes = counted(len(found.noticed) + len(found.unnoticed), "mistake")
     others = "the promises that it keeps" if found.broken else "its promises"
@@ -134,7 +137,7 @@ def _tried(found: Strength) -> Iterator[str]:
     if found.broken:
         yield f"not asked, as it is broken anyway: {', '.join(found.broken)}"
     if found.left:
-        yield f"there was no time for {found.left} more: --within takes another time, such as 5m"
+        yield f"there was no time or memory for {found.left} more: --within takes another time, such as 5m"
 
 
 @contextmanager

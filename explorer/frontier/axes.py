@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import itertools
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from attrs import evolve, frozen
@@ -10,6 +11,7 @@ from attrs import evolve, frozen
 from everyway.explorer.check import as_system
 from everyway.language import Budget, Faults, Model, Network, Parameter, System, Timeouts, UsageError
 from everyway.language.handler import Occasion, handlers_for
+from everyway.language.node import Process
 
 FAULTS = ("losses", "duplicates", "crashes", "restarts", "partitions", "premature", "suspicions")
 """The kinds of faults that are raised; partitions may heal as often as they like."""
@@ -29,11 +31,19 @@ class Axis:
     """The lowest level that makes sense."""
     kind: str = "fault"
     """``fault``, ``size`` (how many nodes there are), or as ``parameter`` says ``wider``, ``helps`` or ``narrows``."""
+    is_bounded: bool = False
+    """Whether the last value is the largest that the model allows."""
 
     @property
     def is_fault(self) -> bool:
         """Whether it is the budget of a fault, rather than a parameter."""
         return self.kind == "fault"
+
+    def value(self, level: int) -> Any:
+        """Return the value of a parameter or the count of a fault; the level may lie beyond the last one."""
+        if self.is_fault:
+            return level
+        return self.values[level] if level < len(self.values) else self.values[0] + level
 
 
 def axes_of(system: Any) -> tuple[Axis, ...]:
@@ -45,11 +55,14 @@ def axes_of(system: Any) -> tuple[Axis, ...]:
 
 def _parameters(model: Model) -> Iterator[Axis]:
     for parameter in type(model).parameters():
+        least, most = parameter.bounds
+        if least is not None and least == most:
+            continue  # it has only one value, as a deprecated parameter has
         usual = getattr(model, parameter.name)
         if isinstance(usual, bool) and usual and parameter.more == "helps":
             continue  # there is no more of it
         if isinstance(usual, bool):
-            yield Axis(parameter.name, (usual, not usual), kind=parameter.more or "wider")
+            yield Axis(parameter.name, (usual, not usual), kind=parameter.more or "wider", is_bounded=True)
         elif isinstance(usual, int):
             yield _number(model, parameter, usual)
 
@@ -61,7 +74,9 @@ def _number(model: Model, parameter: Parameter, usual: int) -> Axis:
     kind: str = parameter.more or ("size" if _counts_nodes(model, parameter.name, usual) else "wider")
     at = usual - first
     floor = at if kind in ("helps", "narrows") else 0
-    return Axis(parameter.name, tuple(range(first, last + 1)), at, floor, kind)
+    return Axis(
+        parameter.name, tuple(range(first, last + 1)), at, floor, kind, most is not None and last >= most
+    )
 
 
 def _counts_nodes(model: Model, name: str, usual: int) -> bool:
@@ -82,9 +97,11 @@ def _faults(system: System) -> Iterator[Axis]:
     def handles(occasion: Occasion) -> bool:
         return any(handlers_for(kind, occasion) for kind in system.node_classes)
 
+    has_calls = any(issubclass(kind, Process) for kind in system.node_classes)
     concerns: Mapping[str, bool] = {
-        "losses": system.networks != {Network.SET},  # there every message may be lost and repeated anyway
-        "duplicates": not system.networks <= {Network.SET, Network.CONNECTION},
+        # On a set network every message may be lost and repeated anyway, but calls do not travel on it.
+        "losses": has_calls or system.networks != {Network.SET},
+        "duplicates": has_calls or not system.networks <= {Network.SET, Network.CONNECTION},
         "premature": system.timeouts is Timeouts.LATE and handles(Occasion.TIMEOUT),
         "suspicions": handles(Occasion.SUSPICION),
     }
@@ -113,3 +130,9 @@ def box(system: Any, most: Faults) -> tuple[Axis, ...]:
         for kind, budget in budgets.items()
         if budget and kind != "heals"
     )
+
+
+def top_of(axes: Sequence[Axis]) -> list[tuple[int, ...]]:
+    """Return the highest levels of all axes, once for each number of restarts, as fewer can break a promise too."""
+    levels = [range(len(axis.values)) if axis.name == "restarts" else [len(axis.values) - 1] for axis in axes]
+    return list(itertools.product(*levels))

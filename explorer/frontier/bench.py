@@ -7,16 +7,16 @@ every kind of fault, serves all budgets: a check is a search that begins with an
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-import attrs
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import seldom_collected
+from everyway.explorer.purity import Purity
 from everyway.explorer.tables.deciding import over_time, trapped
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
@@ -24,6 +24,8 @@ from everyway.explorer.time_limit import Ended, ProgressCallback
 from everyway.explorer.verdict import Outcome, Path, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
+
+from .coverage import Coverage, measure_coverage, relabelled
 
 WIDEST = 1 << 40
 """More states than a level can have."""
@@ -45,6 +47,10 @@ class Fall:
         return 0 if self.path is None else len(self.path) - 1
 
 
+def _coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | None:
+    return Coverage(**stored) if isinstance(stored, Mapping) else stored
+
+
 @frozen
 class Result:
     """What one check showed."""
@@ -60,6 +66,15 @@ class Result:
     """The promises that are broken, by name."""
     held: frozenset[str]
     """The names of those that hold in all states."""
+    coverage: Coverage | None = field(default=None, converter=_coverage, eq=False)
+    """What happened in the check; None if that is not known, as in a journal that does not record it."""
+    inputs: Mapping[str, str] = field(factory=dict, eq=False)
+    """Digests of the files and environment variables that the model read."""
+
+    @classmethod
+    def aborted(cls, stopped_by: str) -> Result:
+        """Return the result of a check that showed nothing, because a limit ended it."""
+        return cls(0, False, True, stopped_by, {}, frozenset())
 
 
 class _Search(TableSearch):
@@ -81,12 +96,16 @@ class Bench:
 
     Args:
         check: what is asked of it; its faults are those of the first check.
+        tests_purity: whether to verify that the model's answers depend on the state alone.
     """
 
-    def __init__(self, check: Check) -> None:
-        self.properties = check.properties
+    def __init__(self, check: Check, *, tests_purity: bool = True) -> None:
+        self.properties, self._first_system = check.properties, check.system
         self._system = _under_every_fault(check.system) if isinstance(check.system, System) else check.system
         self._known: Any = None
+        self._tests_purity = tests_purity
+        self._is_sampled = False
+        """Whether the predicates were tested for purity. Handlers are tested after every check."""
 
     @seldom_collected()
     def run(
@@ -111,6 +130,7 @@ class Bench:
         Raises ``ModelError`` if the model fails on the way.
         """
         asked = [prop for prop in self.properties if prop.name not in skipped]
+        purity = Purity(self._first_system, asked) if self._tests_purity else None
         search = _Search(
             budget_of(faults) if isinstance(self._system, System) else None,
             self._system,
@@ -127,20 +147,35 @@ class Bench:
         held: set[str] = set()
         with search.time_limit.extended(), suppress(Ended, MemoryError):
             for prop in asked:
-                fall = _fall(search, prop)
-                if fall is not None:
-                    broken[prop.name] = fall
-                elif search.is_complete or (prop.kind is PropertyKind.POSSIBLE and prop in search.found):
+                found = _decide(search, prop)
+                if isinstance(found, Fall):
+                    broken[prop.name] = found
+                elif found is Outcome.HOLDS:
                     held.add(prop.name)
-        is_cut = bool(search.statistics.cut) or search.stopped_by.startswith("max_")
+        is_pure = purity is None or search.time_limit.allows(lambda: self._confirm(purity, search))
+        stopped_by = search.stopped_by
+        if not is_pure or (search.is_complete and len(held) + len(broken) < len(asked)):
+            stopped_by = stopped_by or search.time_limit.reason or "max_memory"
+        actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
+        system = relabelled(self._system, faults)
         return Result(
             search.statistics.states,
-            search.is_complete,
-            is_cut,
-            search.stopped_by,
+            search.is_complete and not stopped_by,
+            bool(search.statistics.cut) or stopped_by.startswith("max_"),
+            stopped_by,
             broken,
-            frozenset(held),
+            frozenset(held if is_pure else ()),
+            measure_coverage(system, asked, search.statistics, actions, purity.findings() if purity else ()),
         )
+
+    def _confirm(self, purity: Purity, search: _Search) -> None:
+        """Raise ``ModelError`` if the model's answers depend on anything but the state."""
+        if isinstance(self._system, System):
+            self._system.confirm()
+            self._system.code.check_unchanged()
+        # A sample of no states still detects changed globals.
+        purity.confirm(search.limits, 0 if self._is_sampled else search.statistics.states)
+        self._is_sampled = True
 
 
 def budget_of(faults: Faults) -> tuple[int, ...]:
@@ -158,21 +193,27 @@ def _under_every_fault(system: System) -> System:
     }
     return System(
         system.protocol,
-        attrs.evolve(system.faults, **faults),
+        evolve(system.faults, **faults),
         timeouts=system.timeouts,
         network=system.network,
         fairness=system.fairness,
     )
 
 
-def _fall(search: _Search, prop: Property) -> Fall | None:
-    """Return how a promise is broken, if it is."""
-    if prop.kind is PropertyKind.POSSIBLE:
-        return Fall(None) if search.is_complete and prop not in search.found else None
+def _decide(search: _Search, prop: Property) -> Fall | Outcome:
+    """Return how a promise is broken; otherwise whether it holds or is unknown."""
     if prop.kind is PropertyKind.TEMPORAL:
         verdict = over_time(search, prop, [])
         is_broken = verdict.outcome is Outcome.VIOLATED
-        return Fall(verdict.path, verdict.loop, is_shortest=False) if is_broken else None
+        return Fall(verdict.path, verdict.loop, is_shortest=False) if is_broken else verdict.outcome
+    is_witnessed = prop.kind is PropertyKind.POSSIBLE and prop in search.found
+    return _fall(search, prop) or (Outcome.HOLDS if search.is_complete or is_witnessed else Outcome.UNKNOWN)
+
+
+def _fall(search: _Search, prop: Property) -> Fall | None:
+    """Return how a promise that is not temporal is broken, if it is."""
+    if prop.kind is PropertyKind.POSSIBLE:
+        return Fall(None) if search.is_complete and prop not in search.found else None
     if prop.kind is PropertyKind.RECOVERABLE:
         is_trapped = trapped(search, prop)
         if not is_trapped.any():

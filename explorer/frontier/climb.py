@@ -20,14 +20,17 @@ from typing import Any
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.deadline import AbortedError
+from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import Limits
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, Protocol, System
 
 from .axes import Axis, axes_of
 from .bench import Fall, Result
+from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
 from .journal import Journal
-from .rungs import Failure, Question, Task, run
+from .rungs import ABORT_AFTER_SECONDS, Failure, Question, Task, run
 from .workers import Job, Workers
 
 Rung = tuple[int, ...]
@@ -66,7 +69,9 @@ class Climb:
         faults: what may fail at least; by default nothing.
         axes: what to raise; by default whatever there is.
         most_raises: how many things a rung has more than usual, at most.
-        within: seconds after which no other rung is begun.
+        goals: rungs that are checked in any case, unless their results follow from others.
+        within: seconds after which it ends with what it knows.
+        max_memory: the memory limit of each process, in bytes.
         executor: where the checks run; the order in which they are chosen does not depend on it, only how many there is
             time for.
         on_progress: called several times a second with the climb; it may end it by raising ``KeyboardInterrupt``.
@@ -84,7 +89,9 @@ class Climb:
         *,
         axes: Sequence[Axis] | None = None,
         most_raises: float = MOST_RAISES,
+        goals: Sequence[Rung] = (),
         within: float = 60.0,
+        max_memory: int | None = None,
         executor: Executor | None = None,
         on_progress: Callable[[Climb], None] | None = None,
     ) -> None:
@@ -106,6 +113,11 @@ class Climb:
         """Where each promise is broken."""
         self.held: dict[str, set[Rung]] = {}
         """Where each promise holds in all states."""
+        self.whole: dict[Rung, Coverage | None] = {}
+        """The rungs whose states were all visited, with what happened there if that is known."""
+        self.coverage = TotalCoverage()
+        self.stopped_by: set[str] = set()
+        """The limits that ended a check: "max_seconds" and "max_memory"."""
         self.journal: Journal | None = None
         """Has the results of an earlier climb, and keeps those of this one."""
         self._meet(self.check.properties)
@@ -113,7 +125,9 @@ class Climb:
         self._workers: Workers[Task, Result | Failure] = Workers(run, executor, self._report)
         self._sizes: dict[Rung, int] = {}
         """How many states a rung has, or at least has."""
-        self._whole: set[Rung] = set()
+        self._goals, self._max_memory, self._deadline = goals, max_memory, math.inf
+        self._repeated: set[Rung] = set()
+        """The rungs that were checked again for the implicit promises alone."""
         self._cut: set[Rung] = set()
         """The rungs of which states were left out."""
         self._asked: set[Rung] = set()
@@ -127,25 +141,31 @@ class Climb:
     def run(self) -> None:
         """Climb. Ctrl-C ends it; what is known by then is kept."""
         begun = time.monotonic()
+        self._deadline = begun + self.within
         running: deque[tuple[Rung, Job[Task, Result | Failure]]] = deque()
         self._reach(self.usual)
         self._reach(tuple(axis.least if axis.kind == "wider" else axis.usual for axis in self.axes))
         try:
-            while self._heap or running:
-                left = self.within - (time.monotonic() - begun)
-                while self._heap and len(running) < AHEAD and left > 0:
+            while self._heap or running or self._reach_goals():
+                while self._heap and len(running) < AHEAD and time.monotonic() < self._deadline:
                     _, _, rung, width = heapq.heappop(self._heap)
-                    if (task := self._task(rung, width, left)) is not None:
+                    if (task := self._task(rung, width)) is not None:
                         running.append((rung, self._given(rung, task)))
                 if not running:
-                    break
+                    if self._heap:
+                        break
+                    continue
                 self.current, job = running.popleft()
-                result = self._workers.answer(job)
+                try:
+                    result = self._workers.answer(job, self._deadline + ABORT_AFTER_SECONDS)
+                except AbortedError:
+                    job.future.cancel()
+                    result = Result.aborted("max_seconds")
                 self.seconds = time.monotonic() - begun
                 if self.journal is not None and isinstance(result, Result):
                     self.journal.note(_key(self.current, job.task), result)
                 self._learn(self.current, job.task.width, result)
-            self.is_done = not self._heap
+            self.is_done = not self._heap and not self.stopped_by
         except KeyboardInterrupt:
             self.is_interrupted = True
         finally:
@@ -155,6 +175,12 @@ class Climb:
             if self.journal is not None:
                 self.journal.close()
 
+    def _reach_goals(self) -> bool:
+        """Queue the goals that the climb has not reached by itself; return whether there are any."""
+        for rung in self._goals:
+            self._reach(rung)
+        return bool(self._heap)
+
     def _report(self, *_: object) -> None:
         if self._on_progress is not None:
             self._on_progress(self)
@@ -162,12 +188,24 @@ class Climb:
     def _given(self, rung: Rung, task: Task) -> Job[Task, Result | Failure]:
         """Begin a check, unless its result is known."""
         known = None if self.journal is None else self.journal.recall(_key(rung, task))
-        return self._workers.give(task) if known is None else Job.done(task, known)
+        if known is None or self._is_outdated(known, rung):
+            return self._workers.give(task)
+        return Job.done(task, known)
 
-    def _task(self, rung: Rung, width: int, seconds: float) -> Task | None:
+    def _is_outdated(self, known: Result, rung: Rung) -> bool:
+        """Return whether a result from a journal without coverage must be checked again."""
+        # The checks with a single fault are cheap, and show which faults can occur.
+        return known.coverage is None and self.raises(rung) <= 1
+
+    def _task(self, rung: Rung, width: int) -> Task | None:
         """Return what is to be checked at a rung; None if there is nothing to ask, or it makes no sense."""
         skipped = frozenset(name for name in self.properties if self._is_implied(name, rung))
-        if len(skipped) == len(self.properties):
+        asked = [prop for name, prop in self.properties.items() if name not in skipped]
+        if not asked or (all(map(is_implicit, asked)) and self.has_found_a_mistake):
+            return None
+        if self._adds_nothing(rung, asked):
+            if width == FIRST_WIDTH:
+                self._reach_other_parameters(rung)
             return None
         parameters, faults = self.subject(rung)
         if self.undeclared is not None and faults is not None and faults.crashes:
@@ -176,9 +214,30 @@ class Climb:
             model = evolve(self.model, **parameters)
         except EverywayError:
             return None
-        return Task(
-            self.question, model, faults, skipped, width, Limits(None, width * MOST_LEVELS, max(0.3, seconds))
+        limits = Limits(
+            None, width * MOST_LEVELS, max(0, self._deadline - time.monotonic()), self._max_memory
         )
+        deadline, records_inputs = self._workers.local(self._deadline), self.journal is not None
+        return Task(self.question, model, faults, skipped, width, limits, deadline, records_inputs)
+
+    def _adds_nothing(self, rung: Rung, asked: Sequence[Property]) -> bool:
+        """Return whether a rung differs from one where the promises hold only by a fault that cannot strike there."""
+        without = [
+            (axis.name, moved(rung, d, axis.usual - rung[d]))
+            for d, axis in enumerate(self.axes)
+            if axis.is_fault and rung[d] > axis.usual
+        ]
+        return any(
+            self.cannot_strike(kind, lower) and all(lower in self.held[prop.name] for prop in asked)
+            for kind, lower in without
+        )
+
+    def cannot_strike(self, kind: str, rung: Rung) -> bool:
+        """Return whether a fault is known to find no message to strike in the states of a rung."""
+        coverage = self.whole.get(rung)
+        if kind not in MESSAGE_FAULTS or coverage is None:
+            return False
+        return self.coverage.cannot_strike(kind, coverage, self.parameters_of(rung))
 
     def _is_implied(self, name: str, rung: Rung) -> bool:
         """Return whether a promise need not be asked at a rung, because of what is known of others."""
@@ -189,33 +248,16 @@ class Climb:
             return True  # of fewer nodes fewer may fail: two acceptors without one have no majority
         restarts = self._level("restarts", rung) if kind in REPAIRABLE else 0
         return any(
-            _is_below(fallen, rung)
+            is_below(fallen, rung)
             and not (fallen == rung and rung in self._cut and not fall.is_shortest)
             and (kind not in REPAIRABLE or restarts <= self._level("restarts", fallen))
             and (self.is_usual(fallen) or not self.is_usual(rung))
             for fallen, fall in self.falls[name].items()
         ) or any(
-            _is_below(rung, held)
+            is_below(rung, held)
             and (kind not in REPAIRABLE or restarts == self._level("restarts", held))
             and all(a == b or axis.is_fault for a, b, axis in zip(rung, held, self.axes, strict=True))
             for held in self.held[name]
-        )
-
-    @property
-    def holds_at_the_top(self) -> bool:
-        """Whether every promise was seen to hold with all that can be raised."""
-        top = tuple(len(axis.values) - 1 for axis in self.axes)
-        restarts = next((d for d, axis in enumerate(self.axes) if axis.name == "restarts"), None)
-
-        def needed(kind: PropertyKind) -> list[Rung]:
-            if kind is PropertyKind.POSSIBLE:
-                return [self.usual]
-            if restarts is None or kind not in REPAIRABLE:
-                return [top]
-            return [(*top[:restarts], level, *top[restarts + 1 :]) for level in range(top[restarts] + 1)]
-
-        return all(
-            rung in self.held[name] for name, prop in self.properties.items() for rung in needed(prop.kind)
         )
 
     @property
@@ -237,9 +279,17 @@ class Climb:
             return
         if result.stopped_by == "interrupt":
             raise KeyboardInterrupt
-        self._asked.add(self._parameters(rung))
+        if result.stopped_by in ("max_seconds", "max_memory"):
+            self.stopped_by.add(result.stopped_by)
+            if not result.states:
+                return
+        self._asked.add(self.parameters_of(rung))
         self.checks += 1
         self.states += result.states
+        if result.coverage is not None:
+            self.coverage.add(
+                result.coverage, self.subject(rung)[1], self.parameters_of(rung), result.is_complete
+            )
         if not {*result.broken, *result.held} <= self.properties.keys():
             self._meet(self.check_at(rung).properties)
         for name, fall in result.broken.items():
@@ -254,15 +304,38 @@ class Climb:
         self._sizes[rung] = max(self._sizes.get(rung, 1), result.states * (2 if result.is_cut else 1))
         if result.is_cut:
             self._cut.add(rung)
-            if width < LARGEST_WIDTH and result.stopped_by != "max_seconds":
+            if width < LARGEST_WIDTH and result.stopped_by not in ("max_seconds", "max_memory"):
                 self._push(rung, width * GROWTH)
         else:
             self._cut.discard(rung)
         if result.is_complete:
-            self._whole.add(rung)
+            self.whole[rung] = result.coverage
+        elif result.stopped_by == "decided" and not result.is_cut and self._lacks_implicit(rung, result):
+            self._repeated.add(rung)
+            self._push(rung, width)
         if width == FIRST_WIDTH and not self._is_idle(rung):
             for next_one in self._next(rung, is_cut=result.is_cut):
                 self._reach(next_one)
+        elif width == FIRST_WIDTH and self._unused_faults(rung):
+            self._reach_other_parameters(rung)
+
+    def _lacks_implicit(self, rung: Rung, result: Result) -> bool:
+        """Return whether a check ended before it had decided the implicit promises."""
+        implicit = {name for name, prop in self.properties.items() if is_implicit(prop)}
+        return rung not in self._repeated and not implicit <= result.broken.keys()
+
+    def _reach_other_parameters(self, rung: Rung) -> None:
+        """Try a fault that did not strike with larger parameters, where it may."""
+        for d, axis in enumerate(self.axes):
+            if axis.kind not in ("fault", "narrows") and rung[d] + 1 < len(axis.values):
+                self._reach(moved(rung, d, 1))
+
+    def _unused_faults(self, rung: Rung) -> set[str]:
+        """Return the raised faults that never occurred in the complete check of a rung."""
+        coverage = self.whole.get(rung)
+        raised = zip(self.axes, rung, strict=True)
+        kinds = {axis.name for axis, level in raised if axis.is_fault and level > axis.usual}
+        return set() if coverage is None else kinds.difference(coverage.struck)
 
     def _meet(self, properties: Sequence[Property]) -> None:
         """Take note of promises; some are made only with certain parameters."""
@@ -299,7 +372,7 @@ class Climb:
             yield usual
         for d, axis in enumerate(self.axes):
             if rung[d] > axis.usual and axis.kind != "narrows":
-                yield _moved(rung, d, -1)
+                yield moved(rung, d, -1)
 
     def _next(self, rung: Rung, *, is_cut: bool) -> Iterator[Rung]:
         """Yield the rungs that a rung leads to: if it has too many states, first of all itself with less to happen."""
@@ -312,26 +385,28 @@ class Climb:
             return
         for d, axis in enumerate(self.axes):
             if axis.kind != "narrows" and rung[d] + 1 < len(axis.values):
-                yield _moved(rung, d, 1)
+                yield moved(rung, d, 1)
             if is_cut and axis.kind == "size" and axis.least < rung[d] <= axis.usual:
-                yield _moved(rung, d, -1)
+                yield moved(rung, d, -1)
 
     def _is_idle(self, rung: Rung) -> bool:
         """Return whether the last raise changed nothing, so that whatever it leads to is reached without it."""
-        if rung not in self._whole:
+        if rung not in self.whole:
             return False
-        return any(
+        return bool(self._unused_faults(rung)) or any(
             axis.kind != "narrows"
             and level > (axis.usual if axis.kind != "wider" else axis.least)
-            and _moved(rung, d, -1) in self._whole
-            and self._sizes[_moved(rung, d, -1)] == self._sizes[rung]
+            and moved(rung, d, -1) in self.whole
+            and self._sizes[moved(rung, d, -1)] == self._sizes[rung]
             for d, (axis, level) in enumerate(zip(self.axes, rung, strict=True))
         )
 
     # In which order.
 
     def _reach(self, rung: Rung, *, is_urgent: bool = False) -> None:
-        if self._level("restarts", rung) > self._level("crashes", rung):
+        if self._level("restarts", rung) > max(
+            self._level("crashes", rung), self._level("restarts", self.usual)
+        ):
             return  # nobody is there to come up again
         if rung not in self._seen and self.raises(rung) <= self._most_raises:
             self._seen.add(rung)
@@ -349,7 +424,7 @@ class Climb:
         ]
         if not any(self.is_meant(name, rung) for name in unknown):
             rarity += UNMEANT
-        asking = UNIT if self._parameters(rung) in self._asked else COLD
+        asking = UNIT if self.parameters_of(rung) in self._asked else COLD
         price = EASIER * math.log(asking + states) + RARER * rarity
         heapq.heappush(self._heap, (0.0 if is_urgent else price, next(self._order), rung, width))
 
@@ -375,13 +450,13 @@ class Climb:
             return self._sizes[rung]
         guesses = []
         for d, level in enumerate(rung):
-            below = _moved(rung, d, -1)
+            below = moved(rung, d, -1)
             if level == 0 or below not in self._sizes:
                 continue
             ratios = [
-                self._sizes[_moved(rung, e, -1)] / self._sizes[_moved(below, e, -1)]
+                self._sizes[moved(rung, e, -1)] / self._sizes[moved(below, e, -1)]
                 for e, other in enumerate(below)
-                if other and e != d and {_moved(rung, e, -1), _moved(below, e, -1)} <= self._sizes.keys()
+                if other and e != d and {moved(rung, e, -1), moved(below, e, -1)} <= self._sizes.keys()
             ]
             guesses.append(self._sizes[below] * max(ratios, default=4.0))
         return max(guesses, default=4.0 * COLD)
@@ -407,7 +482,8 @@ class Climb:
         """Return whether no parameter is lower than usual."""
         return all(level >= axis.usual for axis, level in zip(self.axes, rung, strict=True))
 
-    def _parameters(self, rung: Rung) -> Rung:
+    def parameters_of(self, rung: Rung) -> Rung:
+        """Return the levels of the parameters, without those of the faults."""
         return tuple(level for axis, level in zip(self.axes, rung, strict=True) if not axis.is_fault)
 
     def _has_fewer_nodes(self, rung: Rung) -> bool:
@@ -441,9 +517,11 @@ def _key(rung: Rung, task: Task) -> str:
     return f"{rung} {task.width} {sorted(task.skipped)}"
 
 
-def _is_below(one: Rung, other: Rung) -> bool:
+def is_below(one: Rung, other: Rung) -> bool:
+    """Return whether no level of one rung is higher than that of the other."""
     return all(low <= high for low, high in zip(one, other, strict=True))
 
 
-def _moved(rung: Rung, d: int, by: int) -> Rung:
+def moved(rung: Rung, d: int, by: int) -> Rung:
+    """Return a rung with the level of axis ``d`` changed."""
     return (*rung[:d], rung[d] + by, *rung[d + 1 :])

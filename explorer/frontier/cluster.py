@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import importlib
 import pickle
+import site
 import sys
+import sysconfig
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Executor, Future
@@ -44,7 +46,7 @@ def _dask(place: str) -> Iterator[Executor]:
     try:
         import distributed
     except ImportError:
-        raise UsageError("Dask is not installed: pip install 'everyway[dask]'.") from None
+        raise UsageError("Dask is not installed: pip install distributed.") from None
     untyped: Any = distributed
     try:
         client = untyped.Client(f"tcp://{place}", timeout=PATIENCE)
@@ -66,7 +68,7 @@ def _mpi() -> Iterator[Executor]:
         from mpi4py import MPI  # type: ignore[import-not-found,unused-ignore]
         from mpi4py.futures import MPIPoolExecutor  # type: ignore[import-not-found,unused-ignore]
     except ImportError:
-        raise UsageError("MPI is not installed: pip install 'everyway[mpi]'.") from None
+        raise UsageError("MPI is not installed: pip install mpi4py mpich.") from None
     if MPI.COMM_WORLD.Get_size() < 2:
         raise UsageError(
             "this program was not started by MPI: mpiexec -n 5 python -m mpi4py.futures -m everyway ... --on mpi"
@@ -95,19 +97,37 @@ class Travelling(Executor):
 def sources_of(kind: type) -> Mapping[str, str]:
     """Return the source of each module that lies beside a model, by the place where Python finds it.
 
-    Empty if the model is part of an installed package, as the library's own are.
+    Everyway, the standard library and installed packages are never sent, so nothing is for a model among them.
     """
-    file = getattr(sys.modules.get(kind.__module__), "__file__", None)
-    if file is None or "site-packages" in file or kind.__module__.startswith("everyway."):
+    module = sys.modules.get(kind.__module__)
+    file = getattr(module, "__file__", None)
+    installed = _installation_folders()
+
+    def is_own(name: str, place: Path) -> bool:
+        is_ours = name.partition(".")[0] == "everyway"
+        is_in_packages = not {"site-packages", "dist-packages"}.isdisjoint(place.parts)
+        return not (is_ours or is_in_packages or any(map(place.resolve().is_relative_to, installed)))
+
+    if file is None or not is_own(kind.__module__, Path(file)):
         return {}
-    folder = Path(file).parents[kind.__module__.count(".")]
+    folder = Path(file).parents[kind.__module__.count(".") + (Path(file).name == "__init__.py")]
     found = {}
     for name, module in list(sys.modules.items()):
         place = Path(getattr(module, "__file__", None) or "")
-        if place.suffix == ".py" and folder in place.parents and "site-packages" not in place.parts:
+        if place.suffix == ".py" and folder in place.parents and is_own(name, place):
             inside = "/__init__.py" if place.name == "__init__.py" else ".py"
             found[name.replace(".", "/") + inside] = place.read_text(encoding="utf-8")
-    return found
+    # Replacing the main program would break the worker.
+    return {
+        place: source for place, source in found.items() if place not in ("__main__.py", "__mp_main__.py")
+    }
+
+
+def _installation_folders() -> set[Path]:
+    """Return the folders of the standard library and of installed packages."""
+    paths = sysconfig.get_paths()
+    folders = [paths[name] for name in ("stdlib", "platstdlib", "purelib", "platlib")]
+    return {Path(one).resolve() for one in (*folders, *site.getsitepackages(), site.getusersitepackages())}
 
 
 def unpacked(sources: Mapping[str, str], call: bytes) -> Any:

@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
-import itertools
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
+from everyway.explorer.implicit import is_implicit
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language import System
+from everyway.language.finding import Finding
+from everyway.language.naming import enumerated
 
 from .bench import Fall, as_in
-from .climb import Climb, Rung
+from .budgets import Counts, Survival
+from .climb import Climb, Rung, is_below
+from .coverage import UNUSED_BUDGET
+from .extent import Extent
 
 SINGULAR = {
     "losses": "loss",
@@ -36,6 +42,11 @@ def plural(kind: str) -> str:
     return kind if kind in ("losses", "crashes") else f"{SINGULAR[kind]}s"
 
 
+def cannot_occur(kinds: Collection[str], reason: str) -> str:
+    """Return the sentence that some kinds of faults never struck."""
+    return f"{enumerated([plural(kind) for kind in kinds])} cannot occur in this model: {reason}"
+
+
 @frozen
 class Combination:
     """Some faults and parameters; the other parameters are as usual, and no other faults happen."""
@@ -50,11 +61,32 @@ class Combination:
         return sum(self.faults.values()) + len(self.parameters)
 
     def __str__(self) -> str:
-        faults = " + ".join(counted_faults(count, kind) for kind, count in self.faults.items())
+        return self._with_parameters([counted_faults(count, kind) for kind, count in self.faults.items()])
+
+    def describe(self, staying_down: str = "") -> str:
+        """Return it in words in which a crash with restart is one fault.
+
+        Args:
+            staying_down: what follows the number of crashes that have no restart, such as " without restart".
+
+        >>> Combination({"crashes": 2, "restarts": 1}).describe()
+        '1 crash + 1 crash with restart'
+        """
+        restarted = min(self.faults.get("restarts", 0), self.faults.get("crashes", 0))
+        parts = []
+        for kind, count in self.faults.items():
+            if kind == "crashes":
+                parts += [counted_faults(count - restarted, kind) + staying_down] * (count > restarted)
+                parts += [f"{counted_faults(restarted, kind)} with restart"] * (restarted > 0)
+            elif kind != "restarts":
+                parts.append(counted_faults(count, kind))
+        return self._with_parameters(parts)
+
+    def _with_parameters(self, faults: list[str]) -> str:
         parameters = ", ".join(
             f"{name.replace('_', ' ')} = {value}" for name, value in self.parameters.items()
         )
-        return f"{faults or 'nothing failing'}{f' ({parameters})' if parameters else ''}"
+        return f"{' + '.join(faults) or 'nothing failing'}{f' ({parameters})' if parameters else ''}"
 
 
 @frozen
@@ -68,6 +100,8 @@ class Break:
     """The counterexample, the shortest one unless it says otherwise."""
     is_mistake: bool
     """Whether the promise should have been kept: the protocol does not assume these faults away."""
+    replays: list[Any] = field(factory=list, init=False, eq=False, repr=False)
+    """Cache of ``climbing.trace_of``: empty, or the trace, or None if there was no time to replay it."""
 
     @property
     def length(self) -> int:
@@ -86,9 +120,12 @@ class Standing:
     breaks: tuple[Break, ...]
     """The smallest combinations that break it, those that are mistakes first, then by length."""
     survived: tuple[Combination, ...]
-    """The largest ones, with the usual parameters, under which it holds in all states."""
+    """The largest ones, with the usual parameters, under which it holds in all states. Only faults that occurred count.
+    A promise that restarts can repair may need exactly these restarts; ``budgets`` tells."""
     any_of: tuple[int, tuple[str, ...]]
-    """A number, and kinds of faults: it holds under all combinations of so many of them."""
+    """A number, and kinds of faults: it holds under all combinations of that many of them, with any restarts."""
+    budgets: Survival = field(factory=Survival, repr=False)
+    """Answers for any fault budgets whether the promise is known to hold under them."""
 
 
 @frozen
@@ -112,11 +149,37 @@ class Frontier:
     grown: Mapping[str, Any]
     """The greatest value of each parameter, raised alone, at which every state was visited with nothing failing."""
     notices: tuple[str, ...] = ()
-    """What could not be tried, and why."""
+    """What could not be tried and why, and what never happened: the texts of the notices among ``findings``."""
+    findings: tuple[Finding, ...] = ()
+    """The notices and assumptions of all checks together."""
+    impossible: Mapping[str, str] = field(factory=dict)
+    """The kinds of faults that were allowed but never struck, each with the reason."""
+    covered: tuple[Combination, ...] = ()
+    """The largest combinations for which every promise is decided: of each parameter and fault alone, then mixed."""
+    not_covered: tuple[Combination, ...] = ()
+    """The smallest combinations for which a promise is not decided, in the same order."""
+    is_out_of_memory: bool = False
+    """Whether the memory limit ended a check."""
+    is_strict: bool = False
+    """Whether a notice is a failure."""
+
+    @property
+    def assumptions(self) -> tuple[str, ...]:
+        """What the results take for granted."""
+        return tuple(one.text for one in self.findings if one.is_assumption)
+
+    @property
+    def fails_on_notices(self) -> bool:
+        """Whether it is strict and has notices."""
+        return (
+            self.is_strict and not self.is_interrupted and any(not one.is_assumption for one in self.findings)
+        )
 
     @property
     def outcome(self) -> Outcome:
-        """The worst of the promises' outcomes."""
+        """The worst of the promises' outcomes; violated also if it is strict and has notices."""
+        if self.fails_on_notices:
+            return Outcome.VIOLATED
         outcomes = {standing.outcome for standing in self.standings}
         order = (Outcome.VIOLATED, Outcome.UNKNOWN, Outcome.HOLDS)
         return next((one for one in order if one in outcomes), Outcome.HOLDS)
@@ -135,17 +198,33 @@ class Frontier:
         return self.standings[properties.index(find_property(name, properties))]
 
 
-def frontier_of(climb: Climb) -> Frontier:
-    """Return what a climb found out."""
-    notices = []
-    if climb.undeclared is not None:
-        notices.append(f"no crash was tried: {str(climb.undeclared).splitlines()[0]}")
-    notices += [f"{combination(climb, rung)}: {error}" for rung, error in [*climb.failures.items()][:1]]
+def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
+    """Return what a climb found out.
+
+    Args:
+        climb: the climb, after it has ended.
+        required: the kinds of faults that the user asked for, besides those of the first check. It is a notice if one
+            of them cannot occur.
+    """
+    breaks = {name: _breaks(climb, prop) for name, prop in climb.properties.items()}
+    breaking = {kind for some in breaks.values() for one in some for kind in one.combination.faults}
+    impossible = climb.coverage.impossible(climb.check)
+    if "partitions" in breaking:  # the promise sees them, although they block no message
+        impossible.pop("partitions", None)
+    extent = Extent(climb, impossible)
+    findings = (
+        *_untried(climb),
+        *_unused(climb, impossible, required),
+        *climb.coverage.findings(climb.check, climb.properties.values()),
+        *(() if required else _restrictions(climb)),
+    )
+    notices = [one.text for one in findings if not one.is_assumption]
     if climb.journal is not None and climb.journal.problem:
         notices.append(climb.journal.problem)
+    shown = [prop for name, prop in climb.properties.items() if breaks[name] or not is_implicit(prop)]
     return Frontier(
         climb.check,
-        tuple(_standing(climb, prop) for prop in climb.properties.values()),
+        tuple(_standing(climb, extent, prop, breaks[prop.name]) for prop in shown),
         climb.checks,
         climb.states,
         climb.seconds,
@@ -154,29 +233,60 @@ def frontier_of(climb: Climb) -> Frontier:
         tuple(axis.name for axis in climb.axes if axis.is_fault),
         _grown(climb),
         tuple(notices),
+        findings,
+        impossible,
+        tuple(combination(climb, rung) for rung in extent.covered()),
+        tuple(combination(climb, rung) for rung in extent.not_covered()),
+        "max_memory" in climb.stopped_by,
     )
 
 
-def _standing(climb: Climb, prop: Property) -> Standing:
+def _untried(climb: Climb) -> Iterator[Finding]:
+    """Yield what could not be checked because of an error in the model."""
+    if climb.undeclared is not None:
+        yield Finding("crashes-not-tried", f"no crash was tried: {str(climb.undeclared).splitlines()[0]}")
+    for rung, error in [*climb.failures.items()][:1]:
+        yield Finding("check-failed", f"{combination(climb, rung)}: {error}")
+
+
+def _unused(climb: Climb, impossible: Mapping[str, str], required: Collection[str]) -> Iterator[Finding]:
+    """Yield a notice for each fault that was asked for and cannot occur."""
+    asked = {*required, *combination(climb, climb.usual).faults}
+    if "restarts" in required and "crashes" not in required:
+        impossible = {**impossible, "restarts": "nothing crashes"}
+    for kind, reason in impossible.items():
+        if kind in asked:
+            yield Finding(UNUSED_BUDGET, cannot_occur([kind], reason))
+
+
+def _restrictions(climb: Climb) -> Iterator[Finding]:
+    """Yield the limits on faults that all checks share, which a phrase such as "any 2 faults" does not show."""
+    system = climb.check.system
+    for kind, budget in system.faults if isinstance(system, System) else ():
+        if kind == "heals":
+            yield Finding("faults-restricted", f"heals ≤ {budget}", is_assumption=True)
+        elif budget.only:
+            text = f"{plural(kind)} affect only {enumerated(budget.only)}"
+            yield Finding("faults-restricted", text, is_assumption=True)
+
+
+def _breaks(climb: Climb, prop: Property) -> tuple[Break, ...]:
     breaks = [_break(climb, prop, rung, climb.falls[prop.name][rung]) for rung in _least(climb, prop)]
-    breaks.sort(key=lambda one: (not one.is_mistake, one.combination.size, one.length))
-    survived = _survived(climb, prop)
-    outcome = Outcome.HOLDS if climb.usual in climb.held[prop.name] or survived else Outcome.UNKNOWN
+    return tuple(sorted(breaks, key=lambda one: (not one.is_mistake, one.combination.size, one.length)))
+
+
+def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break, ...]) -> Standing:
+    budgets = extent.survival(prop.name, climb.usual)
+    outcome = Outcome.HOLDS if climb.usual in climb.held[prop.name] or budgets.checked else Outcome.UNKNOWN
     if any(one.is_mistake for one in breaks):
         outcome = Outcome.VIOLATED
-    kinds = tuple(axis.name for axis in climb.axes if axis.is_fault)
-    most = {
-        vector
-        for vector in survived
-        if not any(other != vector and _covers(other, vector) for other in survived)
-    }
-    return Standing(
-        prop,
-        outcome,
-        tuple(breaks),
-        tuple(_faulty(kinds, vector) for vector in sorted(most, key=lambda one: (-_struck(kinds, one), one))),
-        _any_of(kinds, survived),
-    )
+    kinds = [axis.name for axis in climb.axes if axis.is_fault]
+
+    def order(counts: Counts) -> tuple[int, list[int]]:
+        return counts.get("restarts", 0) - sum(counts.values()), [counts.get(kind, 0) for kind in kinds]
+
+    survived = tuple(Combination(counts) for counts in sorted(budgets.largest(), key=order))
+    return Standing(prop, outcome, breaks, survived, budgets.any_of(extent.independent_kinds), budgets)
 
 
 # What breaks a promise.
@@ -199,7 +309,7 @@ def _least(climb: Climb, prop: Property) -> Iterator[Rung]:
         if more not in best or _distance(climb, rung) < _distance(climb, best[more]):
             best[more] = rung
     for more, rung in best.items():
-        if not any(other != more and _covers(more, other) for other in best):
+        if not any(other != more and is_below(other, more) for other in best):
             yield rung
 
 
@@ -231,78 +341,11 @@ def _reason(prop: Property, path: Any) -> Any:
 
 def combination(climb: Climb, rung: Rung) -> Combination:
     """Return a rung in terms of the model."""
-    raised = [(axis, axis.values[level]) for axis, level in zip(climb.axes, rung, strict=True)]
+    at = list(zip(climb.axes, rung, strict=True))
     return Combination(
-        {axis.name: value.count for axis, value in raised if axis.is_fault and value},
-        {
-            axis.name: value
-            for axis, value in raised
-            if not axis.is_fault and value != axis.values[axis.usual]
-        },
+        {axis.name: level for axis, level in at if axis.is_fault and level},
+        {axis.name: axis.value(level) for axis, level in at if not axis.is_fault and level != axis.usual},
     )
-
-
-# What a promise survives.
-
-
-def _survived(climb: Climb, prop: Property) -> set[Rung]:
-    """Return the fault budgets under which a promise holds in all states, with the usual parameters."""
-    places = [d for d, axis in enumerate(climb.axes) if axis.is_fault]
-    return {
-        tuple(rung[d] for d in places)
-        for rung in climb.held[prop.name]
-        if all(axis.is_fault or level == axis.usual for level, axis in zip(rung, climb.axes, strict=True))
-    }
-
-
-def _struck(kinds: Iterable[str], vector: Rung) -> int:
-    """Return how many faults there are, not counting restarts."""
-    return sum(count for kind, count in zip(kinds, vector, strict=True) if kind != "restarts")
-
-
-def _faulty(kinds: Iterable[str], vector: Rung) -> Combination:
-    return Combination({kind: count for kind, count in zip(kinds, vector, strict=True) if count})
-
-
-def _any_of(kinds: tuple[str, ...], survived: set[Rung]) -> tuple[int, tuple[str, ...]]:
-    """Return the greatest number of faults, and the kinds, of which a promise stands any combination.
-
-    A restart is no fault of its own: whoever crashes may also come up again, or not.
-    """
-    places = [k for k, kind in enumerate(kinds) if kind != "restarts"]
-
-    restarts = kinds.index("restarts") if "restarts" in kinds else None
-
-    def is_covered(vector: Rung) -> bool:
-        return any(
-            _covers(other, vector) and (restarts is None or other[restarts] == vector[restarts])
-            for other in survived
-        )
-
-    def stands(chosen: Iterable[int]) -> bool:
-        vector = [0] * len(kinds)
-        for k in chosen:
-            vector[k] += 1
-        crashes = vector[kinds.index("crashes")] if "crashes" in kinds else 0
-        both = [tuple(vector)]
-        if crashes and restarts is not None:
-            vector[restarts] = crashes
-            both.append(tuple(vector))
-        return all(map(is_covered, both))
-
-    alone = [k for k in places if stands([k])]
-    if not alone:
-        return 0, ()
-    number = 1
-    while number < 3 and all(
-        stands(chosen) for chosen in itertools.combinations_with_replacement(alone, number + 1)
-    ):
-        number += 1
-    return number, tuple(kinds[k] for k in alone)
-
-
-def _covers(one: Rung, other: Rung) -> bool:
-    return all(high >= low for high, low in zip(one, other, strict=True))
 
 
 def _grown(climb: Climb) -> dict[str, Any]:

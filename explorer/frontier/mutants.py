@@ -22,6 +22,7 @@ from attrs import frozen
 
 from everyway.explorer.check import as_system
 from everyway.language import Model, Node, System
+from everyway.language.declaration import own_annotations
 from everyway.language.determinism import codes_in, position_of
 from everyway.language.model_code import ModelCode
 from everyway.language.node import SURVIVES, survives
@@ -143,7 +144,7 @@ def _forgetful(kind: type[Node], field: attrs.Attribute[Any]) -> Mutant:
         changed.__attrs_attrs__ = type(fields)([lost if one is field else one for one in fields])
         return lambda: setattr(kind, "__attrs_attrs__", fields)
 
-    owner = next(base for base in kind.__mro__ if field.name in vars(base).get("__annotations__", {}))
+    owner = next(base for base in kind.__mro__ if field.name in own_annotations(base))
     file, line = inspect.getsourcefile(owner) or "", inspect.getsourcelines(owner)[1]
     return Mutant(f"loses {field.name} in a crash", kind.__name__, file, line, change)
 

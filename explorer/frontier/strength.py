@@ -7,33 +7,41 @@ change makes no difference that could be noticed.
 
 from __future__ import annotations
 
+import math
 import time
 from collections import deque
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor
 from contextlib import suppress
+from functools import lru_cache
 from typing import Any
 
 import attrs
 from attrs import evolve, frozen
 
 from everyway.explorer.check import Check
-from everyway.invariants.property import PropertyKind
+from everyway.explorer.deadline import AbortedError, run_until
+from everyway.explorer.implicit import is_implicit
+from everyway.explorer.limits import Limits
+from everyway.explorer.memory import give_back
 from everyway.language import Budget, EverywayError, Faults, Model, System
 from everyway.language.naming import enumerated, shown
 from everyway.language.world import World
 
 from .axes import FAULTS, axes_of
+from .bench import Bench
 from .climb import Climb, enough
-from .frontier import Combination, frontier_of
+from .frontier import Break, Combination, Frontier, frontier_of
 from .mutants import Mutant, mutants_of
-from .rungs import Question, forget, heed
+from .rungs import Question, abort_condition, forget, heed, seconds_left
 from .workers import Job, Workers
 
 CHECKS, STATES = 16, 40_000
 """A mutant is climbed for so many checks, or so many states."""
 MOST_COMPARED = 2_000
 """So many states of a mutant are compared with the model's, under each kind of fault."""
+MUTANT_TIME_SHARE, MIN_MUTANT_SECONDS = 0.25, 2.0
+"""One mutant may take this share of the time, or these seconds; its state space may be infinite and slow to search."""
 
 
 @frozen
@@ -79,11 +87,16 @@ class Strength:
     attempts: tuple[Attempt, ...]
     """The mutants that were tried."""
     left: int
-    """The number of those for which there was no time."""
+    """The number of those for which there was no time or memory."""
     broken: tuple[str, ...]
     """Promises that the model itself breaks, and that were not asked therefore."""
     seconds: float
     is_interrupted: bool = False
+
+    @property
+    def breaks_all_promises(self) -> bool:
+        """Whether the model breaks all of its promises without any mutation."""
+        return _are_all_broken(self.check, self.broken)
 
     @property
     def noticed(self) -> tuple[Attempt, ...]:
@@ -103,6 +116,10 @@ class _Task:
     faults: Faults | None
     number: int
     """Which of the mutants is meant; a mutant itself cannot be sent to another process."""
+    seconds: float
+    deadline: float
+    """As in ``rungs.Task``."""
+    max_memory: int | None
 
 
 class Trial:
@@ -114,6 +131,7 @@ class Trial:
         faults: what may fail at least; by default nothing.
         broken: the promises that the model breaks as it is; None if that is not known.
         within: seconds after which it ends with what it knows.
+        max_memory: the memory limit of each process, in bytes.
         executor: where they are tried; by default here.
         on_progress: called several times a second; it may end the trial by raising ``KeyboardInterrupt``.
 
@@ -128,6 +146,7 @@ class Trial:
         *,
         broken: Sequence[str] | None = None,
         within: float = 60.0,
+        max_memory: int | None = None,
         executor: Executor | None = None,
         on_progress: Callable[[Trial], None] | None = None,
     ) -> None:
@@ -136,35 +155,47 @@ class Trial:
         self.check = question.check(model, faults)
         self.mutants = mutants_of(model)
         self._model, self._question, self._faults, self._known = model, question, faults, broken
-        self._on_progress = on_progress
-        self._workers: Workers[_Task, Attempt | None] = Workers(attempt, executor, self._report)
+        self._on_progress, self._max_memory = on_progress, max_memory
+        self._workers: Workers[_Task, Attempt | AbortedError | None] = Workers(
+            attempt, executor, self._report
+        )
 
     def run(self) -> Strength:
         """Try them, some of every method first, so that they speak for all if there is no time for the others."""
         waiting = deque(_mixed(self.mutants))
-        running: deque[Job[_Task, Attempt | None]] = deque()
+        running: deque[Job[_Task, Attempt | AbortedError | None]] = deque()
         broken: tuple[str, ...] = ()
+        deadline, aborted = self._begun + self.within, 0
         try:
-            broken = self._broken()
-            if len(broken) == len(self.check.properties):
+            broken = tuple(self._known) if self._known is not None else run_until(deadline, self._broken)
+            if _are_all_broken(self.check, broken):
                 return Strength(self.check, (), len(waiting), broken, self.seconds)
-            question = self._question if not broken else _without(self._question, self._model, broken)
+            question = evolve(self._question, excluded=frozenset(broken), tests_purity=False)
+            seconds = max(MUTANT_TIME_SHARE * self.within, MIN_MUTANT_SECONDS)
+            limits = seconds, self._workers.local(deadline), self._max_memory
             while waiting or running:
                 while waiting and len(running) < self._workers.ahead:
                     running.append(
-                        self._workers.give(_Task(question, self._model, self._faults, waiting.popleft()))
+                        self._workers.give(_Task(question, self._model, self._faults, waiting[0], *limits))
                     )
-                if (found := self._workers.answer(running[0])) is not None:
+                    waiting.popleft()
+                found = self._workers.answer(running[0], deadline)
+                if isinstance(found, AbortedError):
+                    aborted += 1
+                elif found is not None:
                     self.attempts.append(found)
                 running.popleft()
-        except KeyboardInterrupt:
+        except (KeyboardInterrupt, AbortedError):
             pass
         finally:
+            _broken_under.cache_clear()
             for job in running:
                 job.future.cancel()
         left = len(waiting) + len(running)
         is_interrupted = left > 0 and not self._is_over
-        return Strength(self.check, tuple(self.attempts), left, broken, self.seconds, is_interrupted)
+        return Strength(
+            self.check, tuple(self.attempts), left + aborted, broken, self.seconds, is_interrupted
+        )
 
     @property
     def seconds(self) -> float:
@@ -177,9 +208,9 @@ class Trial:
 
     def _broken(self) -> tuple[str, ...]:
         """Return the promises that the model breaks as it is."""
-        if self._known is not None:
-            return tuple(self._known)
-        mistakes = _climbed(self._model, self._question, self._faults, self._report).mistakes
+        mistakes = _climbed(
+            self._model, self._question, self._faults, self._report, self._max_memory
+        ).mistakes
         return tuple(dict.fromkeys(one.verdict.property.name for one in mistakes))
 
     def _report(self, *_: object) -> None:
@@ -189,15 +220,9 @@ class Trial:
             self._on_progress(self)
 
 
-def _without(question: Question, model: Model, broken: Collection[str]) -> Question:
-    """Return a question without some promises."""
-    properties = question.check(model, None).properties
-    # Names can be sent to another process; the properties behind them cannot always.
-    given = question.properties or tuple(
-        prop.name for prop in properties if prop.kind is not PropertyKind.NO_DEADLOCK
-    )
-    kept = [one for one, prop in zip(given, properties, strict=False) if prop.name not in broken]
-    return evolve(question, properties=tuple(kept))
+def _are_all_broken(check: Check, broken: Sequence[str]) -> bool:
+    """Return whether no promise is left to notice a mutant, other than implicit ones."""
+    return all(prop.name in broken for prop in check.properties if not is_implicit(prop))
 
 
 def _mixed(mutants: Sequence[Mutant]) -> list[int]:
@@ -210,26 +235,63 @@ def _mixed(mutants: Sequence[Mutant]) -> list[int]:
     return [number for _, number in sorted(order)]
 
 
-def attempt(task: _Task, on_progress: Callable[..., None] | None = None) -> Attempt | None:
-    """Try one mutant; return None if its code cannot be run."""
-    on_progress = on_progress or heed
-    mutant = mutants_of(task.model)[task.number]
-    told = Attempt(mutant.words, mutant.method, mutant.place)
-    with mutant.alive() as is_alive:
-        if not is_alive:
-            return None
-        try:
-            mistakes = _climbed(
-                task.model, task.question, task.faults, on_progress, is_one_mistake_enough=True
-            ).mistakes
-        except EverywayError:
-            return evolve(told, noticed_by="an error")
-    if mistakes:
-        first = mistakes[0]
-        return evolve(
-            told, noticed_by=first.verdict.property.name, combination=first.combination, length=first.length
+def attempt(task: _Task, on_progress: Callable[..., None] | None = None) -> Attempt | AbortedError | None:
+    """Try one mutant; return None if its code cannot be run, and the error if it ran out of time or memory."""
+    deadline = time.monotonic() + seconds_left(task.seconds, task.deadline)
+    try:
+        return run_until(
+            deadline, lambda: _attempt(task, on_progress or heed), abort_condition(task.max_memory)
         )
-    return evolve(told, difference=_difference(mutant, task, on_progress))
+    except AbortedError:
+        pass
+    forget()
+    give_back()
+    return AbortedError()
+
+
+def _attempt(task: _Task, on_progress: Callable[..., None]) -> Attempt | None:
+    mutant = mutants_of(task.model)[task.number]
+    untried, question = Attempt(mutant.words, mutant.method, mutant.place), task.question
+    while True:
+        with mutant.alive() as is_alive:
+            if not is_alive:
+                return None
+            try:
+                found = _climbed(
+                    task.model,
+                    question,
+                    task.faults,
+                    on_progress,
+                    task.max_memory,
+                    is_one_mistake_enough=True,
+                )
+            except EverywayError:
+                return evolve(untried, noticed_by="an error")
+        if not found.mistakes:
+            if found.is_out_of_memory:
+                raise AbortedError
+            return evolve(untried, difference=_difference(mutant, task, on_progress))
+        first = found.mistakes[0]
+        name = first.verdict.property.name
+        if not _is_broken_anyway(task, first):
+            return evolve(untried, noticed_by=name, combination=first.combination, length=first.length)
+        question = evolve(question, excluded=question.excluded | {name})
+
+
+def _is_broken_anyway(task: _Task, found: Break) -> bool:
+    """Return whether the model without the mutation breaks the same promise under the same faults."""
+    faults = found.check.system.faults if isinstance(found.check.system, System) else None
+    return found.verdict.property.name in _broken_under(task.question, task.model, faults)
+
+
+@lru_cache(maxsize=64)
+def _broken_under(question: Question, model: Model, faults: Faults | None) -> frozenset[str]:
+    """Return the promises that the unchanged model breaks under some faults, within ``STATES`` states."""
+    bench = Bench(question.check(model, faults), tests_purity=False)
+    result = bench.run(faults or Faults(), limits=Limits(max_states=STATES))
+    if result.stopped_by == "interrupt":
+        raise KeyboardInterrupt
+    return frozenset(result.broken)
 
 
 def _climbed(
@@ -237,9 +299,10 @@ def _climbed(
     question: Question,
     faults: Faults | None,
     on_progress: Callable[..., None],
+    max_memory: int | None,
     *,
     is_one_mistake_enough: bool = False,
-) -> Any:
+) -> Frontier:
     """Return the frontier of a short climb."""
     stop = enough(CHECKS, STATES, is_one_mistake_enough=is_one_mistake_enough)
 
@@ -250,9 +313,12 @@ def _climbed(
     forget()  # what was kept is of other code
     # With one set of parameters the model is asked only once, and that takes most of the time.
     axes = [axis for axis in axes_of(question.check(model, faults).system) if axis.is_fault]
-    made = Climb(model, question, faults, axes=axes, within=float("inf"), on_progress=report)
+    made = Climb(
+        model, question, faults, axes=axes, within=math.inf, max_memory=max_memory, on_progress=report
+    )
     made.run()
     forget()
+    on_progress()  # the climb has caught it if this ended it
     return frontier_of(made)
 
 

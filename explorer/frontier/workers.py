@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
@@ -10,6 +12,8 @@ from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
+from everyway.explorer.deadline import AbortedError
+from everyway.explorer.memory import DEFAULT_SHARE, free, in_use
 from everyway.language import UsageError
 
 from .cluster import Travelling, connected, has_killed_workers
@@ -21,10 +25,29 @@ TICK = 0.1
 """Seconds between two reports of progress while others work."""
 AHEAD = 64
 """So many tasks may be given before the first answer is looked at, if others work on them."""
+MIN_WORKER_BYTES = 256 << 20
+"""Under a memory limit, fewer processes are started so that each has at least this much."""
 
 Place = Executor | str | int | None
 """Where to work: a number of processes, by default one for each core; a cluster, such as ``"dask://host:8786"`` or
 ``"mpi"``; or any executor."""
+
+
+def plan_workers(place: Place, max_memory: int | None) -> tuple[Place, int | None]:
+    """Return where to work, and the memory limit of each process in bytes.
+
+    Processes of this machine share the limit, by default most of the free memory. Any other executor gets the given
+    limit for each of its workers.
+    """
+    from .processes import cores
+
+    if isinstance(place, Executor | str):
+        return place, max_memory
+    number = cores() if place is None else max(1, place)
+    if max_memory is None:
+        return number, in_use() + int(DEFAULT_SHARE * free() / number)
+    number = max(1, min(number, (max_memory - in_use()) // MIN_WORKER_BYTES))
+    return number, max_memory if number == 1 else (max_memory - in_use()) // number
 
 
 @contextmanager
@@ -92,6 +115,10 @@ class Workers(Generic[Task, Answer]):
         """How many tasks to give before the first answer is looked at."""
         return 1 if self._executor is None else AHEAD
 
+    def local(self, deadline: float) -> float:
+        """Return a deadline as the workers can use it; infinity if they may have another clock."""
+        return math.inf if isinstance(self._executor, Travelling) else deadline
+
     def give(self, task: Task) -> Job[Task, Answer]:
         """Begin to work on a task."""
         if self._executor is not None:
@@ -100,14 +127,18 @@ class Workers(Generic[Task, Answer]):
             self._executor = None
         return Job.done(task, self._work(task, self._report))
 
-    def answer(self, job: Job[Task, Answer]) -> Answer:
-        """Return the answer; if who worked on it died, as for want of memory, it is worked out here."""
+    def answer(self, job: Job[Task, Answer], deadline: float = math.inf) -> Answer:
+        """Return the answer; if its worker died, as for lack of memory, it is worked out here.
+
+        Raises ``AbortedError`` if there is none by the deadline, a value of ``time.monotonic()``.
+        """
         while True:
             self._report()
             try:
-                return job.future.result(TICK)
+                return job.future.result(max(0, min(TICK, deadline - time.monotonic())))
             except TimeoutError:
-                continue
+                if time.monotonic() >= deadline:
+                    raise AbortedError from None
             except BrokenExecutor:
                 self._executor = None
                 return self._work(job.task, self._report)

@@ -66,7 +66,7 @@ def test_what_is_for_a_single_check_is_refused(everyway, transfer):
     assert "--max-states is for a single check" in everyway.complaint(
         "check", transfer, "--climb", "--max-states", "5"
     )
-    assert "needs a unit" in everyway.complaint("check", transfer, "--within", "5")
+    assert "unknown unit" in everyway.complaint("check", transfer, "--within", "5y")
 
 
 def test_the_report_of_a_climb_is_a_page_with_each_run(everyway, transfer, tmp_path):

@@ -1,0 +1,97 @@
+"""Hard deadlines: abort arbitrary Python code that is still running at a given time.
+
+``time_limit.py`` stops a search and keeps its results. This module is the last resort around work that has no safe
+stopping points, such as replaying, explaining and drawing. Whatever the aborted work was building must be discarded.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import math
+import sys
+import threading
+import time
+import traceback
+from collections.abc import Callable
+from typing import TypeVar
+
+T = TypeVar("T")
+
+POLL_SECONDS = 0.05
+REPEAT_SECONDS = 0.3
+"""Interval between aborts, in case the code catches one. It also leaves time for ``finally`` blocks."""
+
+
+class AbortedError(Exception):
+    """The work was aborted, or not started, because its deadline had passed."""
+
+
+def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None) -> T:
+    """Call ``work`` in this thread and return its result.
+
+    A blocking call into C is aborted only when it returns.
+
+    Args:
+        deadline: a value of ``time.monotonic()``, or infinity.
+        work: the function to call.
+        must_abort: polled from another thread; the work is also aborted if it returns true.
+
+    Raises ``AbortedError`` if the work did not finish.
+    """
+    if deadline == math.inf and must_abort is None:
+        return work()
+    if time.monotonic() >= deadline:
+        raise AbortedError
+
+    class Abort(BaseException):
+        """One class for each call, so that a nested deadline does not catch the abort of an outer one."""
+
+    thread, is_finished, lock = threading.get_ident(), threading.Event(), threading.Lock()
+
+    def watch() -> None:
+        pause = POLL_SECONDS
+        while not is_finished.wait(pause):
+            is_due = time.monotonic() >= deadline or (must_abort is not None and must_abort())
+            if is_due and not _is_importing(thread):
+                with lock:
+                    if not is_finished.is_set():
+                        raise_in(thread, Abort)
+                pause = REPEAT_SECONDS
+
+    watchdog = threading.Thread(target=watch, name="deadline", daemon=True)
+    try:
+        try:
+            watchdog.start()
+            return work()
+        finally:
+            with lock:
+                is_finished.set()
+            watchdog.join()  # an abort that is still pending is raised here at the latest
+    except Abort:
+        raise AbortedError from None
+    finally:
+        is_finished.set()
+
+
+def try_until(deadline: float, work: Callable[[], T]) -> T | None:
+    """Return the result of ``work``, or None if it did not finish before the deadline."""
+    try:
+        return run_until(deadline, work)
+    except AbortedError:
+        return None
+
+
+def raise_in(thread: int, exception: type[BaseException] | None) -> None:
+    """Raise an exception in a thread as soon as it runs Python code; None cancels a pending one."""
+    pointer = ctypes.py_object() if exception is None else ctypes.py_object(exception)
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), pointer)
+
+
+def _is_importing(thread: int) -> bool:
+    """Return whether a thread is importing a module for ``run_until``; a half-imported extension stays broken."""
+    for frame, _ in traceback.walk_stack(sys._current_frames().get(thread)):
+        if frame.f_code is run_until.__code__:
+            return False
+        if frame.f_code.co_filename.startswith("<frozen importlib"):
+            return True
+    return False

@@ -1,0 +1,103 @@
+"""Reasoning about fault budgets: under which of them a property holds, given the checks in which it held.
+
+A larger budget allows every run of a smaller one, so a property that holds under it holds under the smaller one too.
+Restarts are the exception for liveness properties and deadlocks, because a restart can also repair a run.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from attrs import frozen
+
+Counts = Mapping[str, int]
+"""A number for each kind of fault; a missing kind is 0."""
+
+MAX_ANY = 3
+"""The largest N in "survives any N faults"."""
+
+
+@frozen
+class CheckedBudget:
+    """The fault budgets of a complete check."""
+
+    counts: Counts
+    occurred: Counts
+    """How many faults of each kind are known to occur in one run; at most the budget."""
+    unlimited: frozenset[str] = frozenset()
+    """The kinds for which a larger budget gives the same runs, because no run needs more."""
+
+    def covers(self, wanted: Counts, *, restarts_repair: bool) -> bool:
+        """Return whether a property that holds here also holds under other budgets."""
+        crashes, restarts = wanted.get("crashes", 0), self.counts.get("restarts", 0)
+        needed = {**wanted, "restarts": min(wanted.get("restarts", 0), crashes)}
+        if any(n > self.counts.get(kind, 0) and kind not in self.unlimited for kind, n in needed.items()):
+            return False
+        # More restarts than crashes are never used, so they repair no more than as many.
+        return not restarts_repair or min(restarts, crashes) <= needed["restarts"]
+
+
+@frozen
+class Survival:
+    """The fault budgets under which one property holds, with one set of parameters."""
+
+    checked: tuple[CheckedBudget, ...] = ()
+    restarts_repair: bool = False
+    """Whether fewer restarts can break the property."""
+
+    def holds(self, wanted: Counts) -> bool:
+        """Return whether the property is known to hold under these budgets."""
+        return any(one.covers(wanted, restarts_repair=self.restarts_repair) for one in self.checked)
+
+    def holds_with_any_restarts(self, wanted: Counts) -> bool:
+        """Return whether it holds however many of the crashed nodes may restart."""
+        return all(self.holds({**wanted, "restarts": n}) for n in range(wanted.get("crashes", 0) + 1))
+
+    def survives(self, wanted: Counts) -> bool:
+        """Return whether it holds under these budgets, and that many faults can occur."""
+        return self.holds(wanted) and any(is_within(wanted, one.occurred) for one in self.checked)
+
+    def most_occurred(self, kind: str) -> int:
+        """Return the largest number of faults of a kind that occurred in one run."""
+        return max((one.occurred.get(kind, 0) for one in self.checked), default=0)
+
+    def largest(self) -> list[Counts]:
+        """Return the largest budgets that it survives, each reduced to the faults that occurred."""
+        found = _distinct(one.occurred for one in self.checked if self.holds(one.occurred))
+        return [one for one in found if not any(other != one and is_within(one, other) for other in found)]
+
+    def any_of(self, kinds: Sequence[str]) -> tuple[int, tuple[str, ...]]:
+        """Return the largest number of faults, and their kinds, of which it survives every combination.
+
+        A restart is not counted as a fault: each crashed node may restart or stay down.
+
+        Args:
+            kinds: the kinds of faults that can occur without any other.
+        """
+        alone = [
+            kind
+            for kind in kinds
+            if kind != "restarts" and self.survives({kind: 1}) and self.holds_with_any_restarts({kind: 1})
+        ]
+        if not alone:
+            return 0, ()
+        most = min(MAX_ANY, max(sum(one.occurred.get(kind, 0) for kind in alone) for one in self.checked))
+        number = 1
+        while number < most and all(map(self.holds_with_any_restarts, _combinations(alone, number + 1))):
+            number += 1
+        return number, tuple(alone)
+
+
+def is_within(one: Counts, other: Counts) -> bool:
+    """Return whether no number of one is larger than that of the other."""
+    return all(count <= other.get(kind, 0) for kind, count in one.items())
+
+
+def _combinations(kinds: Sequence[str], number: int) -> Iterator[Counts]:
+    return map(Counter, itertools.combinations_with_replacement(kinds, number))
+
+
+def _distinct(budgets: Iterable[Counts]) -> list[Counts]:
+    return list({frozenset(one.items()): one for one in budgets}.values())

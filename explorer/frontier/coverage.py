@@ -1,0 +1,252 @@
+"""Coverage of the automatic search: what happened in each check, and what happened in none of them."""
+
+from __future__ import annotations
+
+import copy
+from collections import Counter, defaultdict
+from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from typing import Any
+
+from attrs import evolve, field, frozen
+
+from everyway.explorer.check import Check
+from everyway.explorer.statistics import CountedAction, Statistics
+from everyway.explorer.vacuity import assumptions, faults_that_never_struck, notices, vacuity
+from everyway.invariants.fair_runs import asked_of
+from everyway.invariants.property import Property
+from everyway.language import Action, Envelope, Faults, Kind, System
+from everyway.language.finding import Finding
+from everyway.language.handler import Occasion, handlers_for, message_types
+from everyway.language.model_code import ModelCode
+
+MESSAGE_FAULTS = ("losses", "duplicates", "partitions")
+"""The faults that affect messages only. Whether they can do so depends on the link and the class of the message."""
+UNUSED_BUDGET = "fault-never-spent"
+"""The code of the notice that a fault was allowed but never occurred."""
+_PARTITION_NAMES = frozenset(
+    {"is_partitioned", "can_reach", "sides", "cut_off", "PARTITION", "HEAL", "is_fault", "is_repair"}
+)
+"""Attributes through which a predicate or an observer can see a partition."""
+
+
+def _rows(rows: Iterable[Iterable[Any]]) -> tuple[tuple[Any, ...], ...]:
+    return tuple(sorted({tuple(row) for row in rows}))
+
+
+def _names(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(sorted(set(names)))
+
+
+def _findings(findings: Iterable[Finding | Mapping[str, Any]]) -> tuple[Finding, ...]:
+    return tuple(dict.fromkeys(one if isinstance(one, Finding) else Finding(**one) for one in findings))
+
+
+@frozen
+class Coverage:
+    """What happened in one check. All fields survive a round trip through JSON, for the journal."""
+
+    struck: tuple[str, ...] = field(converter=_names)
+    """The kinds of faults that occurred. A partition counts only if it can affect something."""
+    exhausted: tuple[str, ...] = field(converter=_names)
+    """The kinds of faults whose budget was used up in some state."""
+    traffic: tuple[tuple[Any, ...], ...] = field(converter=_rows)
+    """Sender, receiver and class of each message in flight, and whether it belongs to a call."""
+    actions: tuple[tuple[Any, ...], ...] = field(converter=_rows)
+    """Kind, role, handler, message class, ``crashed`` and ``is_false`` of each step."""
+    sent: tuple[str, ...] = field(converter=_names)
+    """The classes of the messages that nodes sent."""
+    premises: tuple[str, ...] = field(converter=_names)
+    """The properties whose premise was true in some state."""
+    findings: tuple[Finding, ...] = field(converter=_findings)
+    """The findings of this check as a single check."""
+    code_findings: tuple[Finding, ...] = field(converter=_findings)
+    """Those that are about the code and cannot be derived from the other fields."""
+
+
+def measure_coverage(
+    system: Any,
+    properties: Sequence[Property],
+    statistics: Statistics,
+    actions: Iterable[Any],
+    code_findings: Iterable[Finding] = (),
+) -> Coverage:
+    """Return the coverage of a finished search.
+
+    Args:
+        system: the system, with the fault budgets of this search.
+        properties: the properties that the search evaluated.
+        statistics: its statistics.
+        actions: the distinct actions that it took.
+        code_findings: findings of the purity test.
+    """
+    found = vacuity(system, statistics, properties)
+    findings = [*notices(found), *assumptions(found)]
+    premises = [name for name, count in statistics.premises.items() if count]
+    if not isinstance(system, System):
+        return Coverage((), (), (), (), (), premises, findings, code_findings)
+    envelopes: set[Envelope] = {one for world in system.initial() for one in world.in_flight()}
+    envelopes.update(one for action in actions if isinstance(action, Action) for one in action.sent)
+    struck = {kind for kind, budget in system.faults if budget}
+    struck -= faults_that_never_struck(system, statistics).keys()
+    if (
+        statistics.taken(Kind.PARTITION)
+        and "partitions" not in struck
+        and _sees_partitions(system, properties)
+    ):
+        struck.add("partitions")
+    return Coverage(
+        struck,
+        (kind for kind, count in statistics.spent.items() if count),
+        ((one.sender, one.to, _class_name(type(one.message)), one.call is not None) for one in envelopes),
+        (
+            (
+                one.kind.value,
+                system.roles.get(one.node or "", ""),
+                one.handler,
+                _class_name(one.message),
+                one.crashed,
+                one.is_false,
+            )
+            for one in statistics.action_counts
+        ),
+        map(_class_name, statistics.sent),
+        premises,
+        findings,
+        [*code_findings, *(one for one in _node_findings(system) if one in findings)],
+    )
+
+
+def _sees_partitions(system: System, properties: Sequence[Property]) -> bool:
+    """Return whether a partition could matter although it blocks no message."""
+    timeouts = (one for kind in system.node_classes for one in handlers_for(kind, Occasion.TIMEOUT))
+    if any(one.trigger.awaiting is not None for one in timeouts):
+        return True  # a late timeout does not wait for an awaited node that is unreachable
+    predicates = [part for prop in asked_of(properties) for part in (prop.predicate, prop.when) if part]
+    codes = [one.__code__ for one in (*system.code.functions, *ModelCode(predicates).functions)]
+    for code in codes:
+        if not _PARTITION_NAMES.isdisjoint(code.co_names):
+            return True
+        codes += [one for one in code.co_consts if isinstance(one, type(code))]
+    return False
+
+
+def _node_findings(system: Any) -> list[Finding]:
+    nodes = system.start if isinstance(system, System) else {}
+    return [one for node in nodes.values() for one in node._findings(nodes)]
+
+
+def _class_name(kind: type | None) -> str:
+    return "" if kind is None else f"{kind.__module__}:{kind.__qualname__}"
+
+
+class TotalCoverage:
+    """The coverage of all checks of an automatic search."""
+
+    def __init__(self) -> None:
+        self.struck: set[str] = set()
+        """The kinds of faults that occurred in any check."""
+        self._allowed: set[str] = set()
+        """The kinds of faults that a complete check allowed."""
+        self._checks: list[Coverage] = []
+        self._has_complete_check = False
+        self._notices: set[Finding] = set()
+        """The notices of complete checks. An incomplete check can refute a notice, but cannot establish one."""
+        self._immune: dict[str, dict[Hashable, set[tuple[Any, ...]]]] = defaultdict(dict)
+        """By kind of fault and parameters: the traffic that the fault was seen to leave alone."""
+
+    def add(self, coverage: Coverage, faults: Faults | None, parameters: Hashable, is_complete: bool) -> None:
+        """Record a check, with its fault budgets and a key for its parameters."""
+        self._checks.append(coverage)
+        self.struck.update(coverage.struck)
+        if not is_complete:
+            return
+        allowed = {kind for kind, budget in faults or () if budget}
+        self._allowed |= allowed
+        self._has_complete_check = True
+        self._notices.update(coverage.findings)
+        for kind in allowed.intersection(MESSAGE_FAULTS).difference(coverage.struck):
+            self._immune[kind].setdefault(parameters, set()).update(coverage.traffic)
+
+    def cannot_strike(self, kind: str, coverage: Coverage, parameters: Hashable) -> bool:
+        """Return whether a fault is known to find nothing to strike in the states of a complete check."""
+        immune = self._immune[kind]
+        if kind in coverage.struck or not immune:
+            return False
+        if kind == "partitions" and parameters not in immune:
+            return False  # other parameters may have nodes or promises that see partitions
+        return immune.get(parameters, set()).issuperset(coverage.traffic)
+
+    def impossible(self, check: Check) -> dict[str, str]:
+        """Return the kinds of faults that were allowed but never occurred, each with the reason."""
+        if not isinstance(check.system, System):
+            return {}
+        system = self._with_allowed_faults(check.system)
+        reasons = faults_that_never_struck(system, self._statistics(system, ()))
+        return {kind: reason for kind, reason in reasons.items() if kind not in {*self.struck, "heals"}}
+
+    def _with_allowed_faults(self, system: System) -> Any:
+        budgets = {
+            kind: evolve(budget, count=int(kind in self._allowed))
+            for kind, budget in system.faults
+            if kind != "heals"
+        }
+        return relabelled(system, evolve(system.faults, **budgets))
+
+    def findings(self, check: Check, properties: Collection[Property]) -> tuple[Finding, ...]:
+        """Return the assumptions of any check, and the notices that no check refuted; none about unused budgets.
+
+        Args:
+            check: the first check.
+            properties: the properties of all checks.
+        """
+        if not self._checks:
+            return ()
+        system = self._with_allowed_faults(check.system) if isinstance(check.system, System) else check.system
+        of_code = {*_node_findings(system), *(one for each in self._checks for one in each.code_findings)}
+        found = [
+            one
+            for one in vacuity(system, self._statistics(system, properties), list(properties))
+            if one in self._notices and one not in of_code and one.code != UNUSED_BUDGET
+        ]
+        first, *others = self._checks
+        common = set(first.code_findings).intersection(*(each.code_findings for each in others))
+        found += [one for one in first.code_findings if one in common and self._has_complete_check]
+        for each in self._checks:
+            found += assumptions([*each.findings, *each.code_findings])
+        return tuple(dict.fromkeys(found))
+
+    def _statistics(self, system: Any, properties: Iterable[Property]) -> Statistics:
+        """Return statistics in which everything that happened in any check is counted once."""
+        true = {name for coverage in self._checks for name in coverage.premises}
+        merged = Statistics(premises=Counter({prop.name: int(prop.name in true) for prop in properties}))
+        if not isinstance(system, System):
+            return merged
+        classes, nodes = _MessageClasses(system), {role: name for name, role in system.roles.items()}
+        merged.sent.update(classes[name] for name in {name for one in self._checks for name in one.sent})
+        merged.action_counts.update(
+            CountedAction(Kind(kind), nodes.get(role), handler, classes[name] if name else None, *flags)
+            for kind, role, handler, name, *flags in {row for one in self._checks for row in one.actions}
+        )
+        return merged
+
+
+class _MessageClasses(dict[str, type]):
+    """The message classes that a system handles, by name. Any other name gets a stand-in class."""
+
+    def __init__(self, system: System) -> None:
+        kinds = list(message_types(system.node_classes))
+        for kind in kinds:
+            self.setdefault(_class_name(kind), kind)
+            kinds += type.__subclasses__(kind)
+
+    def __missing__(self, name: str) -> type:
+        return self.setdefault(name, type(name.replace(":", ".").rpartition(".")[2], (), {}))
+
+
+def relabelled(system: Any, faults: Faults) -> Any:
+    """Return a system with the same nodes that states other fault budgets; for ``vacuity``, not for a search."""
+    if not isinstance(system, System):
+        return system
+    other = copy.copy(system)
+    other.faults = faults
+    return other

@@ -1,0 +1,204 @@
+"""The extent of an automatic search: which faults and sizes it covered, and the next ones that it did not."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from functools import cached_property
+
+from attrs import evolve
+
+from everyway.invariants.property import PropertyKind
+from everyway.language import EverywayError
+
+from .budgets import CheckedBudget, Counts, Survival
+from .climb import REPAIRABLE, Climb, Rung, is_below, moved
+
+
+class Extent:
+    """What follows from the complete checks of a climb.
+
+    Args:
+        climb: the climb, after it has ended.
+        impossible: the kinds of faults that never occurred.
+    """
+
+    def __init__(self, climb: Climb, impossible: Collection[str]) -> None:
+        self._climb, self._impossible = climb, impossible
+        self._checked = {rung: self._checked_budget(rung) for rung in climb.whole}
+        self._survivals: dict[tuple[str, Rung], Survival] = {}
+        self._decided: dict[Rung, bool] = {}
+        self._names = [
+            name for name, prop in climb.properties.items() if prop.kind is not PropertyKind.POSSIBLE
+        ]
+
+    def survival(self, name: str, rung: Rung) -> Survival:
+        """Return the fault budgets under which a promise holds with the parameters of a rung."""
+        climb, parameters = self._climb, self._climb.parameters_of(rung)
+        if (name, parameters) not in self._survivals:
+            held = sorted(climb.held[name] & self._checked.keys())
+            self._survivals[name, parameters] = Survival(
+                tuple(self._checked[one] for one in held if climb.parameters_of(one) == parameters),
+                climb.properties[name].kind in REPAIRABLE,
+            )
+        return self._survivals[name, parameters]
+
+    def holds(self, name: str, rung: Rung) -> bool:
+        """Return whether a promise is known to hold at a rung."""
+        if self._climb.properties[name].kind is PropertyKind.POSSIBLE:
+            return self._climb.usual in self._climb.held[name]
+        return self.survival(name, rung).holds(self._counts(rung))
+
+    @cached_property
+    def independent_kinds(self) -> tuple[str, ...]:
+        """The kinds of faults that occur with the usual parameters, without any other fault having been raised."""
+        climb = self._climb
+        return tuple(
+            axis.name
+            for d, axis in enumerate(climb.axes)
+            for rung in [moved(climb.usual, d, 0 if axis.usual else 1)]
+            if axis.is_fault and rung in self._checked and self._checked[rung].occurred.get(axis.name)
+        )
+
+    def _counts(self, rung: Rung) -> Counts:
+        return {
+            axis.name: level
+            for axis, level in zip(self._climb.axes, rung, strict=True)
+            if axis.is_fault and level
+        }
+
+    def _checked_budget(self, rung: Rung) -> CheckedBudget:
+        climb, counts = self._climb, self._counts(rung)
+        coverage = climb.whole[rung]
+        if coverage is None:
+            return CheckedBudget(counts, {k: n for k, n in counts.items() if k not in self._impossible})
+        unlimited = {kind for kind in counts if kind not in coverage.exhausted or kind not in coverage.struck}
+        unlimited |= {axis.name for axis in climb.axes if climb.cannot_strike(axis.name, rung)}
+        occurred = {
+            kind: count if kind in coverage.exhausted else self._most_used(kind, rung)
+            for kind, count in counts.items()
+            if kind in coverage.struck
+        }
+        return CheckedBudget(counts, occurred, frozenset(unlimited))
+
+    def _most_used(self, kind: str, rung: Rung) -> int:
+        """Return the largest budget of a kind that a check with at most the faults of a rung used up; at least 1."""
+        climb = self._climb
+        used = (
+            self._counts(other).get(kind, 0)
+            for other, coverage in climb.whole.items()
+            if coverage is not None and kind in coverage.exhausted
+            if is_below(other, rung) and climb.parameters_of(other) == climb.parameters_of(rung)
+        )
+        return max([1, *used])
+
+    # What all promises have in common.
+
+    def covered(self) -> list[Rung]:
+        """Return the rungs at which every promise is decided: the largest of each axis, then the largest of all."""
+        usual = self._climb.usual
+        rungs = [
+            rung
+            for rung, checked in sorted(self._checked.items())
+            if checked.occurred == checked.counts and self._is_raised(rung) and self._is_decided(rung)
+        ]
+
+        def largest(some: list[Rung]) -> list[Rung]:
+            return [one for one in some if not any(one != other and is_below(one, other) for other in some)]
+
+        by_axes: dict[tuple[str, ...], list[Rung]] = {}
+        for rung in rungs:
+            by_axes.setdefault(self._raised(rung), []).append(rung)
+        alone = [one for axes, some in by_axes.items() if is_single(axes) for one in largest(some)]
+        found = [*sorted(alone, key=self._order), *sorted(largest(rungs), key=self._size, reverse=True)]
+        return list(dict.fromkeys(found)) or ([usual] if self._is_decided(usual) else [])
+
+    def not_covered(self) -> list[Rung]:
+        """Return the smallest rungs at which a promise is not decided; a level may be one beyond its axis."""
+        climb = self._climb
+        if not self._names:
+            return []
+        if not self._is_decided(climb.usual):
+            return [climb.usual]
+        known = {climb.usual, *filter(self._is_raised, self._checked)}
+        candidates = {above for rung in known if self._is_decided(rung) for above in self._above(rung)}
+        undecided = [rung for rung in candidates if not self._is_decided(rung)]
+        smallest = [one for one in undecided if not any(one != o and is_below(o, one) for o in undecided)]
+        return sorted(
+            filter(self._is_valid, smallest),
+            key=lambda rung: (
+                (0, 0, self._order(rung))
+                if is_single(self._raised(rung))
+                else (1, self._size(rung), self._order(rung))
+            ),
+        )
+
+    def _above(self, rung: Rung) -> Iterator[Rung]:
+        for d, axis in enumerate(self._climb.axes):
+            is_at_bound = axis.is_bounded and rung[d] + 1 == len(axis.values)
+            if axis.kind != "narrows" and not is_at_bound:
+                counts = self._counts(above := moved(rung, d, 1))
+                is_possible = set(self._impossible).isdisjoint(self._raised(above))
+                if is_possible and counts.get("restarts", 0) <= counts.get("crashes", 0):
+                    yield above
+
+    def _is_valid(self, rung: Rung) -> bool:
+        """Return whether the model accepts the parameters of a rung."""
+        climb = self._climb
+        at = zip(climb.axes, rung, strict=True)
+        try:
+            evolve(climb.model, **{axis.name: axis.value(level) for axis, level in at if not axis.is_fault})
+        except (EverywayError, ValueError):
+            return False
+        return True
+
+    def _is_decided(self, rung: Rung) -> bool:
+        """Return whether each promise is known to hold at a rung, or to be broken there or by less."""
+        if rung not in self._decided:
+            self._decided[rung] = bool(self._names) and all(
+                self.holds(name, rung) or self._is_broken(name, rung) or self._is_absent(name, rung)
+                for name in self._names
+            )
+        return self._decided[rung]
+
+    def _is_broken(self, name: str, rung: Rung) -> bool:
+        climb = self._climb
+        repairs = climb.properties[name].kind in REPAIRABLE
+        restarts = self._counts(rung).get("restarts", 0)
+        return any(
+            is_below(fallen, rung)
+            and climb.is_usual(fallen)
+            and not (repairs and self._counts(fallen).get("restarts", 0) < restarts)
+            for fallen in climb.falls[name]
+        )
+
+    def _is_absent(self, name: str, rung: Rung) -> bool:
+        """Return whether the model does not make a promise with the parameters of a rung."""
+        climb, parameters = self._climb, self._climb.parameters_of(rung)
+        if name in {prop.name for prop in climb.check.properties}:
+            return False
+        is_checked = any(climb.parameters_of(one) == parameters for one in climb.whole)
+        met = (*climb.held[name], *climb.falls[name])
+        return is_checked and not any(climb.parameters_of(one) == parameters for one in met)
+
+    def _is_raised(self, rung: Rung) -> bool:
+        """Return whether a rung has more than usual of something, and less of nothing."""
+        at = zip(self._climb.axes, rung, strict=True)
+        is_narrowed = any(axis.kind == "narrows" and level != axis.usual for axis, level in at)
+        return rung != self._climb.usual and self._climb.is_usual(rung) and not is_narrowed
+
+    def _raised(self, rung: Rung) -> tuple[str, ...]:
+        return tuple(
+            axis.name for axis, level in zip(self._climb.axes, rung, strict=True) if level > axis.usual
+        )
+
+    def _size(self, rung: Rung) -> int:
+        return self._climb.raises(rung)
+
+    def _order(self, rung: Rung) -> tuple[list[int], Rung]:
+        """Sort by the axes that are raised, in their order."""
+        return [d for d, axis in enumerate(self._climb.axes) if rung[d] > axis.usual], rung
+
+
+def is_single(axes: Collection[str]) -> bool:
+    """Return whether these are one parameter or one kind of fault; a crash with restart is one kind."""
+    return len(set(axes) - {"restarts"}) <= 1
