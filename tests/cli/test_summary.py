@@ -41,7 +41,7 @@ def test_a_whole_report(everyway):
         "          states that differ only in the names of P1 and P2 count as one\n"
         "covered   the whole space under these bounds\n"
         "          crashes ≤ 1: used up in 151 of 190 states\n"
-        "notice    message inquire was sent, but never received\n"
+        "unused    message inquire was sent, but never received\n"
         "          coordinator: handler answer never did anything\n"
     )
 
@@ -125,7 +125,7 @@ def test_nothing_is_called_shorter_where_no_schedule_is_shown(everyway):
 
 def test_what_never_happened_is_no_judgement_while_states_are_left(everyway):
     whole = everyway("check", "2pc", "--crashes", "0").stdout
-    assert "\nnotice    " in whole
+    assert "\nunused    " in whole
     part = everyway("check", "2pc", "--max-states", "5").stdout
     assert "\nso far    " in part
     assert "\nnotice    " not in part
