@@ -1,0 +1,139 @@
+"""Finds the promises that a model's file defines but nothing uses, as no check would ever decide them."""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import symtable
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+from everyway.language.declaration import call_declaration
+from everyway.language.errors import EverywayError
+from everyway.language.finding import Finding
+from everyway.language.model_code import is_installed, is_trusted
+from everyway.language.system import System
+
+from .property import Property
+
+_TEST_FILES = ("test_*.py", "*_test.py", "tests/**/*.py", "../tests/**/*.py")
+"""Where tests of a model are looked for, relative to its folder."""
+
+
+def unused_promises(system: Any, checked: Sequence[Property] = ()) -> tuple[Finding, ...]:
+    """Return a notice for each promise that is defined beside a model, and that nothing refers to.
+
+    A promise is used if the model lists it, if it is being checked, or if its name is read: in its own file (by a
+    variant, another protocol or a formula), or in a module or a test that imports that file.
+
+    Args:
+        system: a ``System``, a ``Shared`` model or a plain transition system.
+        checked: the properties under check.
+    """
+    model = system.protocol if isinstance(system, System) else system
+    found = []
+    for module in _modules_of(type(model)):
+        file = module.__file__ or ""
+        for name, promise in _unreferenced(module):
+            is_asked = any(promise.name == other.name for other in (*checked, *_listed(model)))
+            if not is_asked and not _is_used_elsewhere(module, name):
+                text = (
+                    f"{Path(file).name} defines the promise '{promise.name}', but nothing uses it, so it was not "
+                    f"checked: add {name} to promises()"
+                )
+                found.append(Finding("promise-never-used", text))
+    return tuple(found)
+
+
+def _modules_of(kind: type) -> Iterator[ModuleType]:
+    """Yield the user's modules that define a model's class or one of its bases."""
+    for name in dict.fromkeys(base.__module__ for base in kind.__mro__):
+        if _is_users_module(name):
+            yield sys.modules[name]
+
+
+def _is_users_module(name: str) -> bool:
+    module = sys.modules.get(name)
+    file = vars(module).get("__file__") if type(module) is ModuleType else None
+    return isinstance(file, str) and not is_trusted(name) and not is_installed(name, file)
+
+
+def _listed(model: Any) -> list[Property]:
+    """Return the promises of a model, which it may have found without naming them."""
+    with suppress(EverywayError, AttributeError):  # reported where the promises are asked for
+        listed = call_declaration(model, "promises")
+        return [
+            one
+            for one in (listed if isinstance(listed, (list, tuple)) else [listed])
+            if type(one) is Property
+        ]
+    return []
+
+
+def _unreferenced(module: ModuleType) -> Iterator[tuple[str, Property]]:
+    """Yield the promises that a module or one of its classes defines and its source never reads, with their names."""
+    at_top = {name: value for name, value in vars(module).items() if type(value) is Property}
+    in_classes = {
+        name: value
+        for kind in vars(module).values()
+        if issubclass(type(kind), type) and kind.__module__ == module.__name__
+        for name, value in vars(kind).items()
+        if type(value) is Property
+    }
+    if not at_top and not in_classes:
+        return
+    source = "".join(linecache.getlines(module.__file__ or ""))
+    try:
+        table = symtable.symtable(source, module.__file__ or "", "exec")
+    except (SyntaxError, ValueError):  # being edited
+        return
+    defined = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_assigned()}
+    unread = defined - set(_globals_read(table))
+    yield from ((name, promise) for name, promise in at_top.items() if name in unread)
+    mentioned = _names_in(source) if in_classes else set()
+    yield from ((name, promise) for name, promise in in_classes.items() if source and name not in mentioned)
+
+
+def _globals_read(table: symtable.SymbolTable) -> Iterator[str]:
+    """Yield the global names that are read in a scope or below it; a local variable of the same name is no use."""
+    for symbol in table.get_symbols():
+        if symbol.is_referenced() and (symbol.is_global() or not isinstance(table, symtable.Function)):
+            yield symbol.get_name()
+    for child in table.get_children():
+        yield from _globals_read(child)
+
+
+def _is_used_elsewhere(module: ModuleType, name: str) -> bool:
+    """Return whether a loaded module of the user, or a test near the model, mentions both the module and the name."""
+    path = Path(module.__file__ or "").resolve()
+    module_name = path.parent.name if path.stem == "__init__" else path.stem
+    files = {
+        Path(sys.modules[other].__file__ or "") for other in list(sys.modules) if _is_users_module(other)
+    }
+    files.update(file for pattern in _TEST_FILES for file in path.parent.glob(pattern))
+    for file in files:
+        with suppress(OSError, SyntaxError, ValueError):
+            source = file.read_bytes()
+            if (
+                name.encode() in source
+                and file.resolve() != path
+                and {module_name, name} <= _names_in(source)
+            ):
+                return True
+    return False
+
+
+def _names_in(source: str | bytes) -> set[str]:
+    """Return the names that a file reads or imports, including attributes and parts of module names."""
+    names: set[str] = set()
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Name(name, ast.Load()) | ast.Attribute(_, name, ast.Load()):
+                names.add(name)
+            case ast.alias(dotted) | ast.ImportFrom(str(dotted)):
+                names.update(dotted.split("."))
+    return names

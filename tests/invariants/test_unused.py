@@ -1,0 +1,94 @@
+"""A promise that the model's file defines and nothing uses gets a notice."""
+
+import importlib
+import sys
+
+import pytest
+
+from everyway import System
+from everyway.invariants.unused import unused_promises
+from everyway.language.finding import Finding
+
+MODEL = """
+from everyway import Shared, always, eventually
+from everyway.invariants.atomic_commit import agreement
+
+@always
+def listed(state):
+    return True
+
+@always
+def is_paid(state):
+    return state.is_paid
+
+class Shop(Shared):
+    def promises(self):
+        is_paid = listed
+        return [is_paid]
+"""
+NOTICE = Finding(
+    "promise-never-used",
+    "little_shop.py defines the promise 'is paid', but nothing uses it, so it was not checked: add is_paid to "
+    "promises()",
+)
+
+
+@pytest.fixture
+def load(tmp_path, monkeypatch):
+    def load(more="", **files):
+        folder = tmp_path / "project"
+        folder.mkdir()
+        for name, text in {"little_shop": MODEL + more, **files}.items():
+            (folder / f"{name}.py").write_text(text)
+        monkeypatch.syspath_prepend(folder)
+        return importlib.import_module("little_shop")
+
+    yield load
+    sys.modules.pop("little_shop", None)
+
+
+def test_a_promise_that_is_defined_and_never_read_gets_a_notice(load):
+    assert unused_promises(load().Shop()) == (NOTICE,)
+
+
+def test_the_promises_of_a_protocol_with_nodes_are_examined_too(load):
+    more = "from everyway.models.gray_lamport import TwoPhase\nclass Own(TwoPhase): ..."
+    assert unused_promises(System(load(more).Own())) == (NOTICE,)
+
+
+def test_a_promise_in_the_body_of_a_class_gets_a_notice(load):
+    more = "class Other(Shop):\n    is_shipped = eventually(is_paid, name='is shipped')"
+    [notice] = unused_promises(load(more).Other())
+    assert notice.text.endswith("add is_shipped to promises()")
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        "class Strict(Shop):\n    variant = 'strict'\n    def promises(self): return [is_paid]",
+        "class Other(Shared):\n    def promises(self): return [listed & is_paid]",
+        "def test_it(): check(Shop(), is_paid)",
+        "class Shop(Shop):\n    def promises(self): return [globals()['is_paid']]",
+    ],
+    ids=["variant", "formula", "test", "by reflection"],
+)
+def test_a_promise_that_its_file_uses_gets_none(load, more):
+    assert unused_promises(load(more).Shop()) == ()
+
+
+def test_a_promise_that_is_being_checked_gets_none(load):
+    module = load()
+    assert unused_promises(module.Shop(), [vars(module)["is_paid"]]) == ()
+
+
+@pytest.mark.parametrize(
+    ("test", "notices"),
+    [
+        ("from little_shop import is_paid", ()),
+        ("import little_shop as shop\nshop.is_paid", ()),
+        ("from other_shop import is_paid", (NOTICE,)),
+        ("import little_shop  # is_paid", (NOTICE,)),
+    ],
+)
+def test_a_test_beside_the_model_may_use_it(load, test, notices):
+    assert unused_promises(load(test_shop=test).Shop()) == notices
