@@ -13,8 +13,10 @@ transition system by itself. What both kinds of models have in common is in ``mo
 ``plain.py`` writes values for JSON.
 
 ``behaviour.py`` calls handlers and caches their results, so a result may depend on nothing but the arguments.
-``model_code.py`` finds the functions and variables of a model, ``determinism.py`` recompiles the functions to expose
-dependence on set order, clocks and randomness, and ``equality.py`` rejects values that are equal but distinguishable.
+``model_code.py`` finds the functions and variables of a model, in bytecode (``references.py``) and in objects
+(``contents.py``). ``determinism.py`` recompiles the functions to expose dependence on set order, clocks and randomness,
+``dropped_steps.py`` finds steps that are never returned, and ``equality.py`` rejects values that are equal but
+distinguishable.
 """
 
 from .action import Action, Kind

@@ -6,7 +6,8 @@ changes:
 
 - sets are iterated in another order, also when passed to a library function;
 - clocks, random number generators and the like raise ``ModelError``;
-- ``id`` and ``hash`` return other numbers where another process could.
+- ``id`` and ``hash`` return other numbers where another process could;
+- a step that is made and dropped raises ``ModelError`` (``dropped_steps.py``).
 """
 
 from __future__ import annotations
@@ -16,10 +17,10 @@ import datetime
 import linecache
 import random
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from types import BuiltinFunctionType, CodeType, FunctionType
 from typing import Any, NoReturn
@@ -27,6 +28,8 @@ from typing import Any, NoReturn
 import attrs
 
 from .declaration import constructor_fields
+from .dropped_steps import check_discarded as check_discarded
+from .dropped_steps import discarded_expressions
 from .errors import ModelError
 from .naming import order_key
 
@@ -57,17 +60,18 @@ class _Current:
     order = SetOrder.FORWARDS
     was_used = False
     is_repeating = False
+    before_call: Callable[[Any], None] | None = None
 
 
 @contextmanager
-def using_order(order: SetOrder) -> Iterator[None]:
-    """Make instrumented functions iterate over sets in this order."""
-    before = _Current.order, _Current.is_repeating
-    _Current.order, _Current.is_repeating = order, True
+def using_order(order: SetOrder, before_call: Callable[[Any], None] | None = None) -> Iterator[None]:
+    """Make instrumented functions iterate over sets in this order, and pass each callee to ``before_call``."""
+    before = _Current.order, _Current.is_repeating, _Current.before_call
+    _Current.order, _Current.is_repeating, _Current.before_call = order, True, before_call
     try:
         yield
     finally:
-        _Current.order, _Current.is_repeating = before
+        _Current.order, _Current.is_repeating, _Current.before_call = before
 
 
 def is_repeating() -> bool:
@@ -153,8 +157,13 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
 
     Raises ``ModelError`` for clocks, random number generators and the like.
     """
-    if _is_nondeterministic(function):
-        _refuse(function)
+    callee = function
+    while type(callee) is partial:
+        callee = callee.func
+    if _is_nondeterministic(callee):
+        _refuse(callee)
+    if _Current.before_call is not None:
+        _Current.before_call(callee)
     if HOOKS in getattr(function, "__globals__", ()) or _may_store_arguments(function):
         return function(*arguments, **named)
     function = _REPLACEMENTS.get(function, function) if function in (id, hash) else function
@@ -180,8 +189,9 @@ _NONDETERMINISTIC = {
         "localtime",
         "gmtime",
         "ctime",
+        "clock_gettime",
     ),
-    "posix": ("urandom", "getpid", "times"),
+    "posix": ("urandom", "getrandom", "getpid", "times"),
     "nt": ("urandom", "getpid", "times"),
     "uuid": ("uuid1", "uuid4", "uuid6", "uuid7", "uuid8"),
     "secrets": ("token_bytes", "token_hex", "token_urlsafe", "randbelow"),
@@ -191,7 +201,9 @@ _NONDETERMINISTIC = {
 
 
 def _is_nondeterministic(function: Any) -> bool:
-    name, owner = getattr(function, "__name__", ""), getattr(function, "__self__", None)
+    name, owner = str(getattr(function, "__name__", "")), getattr(function, "__self__", None)
+    if owner is not None and owner is getattr(sys.modules.get("numpy.random.mtrand"), "_rand", None):
+        return True
     if isinstance(owner, random.Random):
         # Other generators may have been seeded by the model.
         return owner is getattr(random, "_inst", None) or isinstance(owner, random.SystemRandom)
@@ -234,9 +246,8 @@ def _instrumented(file: str, source: str) -> dict[tuple[str, int, int], CodeType
     """Return the instrumented code of a file's functions by name, first line and column; empty without source."""
     try:
         tree = ast.parse(source)
-        module = compile(
-            ast.fix_missing_locations(_Instrumenter().visit(tree)), file, "exec", dont_inherit=True
-        )
+        tree = _Instrumenter(discarded_expressions(tree)).visit(tree)
+        module = compile(ast.fix_missing_locations(tree), file, "exec", dont_inherit=True)
     except (SyntaxError, ValueError):  # not Python, or being edited
         return {}
     return codes_in(module)
@@ -275,7 +286,16 @@ _FRAME_FUNCTIONS = frozenset({"super", "locals", "globals", "vars", "dir", "eval
 
 
 class _Instrumenter(ast.NodeTransformer):
-    """Inserts calls of ``reordered``, ``pop_item`` and ``call``."""
+    """Inserts calls of ``reordered``, ``pop_item`` and ``call``, and of ``check_discarded`` for ``discarded``."""
+
+    def __init__(self, discarded: Iterable[ast.expr]) -> None:
+        self._discarded = set(discarded)
+
+    def visit(self, node: ast.AST) -> Any:
+        changed = super().visit(node)
+        if isinstance(node, ast.expr) and node in self._discarded:
+            return self._hook_call("check_discarded", node, changed, ast.Constant(node.lineno))
+        return changed
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
         self.generic_visit(node)

@@ -9,33 +9,35 @@ Results of this code are cached, so they may depend on nothing but the arguments
 
 from __future__ import annotations
 
-import dis
 import functools
 import inspect
-import operator
 import os
-import random
 import site
 import sys
 import threading
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator, MutableMapping
 from contextlib import contextmanager
 from enum import Enum
-from pathlib import Path
-from types import CodeType, FunctionType, GeneratorType, MethodType, ModuleType, SimpleNamespace
+from types import CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
+import attrs
 from attrs import define, field
 
+from .contents import ATOMS, MAX_PARTS, attributes_of, is_code, parts_of, snapshot
 from .determinism import SetOrder, instrumented_code, using_order
+from .dropped_steps import check_methods
 from .errors import ModelError
+from .model import Model
 from .naming import enumerated
+from .node import Node
+from .references import Reference, all_references, references_of
+from .watchable import Watchable
 
 _EMPTY = object()
 """The value of an unbound variable."""
-MAX_PARTS = 200_000
-"""Number of objects in a variable that are compared by content; any further ones are compared by identity."""
+_HOLDERS = ("everyway.language.", "everyway.invariants.", "everyway.models.")
+"""Packages whose objects may hold functions of the model, as a property holds its predicate."""
 TRUSTED = ("everyway",)
 """Packages checked by their own tests instead of in every run."""
 
@@ -60,28 +62,36 @@ class ModelCode:
     """The functions and variables of a model, including everything they call.
 
     Args:
-        roots: classes of nodes, messages and observers; predicates.
+        roots: classes of nodes, messages and observers; predicates; nodes and models, for the objects in their fields.
+
+    Raises ``ModelError`` if a method of a node class drops a step.
     """
 
     def __init__(self, roots: Iterable[Any]) -> None:
         self.functions: dict[FunctionType, None] = {}
         self.variables: dict[Any, Variable] = {}
-        self._seen: set[int] = set()
-        self._kept: list[Any] = []
+        self._seen: dict[int, Any] = {}
+        """The visited objects by id; they are kept so that no other object gets that id."""
+        self._values: list[Any] = []
+        """The values of the variables that were just added, which are visited next."""
         roots = list(roots)
-        self._packages = {(getattr(root, "__module__", None) or "").partition(".")[0] for root in roots}
+        # A model may be installed, or named like a standard module; a partial or a built-in method is neither.
+        owners = [root for root in roots if type(root) is MethodType or is_code(root)]
+        self._packages = {(getattr(root, "__module__", None) or "").partition(".")[0] for root in owners}
+        self._packages.discard("builtins")
         self._model_modules: dict[str | None, bool] = {}
         for root in roots:
-            self._visit(root)
-        for variable in self.variables.values():
-            value = variable.get()
-            variable.first, variable.text = self._snapshot(value), _describe(value)
+            self._add_root(root)
+        self._record_variables()
+        for root in roots if self.functions else ():
+            if isinstance(root, type) and issubclass(root, Node):
+                check_methods(root, self.functions)
 
     def check_unchanged(self) -> None:
         """Raise ``ModelError`` if a variable used by the code has changed since the check began."""
         for variable in self.variables.values():
             value = variable.get()
-            if self._snapshot(value) != variable.first:
+            if snapshot(value, self.is_model_type) != variable.first:
                 now = _describe(value)
                 change = f" from {variable.text} to {now}" if now != variable.text else ""
                 users = list(variable.used_by)
@@ -99,83 +109,150 @@ class ModelCode:
 
     @contextmanager
     def instrumented(self, order: SetOrder) -> Iterator[None]:
-        """Replace the functions' code by instrumented code that iterates over sets in the given order."""
-        swapped = [
-            (function, code)
-            for function in self.functions
-            if (code := instrumented_code(function)) is not None
-        ]
-        plain = [(function, function.__code__) for function, _ in swapped]
+        """Replace the functions' code by instrumented code that iterates over sets in the given order.
+
+        A function of the model that was not found in advance, such as one in a library's registry, is added when
+        instrumented code calls it. Its variables are watched from the end of the context on.
+        """
+        plain: dict[FunctionType, CodeType] = {}
+
+        def instrument() -> None:
+            for function in self.functions:
+                if function not in plain and (code := instrumented_code(function)) is not None:
+                    plain[function] = function.__code__
+                    function.__code__ = code
+
+        def add_callee(callee: Any) -> None:
+            code = callee.__func__ if type(callee) is MethodType else callee
+            code = code if issubclass(type(code), (FunctionType, type)) else type(code)
+            # Nested functions are made anew in every call, from code that is instrumented already.
+            is_new = id(code) not in self._seen and "<locals>" not in code.__qualname__
+            if is_new and self._is_model_module(code.__module__):
+                self._visit(code)
+                instrument()
+
         try:
-            for function, code in swapped:
-                function.__code__ = code
-            with using_order(order):
+            instrument()
+            with using_order(order, add_callee):
                 yield
         finally:
-            for function, code in plain:
+            for function, code in plain.items():
                 function.__code__ = code
+            self._record_variables()
+
+    def is_model_type(self, kind: type) -> bool:
+        """Return whether what objects of a class hold belongs to the model."""
+        return kind in (SimpleNamespace, threading.local) or self._is_model_module(kind.__module__)
+
+    def _record_variables(self) -> None:
+        """Take the first snapshot of each variable that has none."""
+        for variable in self.variables.values():
+            if variable.first is None:
+                value = variable.get()
+                variable.first, variable.text = snapshot(value, self.is_model_type), _describe(value)
+
+    def _is_model_module(self, module: object) -> bool:
+        """Return whether a module is part of the model, not of Python, everyway or an installed package."""
+        if not isinstance(module, str | None):  # some classes of extension modules have a descriptor there
+            return False
+        if module not in self._model_modules:
+            file = getattr(sys.modules.get(module or ""), "__file__", None) or ""
+            self._model_modules[module] = self._is_model_file(module or "", file)
+        return self._model_modules[module]
+
+    def _is_model_file(self, module: str, file: str) -> bool:
+        is_in_root_package = module.partition(".")[0] in self._packages
+        return not is_trusted(module) and (is_in_root_package or not is_installed(module, file))
 
     # Collecting functions and variables.
 
-    def _visit(self, thing: Any) -> None:
-        """Add the functions in a function, method or class; ignore anything else."""
-        if id(thing) in self._seen:
-            return
-        self._seen.add(id(thing))
-        self._kept.append(thing)  # so that no other object gets its id
-        match thing:
-            case FunctionType():
-                self._visit(vars(thing).get("__wrapped__"))
-                if self._is_model_module(thing.__module__) and not thing.__code__.co_filename.startswith(
-                    "<attrs"
-                ):
-                    self._add_function(thing)
-            case MethodType():
-                self._visit(thing.__func__)
-                self._add_variable(
-                    ("self", id(thing.__self__)),
-                    thing.__qualname__,
-                    f"the object of {thing.__qualname__}",
-                    lambda: thing.__self__,
-                )
-            case staticmethod() | classmethod():
-                self._visit(thing.__func__)
-            case property():
-                self._visit(thing.fget)
-            case functools.partial():
-                for part in (thing.func, *thing.args, *thing.keywords.values()):
-                    self._visit(part)
-            case functools.cached_property():
-                self._visit(thing.func)
-            case type():
-                for base in thing.__mro__:
-                    if self._is_model_module(base.__module__):
-                        self._add_class(base)
-            case _:
-                if callable(getattr(thing, "__wrapped__", None)):  # functools.cache
-                    self._visit(thing.__wrapped__)
+    def _add_root(self, root: Any) -> None:
+        kind = type(root)
+        if issubclass(kind, (Watchable, Model)) and attrs.has(kind):
+            for declared in attrs.fields(kind):
+                value = getattr(root, declared.name, None)
+                if not _is_constant(value):
+                    where = f"the object in the field '{declared.name}' of {kind.__name__}"
+                    self._add_variable(
+                        (id(value), ""), kind.__name__, where, functools.partial(_constant, value)
+                    )
+        elif callable(root) and not is_code(root) and kind is not MethodType:
+            where = f"the {kind.__name__} object that is called as a function"
+            self._add_variable((id(root), ""), kind.__name__, where, functools.partial(_constant, root))
+        self._visit(root)
 
-    def _is_model_module(self, module: str | None) -> bool:
-        """Return whether a module is part of the model, not of Python, everyway or an installed package."""
-        if module not in self._model_modules:
-            root = (module or "").partition(".")[0]
-            file = getattr(sys.modules.get(module or ""), "__file__", None) or ""
-            is_trusted = any(f"{module}.".startswith(f"{trusted}.") for trusted in TRUSTED)
-            is_installed = root in sys.stdlib_module_names or file.startswith(_installed())
-            self._model_modules[module] = not is_trusted and (root in self._packages or not is_installed)
-        return self._model_modules[module]
+    def _visit(self, root: Any) -> None:
+        """Add the functions and classes of the model that can be reached from a value."""
+        waiting = [root]
+        while waiting:
+            thing = waiting.pop()
+            if type(thing) not in ATOMS and id(thing) not in self._seen:
+                self._seen[id(thing)] = thing
+                inner = self._expand(thing)
+                waiting += reversed([*self._values, *inner])
+                self._values.clear()
+
+    def _expand(self, thing: Any) -> list[Any]:
+        """Add a function, class or module of the model; return the objects to visit next."""
+        kind = type(thing)
+        if kind is FunctionType:
+            if self._is_model_function(thing):
+                self._add_function(thing)
+                return list(vars(thing).values())
+            if (thing.__globals__.get("__name__") or "").startswith("everyway.code"):
+                return [vars(thing).get("__wrapped__")]
+            # A library's wrapper holds the wrapped function in an attribute or in its closure.
+            return [*vars(thing).values(), *map(_content_of, thing.__closure__ or ())]
+        if issubclass(kind, type):
+            if not self._is_model_module(thing.__module__):
+                return [base for base in thing.__mro__ if self._is_model_module(base.__module__)]
+            self._add_class(thing)
+            return [*thing.__mro__, kind, *_field_functions(thing)]
+        if issubclass(kind, ModuleType):
+            if self._is_model_module(thing.__name__):
+                for reference in all_references(vars(thing)):
+                    self._add_reference(reference, f"the module {thing.__name__}")
+            return []
+        if kind is MethodType and not is_code(thing.__self__):
+            name = getattr(thing, "__qualname__", type(thing.__self__).__name__)
+            get = functools.partial(_constant, thing.__self__)
+            self._add_variable(("self", id(thing.__self__)), name, f"the object of {name}", get)
+        return [kind, *_wrapped_functions(thing), *self._held_by(thing)]
+
+    def _held_by(self, thing: Any) -> list[Any]:
+        """Return the objects in a value that may be, or contain, functions of the model."""
+        kind = type(thing)
+        if len(self._seen) > MAX_PARTS:  # functions in further data are added when they are called
+            return []
+        if (parts := parts_of(thing, self.is_model_type)) is not None:
+            return parts
+        if issubclass(kind, Enum):
+            return list(vars(thing).values()) if self.is_model_type(kind) else []
+        if attrs.has(kind) and str(kind.__module__).startswith(_HOLDERS):
+            return [value for name, value in attributes_of(thing) if not name.startswith("_")]
+        return []
+
+    def _is_model_function(self, function: FunctionType) -> bool:
+        """Return whether the model's source has a function; ``functools.wraps`` makes ``__module__`` unreliable."""
+        code, module = function.__code__, function.__globals__.get("__name__")
+        is_generated = (
+            code.co_filename.startswith("<attrs")
+            or code.co_qualname.startswith("__create_fn__")  # dataclasses
+            or (code.co_filename == "<string>" and str(module).startswith("namedtuple_"))
+        )
+        return not is_generated and self._is_model_module(module)
 
     def _add_function(self, function: FunctionType) -> None:
         self.functions[function] = None
         name = function.__qualname__.rpartition("<locals>.")[2]
-        for space, key, where in _globals_used(function):
-            get, put = functools.partial(_value_of, space, key), functools.partial(_put_into, space, key)
-            self._add_variable((id(space), key), name, where, get, put)
+        for reference in references_of(function, self._is_model_file):
+            self._add_reference(reference, name)
         for key, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
-            if key != "__class__":
+            if key not in ("__class__", "__classdict__"):
                 where = f"the variable '{key}' around {name}"
+                get = functools.partial(_content_of, cell)
                 put = functools.partial(_put_attribute, cell, "cell_contents")
-                self._add_variable((id(cell), ""), name, where, functools.partial(_content_of, cell), put)
+                self._add_variable((id(cell), ""), name, where, get, put, may_be_rebound=True)
         attributes = functools.partial(_attributes_of, function)
         self._add_variable((id(function), ""), name, f"an attribute of the function {name}", attributes)
         for key, value in _defaults(function):
@@ -186,13 +263,23 @@ class ModelCode:
                 functools.partial(_constant, value),
             )
 
+    def _add_reference(self, reference: Reference, by: str) -> None:
+        space, name, where, is_written = reference
+        get, put = functools.partial(_value_of, space, name), functools.partial(_put_into, space, name)
+        if get() is sys.modules:  # every import changes it, and it leads to all code of the process
+            return
+        self._add_variable((id(space), name), by, where, get, put, may_be_rebound=is_written)
+
     def _add_class(self, kind: type) -> None:
         for name, value in list(vars(kind).items()):
+            if name.startswith("__") and not (is_code(value) or _wrapped_functions(value)):
+                continue
             if name.startswith("__annotate"):  # Python 3.14 computes annotations with this function
                 continue
-            self._visit(value)
+            self._values.append(value)
             is_internal = name.startswith("_" if issubclass(kind, Enum) else "__")
-            if not is_internal and not _is_code(value) and not inspect.isdatadescriptor(value):
+            is_slot = inspect.isdatadescriptor(value) and not self.is_model_type(type(value))
+            if not is_internal and not is_slot:
                 where = f"the attribute '{name}' of the class {kind.__name__}"
                 self._add_variable(
                     (id(kind), name),
@@ -201,6 +288,11 @@ class ModelCode:
                     functools.partial(_attribute_of, kind, name),
                     functools.partial(_put_attribute, kind, name),
                 )
+        if not issubclass(kind, Enum):
+            added = functools.partial(_added_attributes, kind, frozenset(vars(kind)))
+            self._add_variable(
+                (id(kind), ""), kind.__name__, f"an attribute of the class {kind.__name__}", added
+            )
 
     def _add_variable(
         self,
@@ -209,62 +301,23 @@ class ModelCode:
         where: str,
         get: Callable[[], Any],
         put: Callable[[Any], None] | None = None,
+        *,
+        may_be_rebound: bool = False,
     ) -> None:
         value = get()
-        self._visit(value)
-        if not _is_code(value):
+        if may_be_rebound or not is_code(value):
             self.variables.setdefault(key, Variable(where, get, put)).used_by[by] = None
-
-    def _snapshot(self, value: Any) -> Any:
-        """Return a value that compares equal to later snapshots as long as nothing in ``value`` has changed."""
-        seen: dict[int, int] = {}
-        kept: list[Any] = []  # so that no later part gets the id of a freed one
-
-        def of(part: Any) -> Any:
-            kind = type(part)
-            if kind in (int, str, bool, type(None), bytes):
-                return kind, part
-            if id(part) in seen:
-                return kind, seen[id(part)]
-            if len(seen) >= MAX_PARTS:
-                return kind, id(part)
-            seen[id(part)] = len(seen)
-            kept.append(part)
-            if isinstance(part, dict):
-                return kind, tuple([(of(key), of(item)) for key, item in part.items()])
-            if isinstance(part, (list, tuple, deque)):
-                return kind, tuple([of(item) for item in part])
-            if isinstance(part, (set, frozenset)):
-                return kind, tuple([of(item) for item in part])
-            if isinstance(part, random.Random):
-                return kind, part.getstate()
-            if isinstance(part, GeneratorType):
-                return kind, id(part), part.gi_frame and part.gi_frame.f_lasti
-            if isinstance(part, Iterator):
-                return kind, id(part), operator.length_hint(part, -1), repr(part)
-            if isinstance(part, (float, complex, bytearray)):
-                return kind, repr(part)
-            if not _is_code(part) and not isinstance(part, Enum) and self.is_model_type(kind):
-                return kind, tuple([of(item) for item in _parts(part)])
-            return kind, id(part)
-
-        return of(value)
-
-    def is_model_type(self, kind: type) -> bool:
-        """Return whether what objects of a class hold belongs to the model."""
-        return kind in (SimpleNamespace, threading.local) or self._is_model_module(kind.__module__)
+        self._values.append(value)
 
 
-def _parts(value: Any) -> Iterator[Any]:
-    """Yield the names and values of an object's attributes, alternately."""
-    for name, part in getattr(value, "__dict__", {}).items():
-        yield name
-        yield part
-    for base in type(value).__mro__:
-        slots = vars(base).get("__slots__", ())
-        for name in (slots,) if isinstance(slots, str) else slots:
-            if name != "__weakref__":  # who refers to it says nothing of it
-                yield getattr(value, name, None)
+def is_trusted(module: str) -> bool:
+    """Return whether a module belongs to one of the ``TRUSTED`` packages."""
+    return any(f"{module}.".startswith(f"{trusted}.") for trusted in TRUSTED)
+
+
+def is_installed(module: str, file: str) -> bool:
+    """Return whether a module is part of Python or of an installed package."""
+    return module.partition(".")[0] in sys.stdlib_module_names or file.startswith(_installed())
 
 
 @functools.cache
@@ -275,40 +328,38 @@ def _installed() -> tuple[str, ...]:
     )  # sysconfig would take 8 ms to tell the same
 
 
-def _is_code(value: Any) -> bool:
-    return isinstance(
-        value, (FunctionType, type, ModuleType, staticmethod, classmethod, property)
-    ) or hasattr(value, "__wrapped__")
+def _is_constant(value: Any) -> bool:
+    """Return whether a value obviously cannot change."""
+    if type(value) in (tuple, frozenset):
+        return all(map(_is_constant, value))
+    return type(value) in ATOMS or issubclass(type(value), (Enum, float))
 
 
-def _codes(code: CodeType) -> Iterator[CodeType]:
-    """Yield a function's code and that of its nested functions."""
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _codes(constant)
+def _wrapped_functions(thing: Any) -> list[Any]:
+    """Return the functions inside a descriptor, or inside a wrapper such as ``functools.cache``."""
+    kind = type(thing)
+    if issubclass(kind, (staticmethod, classmethod)):
+        return [thing.__func__]
+    if issubclass(kind, property):
+        return [thing.fget, thing.fset, thing.fdel]
+    if issubclass(kind, (functools.cached_property, functools.partialmethod)):
+        return [thing.func]
+    if issubclass(kind, functools.singledispatchmethod):
+        return [thing.dispatcher]
+    wrapped = inspect.getattr_static(thing, "__wrapped__", None) if callable(thing) else None
+    return [] if wrapped is None else [wrapped]
 
 
-def _globals_used(function: FunctionType) -> Iterator[tuple[Any, str, str]]:
-    """Yield each global and module attribute that a function uses: its namespace, its name, and a description."""
-    space = function.__globals__
-    file = Path(function.__code__.co_filename).name
-    for code in _codes(function.__code__):
-        before: Any = None
-        for instruction in dis.get_instructions(code):
-            name, found = instruction.argval, None
-            if instruction.opname in ("LOAD_GLOBAL", "STORE_GLOBAL", "DELETE_GLOBAL", "LOAD_NAME"):
-                found = space.get(name)
-                if name in space or instruction.opname == "STORE_GLOBAL":
-                    yield space, name, f"the global variable '{name}' of {file}"
-            elif isinstance(before, ModuleType) and instruction.opname in (
-                "LOAD_ATTR",
-                "LOAD_METHOD",
-                "STORE_ATTR",
-            ):
-                found = vars(before).get(name)
-                yield vars(before), name, f"the variable '{name}' of the module {before.__name__}"
-            before = found
+def _field_functions(kind: type) -> Iterator[Any]:
+    """Yield the factories, converters and validators of an attrs class."""
+    for declared in vars(kind).get("__attrs_attrs__", ()):
+        yield from (getattr(declared.default, "factory", None), declared.converter, declared.validator)
+
+
+def _added_attributes(kind: type, declared: frozenset[str]) -> tuple[tuple[str, Any], ...]:
+    return tuple(
+        item for item in vars(kind).items() if item[0] not in declared and not item[0].startswith("__")
+    )
 
 
 def _defaults(function: FunctionType) -> Iterator[tuple[str, Any]]:
@@ -357,5 +408,8 @@ def _content_of(cell: Any) -> Any:
 def _describe(value: Any) -> str:
     if value is _EMPTY:
         return "nothing"
-    text = repr(value)
+    try:
+        text = repr(value)
+    except Exception:  # a model's __repr__ may fail, and the text is needed only for an error message
+        text = f"a {type(value).__name__}"
     return text if len(text) <= 60 else f"{text[:57]}..."

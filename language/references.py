@@ -1,0 +1,139 @@
+"""Finds the global variables and module attributes that a function refers to, by reading its bytecode."""
+
+from __future__ import annotations
+
+import ast
+import dis
+import importlib
+import importlib.util
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from types import CodeType, FunctionType, ModuleType
+from typing import Any, NamedTuple
+
+IsModelFile = Callable[[str, str], bool]
+"""Returns whether a module belongs to the model, given its name and its file."""
+
+_GLOBAL_OPERATIONS = ("LOAD_GLOBAL", "STORE_GLOBAL", "DELETE_GLOBAL", "LOAD_NAME")
+_ATTRIBUTE_OPERATIONS = ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR", "DELETE_ATTR")
+
+
+class Reference(NamedTuple):
+    """A name in the namespace of a module."""
+
+    space: dict[str, Any]
+    name: str
+    where: str
+    """Its description, e.g. "the global variable 'holder' of locks.py"."""
+    is_written: bool = False
+
+
+def references_of(function: FunctionType, is_model_file: IsModelFile) -> Iterator[Reference]:
+    """Yield the globals and module attributes that a function uses, also through its own import statements.
+
+    For ``module.name`` only the attribute is yielded. A module is yielded itself where it is used as a value.
+    """
+    space = function.__globals__
+    file = Path(function.__code__.co_filename).name
+    codes = list(nested_codes(function.__code__))
+    names = dict.fromkeys(name for code in codes for name in code.co_names)
+    if "globals" in names:
+        yield from all_references(space)
+    for code in codes:
+        instructions = [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
+        owner: ModuleType | None = None
+        for position, instruction in enumerate(instructions):
+            name, operation = instruction.argval, instruction.opname
+            is_written = operation.startswith(("STORE", "DELETE"))
+            reference = None
+            if operation in _GLOBAL_OPERATIONS and (name in space or is_written):
+                reference = Reference(space, name, f"the global variable '{name}' of {file}", is_written)
+            elif operation in _ATTRIBUTE_OPERATIONS and owner is not None:
+                reference = _attribute(vars(owner), name, is_written)
+            elif operation == "IMPORT_NAME":
+                level, members = (one.argval for one in instructions[position - 2 : position])
+                for module in _imported_modules(space, "." * level + name, members or (), is_model_file):
+                    yield from _used_attributes(module, names)
+            owner = None
+            if reference is not None:
+                value = reference.space.get(name)
+                is_dereferenced = (
+                    not is_written and instructions[position + 1].opname in _ATTRIBUTE_OPERATIONS
+                )
+                if is_dereferenced and issubclass(type(value), ModuleType):
+                    owner = value
+                else:
+                    yield reference
+
+
+def all_references(space: dict[str, Any]) -> Iterator[Reference]:
+    """Yield everything that a module defines, for code that looks up names at run time."""
+    for name, value in list(space.items()):
+        if not name.startswith(("__", "@")) and not issubclass(type(value), ModuleType):
+            yield _attribute(space, name)
+
+
+def nested_codes(code: CodeType) -> Iterator[CodeType]:
+    """Yield a function's code and that of its nested functions."""
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from nested_codes(constant)
+
+
+def _attribute(space: dict[str, Any], name: str, is_written: bool = False) -> Reference:
+    return Reference(space, name, f"the variable '{name}' of the module {space.get('__name__')}", is_written)
+
+
+def _used_attributes(module: ModuleType, names: dict[str, None]) -> Iterator[Reference]:
+    """Yield the attributes of a locally imported module that a function with these names may use."""
+    for reference in all_references(vars(module)):
+        if reference.name in names or "getattr" in names:
+            yield reference
+
+
+def _imported_modules(
+    space: dict[str, Any], name: str, members: tuple[str, ...], is_model_file: IsModelFile
+) -> Iterator[ModuleType]:
+    """Yield the modules of the model that an import statement reaches: packages, the module, and submodules."""
+    try:
+        parts = importlib.util.resolve_name(name, space.get("__package__")).split(".")
+    except ImportError:  # reported if the statement runs
+        return
+    for count in range(1, len(parts) + 1):
+        module = _model_module(".".join(parts[:count]), is_model_file)
+        if module is None:
+            return
+        yield module
+    for member in members if "__path__" in vars(module or sys) else ():
+        if submodule := _model_module(".".join([*parts, member]), is_model_file):
+            yield submodule
+
+
+def _model_module(name: str, is_model_file: IsModelFile) -> ModuleType | None:
+    """Return a module if it belongs to the model; its package must have been imported.
+
+    It is imported now, so that its variables can be recorded before a handler changes them. A script is left alone, as
+    the import statement may never run.
+    """
+    if (module := sys.modules.get(name)) is not None:
+        return module if is_model_file(name, getattr(module, "__file__", None) or "") else None
+    with suppress(Exception):  # reported if the statement runs
+        spec = importlib.util.find_spec(name)
+        if spec is None:
+            return None
+        file = spec.origin or next(iter(spec.submodule_search_locations or ()), "")
+        if is_model_file(name, file) and (spec.origin is None or not _is_script(file)):
+            return importlib.import_module(name)
+    return None
+
+
+def _is_script(file: str) -> bool:
+    """Return whether importing a file runs statements that are there for their side effects."""
+    return any(
+        isinstance(statement, (ast.With, ast.For, ast.While))
+        or (isinstance(statement, ast.Expr) and not isinstance(statement.value, ast.Constant))
+        for statement in ast.parse(Path(file).read_bytes()).body
+    )
