@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import operator
-import pickle
 import random
 from array import array
 from collections import defaultdict, deque
@@ -187,5 +186,5 @@ def _hidden_state(value: Any) -> Any:
     if (kind.__module__, kind.__name__) == ("numpy", "ndarray"):
         return value.shape, value.tobytes()
     if kind.__name__ in ("Generator", "RandomState") and str(kind.__module__).startswith("numpy.random"):
-        return pickle.dumps(value)
+        return repr(value.bit_generator.state if kind.__name__ == "Generator" else value.get_state())
     return None

@@ -167,23 +167,26 @@ class ModelCode:
     # Collecting functions and variables.
 
     def _add_root(self, root: Any) -> None:
-        kind = type(root)
-        if issubclass(kind, (Watchable, Model)) and attrs.has(kind):
+        kind: Any = type(root)
+        if isinstance(root, (Watchable, Model)):
             for declared in attrs.fields(kind):
                 value = getattr(root, declared.name, None)
                 if not _is_constant(value):
                     where = f"the object in the field '{declared.name}' of {kind.__name__}"
-                    self._add_variable(
-                        (id(value), ""), kind.__name__, where, functools.partial(_constant, value)
-                    )
+                    self._add_object(value, kind.__name__, where)
+            root = kind
         elif callable(root) and not is_code(root) and kind is not MethodType:
-            where = f"the {kind.__name__} object that is called as a function"
-            self._add_variable((id(root), ""), kind.__name__, where, functools.partial(_constant, root))
+            self._add_object(root, kind.__name__, f"the {kind.__name__} object that is called as a function")
         self._visit(root)
+
+    def _add_object(self, value: Any, by: str, where: str) -> None:
+        """Watch an object for changes in place."""
+        self._add_variable((id(value), "object"), by, where, functools.partial(_constant, value))
 
     def _visit(self, root: Any) -> None:
         """Add the functions and classes of the model that can be reached from a value."""
-        waiting = [root]
+        waiting = [*self._values, root]
+        self._values.clear()
         while waiting:
             thing = waiting.pop()
             if type(thing) not in ATOMS and id(thing) not in self._seen:
@@ -215,8 +218,7 @@ class ModelCode:
             return []
         if kind is MethodType and not is_code(thing.__self__):
             name = getattr(thing, "__qualname__", type(thing.__self__).__name__)
-            get = functools.partial(_constant, thing.__self__)
-            self._add_variable(("self", id(thing.__self__)), name, f"the object of {name}", get)
+            self._add_object(thing.__self__, name, f"the object of {name}")
         return [kind, *_wrapped_functions(thing), *self._held_by(thing)]
 
     def _held_by(self, thing: Any) -> list[Any]:
