@@ -19,6 +19,7 @@ from everyway import __version__
 from everyway.json_error import SCHEMA as ERROR_SCHEMA
 from everyway.json_error import error_as_json
 from everyway.language import UsageError
+from everyway.language.quantity import parse_duration
 from everyway.learning import page
 
 from .child_process import CommandResult, run_command
@@ -74,23 +75,23 @@ def learn(name: str = "") -> str:
         return _serialize(error_as_json(error, str(error)))
 
 
-async def check(model: str, options: list[str] | None = None, seconds: int = 60) -> str:
+async def check(model: str, options: list[str] | None = None, seconds: float | str = 60) -> str:
     """Find out what breaks a model's promises; the answer is short JSON.
 
     Args:
         model: path/to/file.py or path/to/file.py:Class, the source of a model, or the name of one in the library.
         options: none to try ever more faults, or those of one check: ["--crashes", "1", "--losses", "2"].
-        seconds: after so many the answer says what is known by then.
+        seconds: the time limit, such as 90 or "2min"; the answer then reports what is known.
     """
     return await _answer("check", model, ["--brief", *(options or [])], seconds)
 
 
-async def strength(model: str, options: list[str] | None = None, seconds: int = 60) -> str:
+async def strength(model: str, options: list[str] | None = None, seconds: float | str = 60) -> str:
     """Find out which mistakes in a model's code its promises would not notice; the arguments are those of check."""
     return await _answer("strength", model, ["--brief", *(options or [])], seconds)
 
 
-async def conform(model: str, role: str, options: list[str] | None = None, seconds: int = 60) -> str:
+async def conform(model: str, role: str, options: list[str] | None = None, seconds: float | str = 60) -> str:
     """Return the unit tests, as JSON, that an implementation must pass to do what a node of a model does.
 
     Args:
@@ -102,7 +103,9 @@ async def conform(model: str, role: str, options: list[str] | None = None, secon
     return await _answer("conform", model, ["--role", role, "--json", *(options or [])], seconds)
 
 
-async def explain(model: str, logs: list[str], options: list[str] | None = None, seconds: int = 60) -> str:
+async def explain(
+    model: str, logs: list[str], options: list[str] | None = None, seconds: float | str = 60
+) -> str:
     """Tell whether a real system did what a model allows, by its logs; the answer is JSON.
 
     Args:
@@ -114,13 +117,14 @@ async def explain(model: str, logs: list[str], options: list[str] | None = None,
     return await _answer("explain", model, [*logs, "--json", *(options or [])], seconds)
 
 
-async def _answer(name: str, model: str, options: list[str], seconds: int) -> str:
+async def _answer(name: str, model: str, options: list[str], time_limit: float | str) -> str:
     """Run a command, and return its result or an error object as JSON."""
-    if seconds < 1:
-        return _serialize(
-            _error("usage", f"seconds is {seconds}.", f"Pass a number from 1 to {MAX_SECONDS}.")
-        )
-    seconds = min(seconds, MAX_SECONDS)
+    try:
+        seconds = min(parse_duration(time_limit, "seconds"), MAX_SECONDS)
+        if not seconds > 0:
+            raise UsageError(f"seconds must be more than 0, not {time_limit}.")
+    except UsageError as error:
+        return _serialize(error_as_json(error, str(error)))
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         if "\n" in model:
             path = Path(folder) / "model.py"
@@ -144,11 +148,11 @@ def _parse_object(text: str) -> dict[str, Any] | None:
     return value if isinstance(value, dict) else None
 
 
-def _failure(result: CommandResult, seconds: int) -> dict[str, Any]:
+def _failure(result: CommandResult, seconds: float) -> dict[str, Any]:
     """Return the error object for a command that printed no JSON."""
     if result.timed_out:
         cure = f"Allow more seconds (at most {MAX_SECONDS}), or make the model smaller."
-        return _error("timeout", f"no answer within {seconds} seconds.", cure)
+        return _error("timeout", f"no answer within {seconds:g} seconds.", cure)
     output = (result.stderr.strip() or result.stdout.strip())[-_MAX_ERROR_CHARACTERS:]
     if result.exit_code == MISUSE and output:
         return _error(

@@ -120,7 +120,7 @@ def test_errors_are_json_objects_with_is_error_set():
         ("usage", "check", {"model": "2p\0c"}),
         ("import", "conform", {"model": "import everyway\n1 +\n", "role": "node"}),
         ("no-answer", "check", {"model": "import os\nos._exit(0)\n"}),
-        ("timeout", "check", {"model": "import time\ntime.sleep(600)\n", "seconds": 1}),
+        ("timeout", "check", {"model": "import time\ntime.sleep(600)\n", "seconds": "1s"}),
     ]
 
     async def use(session):
