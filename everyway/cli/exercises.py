@@ -35,14 +35,14 @@ def _completed(incomplete: str) -> list[str]:
 def exercises_command(
     *,
     words: Annotated[
-        list[str],
+        list[str] | None,
         typer.Argument(
             help="An exercise to begin; or check, and which ones to judge, by default all in this folder.",
             metavar="[NAME | check [NAME]...]",
             autocompletion=_completed,
             show_default=False,
         ),
-    ] = [],  # noqa: B006
+    ] = None,
     ascii: Annotated[
         bool, typer.Option("--ascii", help="Write and draw with ASCII characters only.")
     ] = False,
