@@ -2,7 +2,7 @@
 """Run everyway from a clone. What a command needs is installed in .venv on first use.
 
 python3 launch.py check 2pc --crashes 1   any everyway command; `help` lists them
-python3 launch.py test [ARGUMENT...]      the quick tests, or pytest with arguments
+python3 launch.py test [ARGUMENT...]      pytest: the quick tests, or the files named
 python3 launch.py install [EXTRA...]      only install, with extras such as pdf or dev
 """
 
@@ -182,19 +182,20 @@ def add_pip(python: Path) -> None:
         )
 
 
-def install(python: Path, extras: set[str], *, repair: bool) -> bool:
-    """Install the clone in editable mode; return whether that succeeded. ``repair`` overwrites every package."""
+def install(python: Path, extras: set[str], *, repair: bool) -> None:
+    """Install the clone in editable mode. ``repair`` overwrites every package."""
     target = ["--editable", f".[{','.join(sorted(extras))}]" if extras else "."]
     if shutil.which("uv"):
         # uv does not notice a change of the kernel's source. pip is included for users who add a package by hand.
         again = ["--reinstall"] if repair else ["--reinstall-package", "everyway"]
         if succeeds("uv", "pip", "install", "--python", python, *again, *target, "pip"):
-            return True
+            return
         report("uv failed; trying pip ...")  # uv ignores pip's settings for mirrors and certificates
     add_pip(python)
     again = ["--ignore-installed"] if repair else []
     options = ["--disable-pip-version-check", "--no-compile", *again]
-    return succeeds(python, "-m", "pip", "install", *options, *target)
+    if not succeeds(python, "-m", "pip", "install", *options, *target):
+        raise SetupError("the installation failed; the reason is above. Fix it, and run this command again.")
 
 
 def set_up(extras: set[str]) -> Path:
@@ -221,12 +222,12 @@ def set_up(extras: set[str]) -> Path:
         with_extras = f" with {', '.join(sorted(wanted))}" if wanted else ""
         report(f"Installing everyway{with_extras} in {environment.name}. This can take a minute or two ...")
         write_state(environment, digest=None, extras=installed, dirty=True)
-        if not install(python, wanted, repair=state.get("dirty", False)):
+        try:
+            install(python, wanted, repair=state.get("dirty", False))
+        except SetupError:
             # What worked before still does: a failed download of an extra must not block other commands.
             write_state(environment, digest=state.get("digest"), extras=installed, dirty=True)
-            raise SetupError(
-                "the installation failed; the reason is above. Fix it, and run this command again."
-            )
+            raise
         write_state(environment, digest=digest, extras=wanted, dirty=False)
         report(f"Installed. The program is {program(environment, 'everyway')}\n")
     return environment
@@ -251,9 +252,10 @@ def main(arguments: list[str]) -> int:
         return 0
     if name == "test":
         pytest = str(program(set_up({"test"}), "pytest"))
-        if not rest:
-            os.chdir(ROOT)
-        return execute([pytest, *(rest or QUICK_TESTS)])
+        if any(os.path.exists(word.partition("::")[0]) for word in rest):
+            return execute([pytest, *rest])
+        os.chdir(ROOT)
+        return execute([pytest, *QUICK_TESTS, *rest])
     everyway = str(program(set_up({"mcp"} if name == "mcp" else set()), "everyway"))
     return execute([everyway, *([*rest, "--help"] if name == "help" else arguments)])
 

@@ -98,5 +98,5 @@ setup(
     packages=find_all_packages(),
     ext_modules=[Extension("everyway.explorer.tables._kernel", ["explorer/tables/kernel.c"])],
     cmdclass={"build_ext": BuildKernel, "bdist_wheel": PlatformWheel},
-    setup_requires=[] if SYSTEM_COMPILER else ["ziglang"],
+    setup_requires=[] if SYSTEM_COMPILER else ["ziglang>=0.13,<0.18"],
 )

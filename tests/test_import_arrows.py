@@ -137,8 +137,11 @@ def test_importing_everyway_is_light() -> None:
 def test_every_folder_is_linked_and_says_what_is_in_it() -> None:
     # Where links are not to be had, editors are blind, but nothing else; see docs/decisions/0001-folders.md.
     for package, folder in FOLDERS.items():
-        if "/" not in folder and package != "everyway":
-            assert (ROOT / "everyway" / folder).resolve() == ROOT / folder
+        link = ROOT / "everyway" / folder
+        if link.is_file():  # git on Windows writes a link's target into a plain file
+            assert link.read_text(encoding="utf-8") == f"../{folder}"
+        elif "/" not in folder and package != "everyway":
+            assert link.resolve() == ROOT / folder
         for path, _ in files_of(package):
             if path.name == "__init__.py":
                 docstring = ast.get_docstring(ast.parse(path.read_text(encoding="utf-8")))

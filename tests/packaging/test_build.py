@@ -1,0 +1,59 @@
+"""The choice of a compiler in setup.py, and the loading of the compiled kernel."""
+
+import runpy
+import shutil
+import sys
+import types
+from importlib.machinery import EXTENSION_SUFFIXES
+from pathlib import Path
+
+import pytest
+
+from everyway.explorer.tables import kernel
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def run_setup(monkeypatch):
+    """Return the arguments that setup.py passes to setuptools, which only a build environment has installed."""
+    arguments = {}
+    setuptools = types.SimpleNamespace(
+        setup=arguments.update,
+        Extension=slice,
+        find_packages=lambda _: [],
+        bdist_wheel=object,
+        build_ext=object,
+    )
+    for name in ("setuptools", "setuptools.command.bdist_wheel", "setuptools.command.build_ext"):
+        monkeypatch.setitem(sys.modules, name, setuptools)
+    runpy.run_path(str(ROOT / "setup.py"))
+    return arguments
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="the stub is a shell script")
+@pytest.mark.parametrize("exit_code", [0, 1])
+def test_a_compiler_that_produces_no_library_is_replaced_by_zig(monkeypatch, tmp_path, exit_code):
+    (tmp_path / "cc").write_text(f"#!/bin/sh\nexit {exit_code}\n")
+    (tmp_path / "cc").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.delenv("CC", raising=False)
+    assert run_setup(monkeypatch)["setup_requires"] == ["ziglang>=0.13,<0.18"]
+
+
+@pytest.mark.skipif(sys.platform != "linux" or not shutil.which("cc"), reason="needs a C compiler")
+def test_a_working_compiler_is_used_even_if_the_one_in_cc_is_missing(monkeypatch):
+    monkeypatch.setenv("CC", "no-such-compiler")
+    assert run_setup(monkeypatch)["setup_requires"] == []
+
+
+def test_a_missing_damaged_or_stale_kernel_is_reported(tmp_path):
+    library = tmp_path / f"_kernel{EXTENSION_SUFFIXES[-1]}"
+    with pytest.raises(ImportError, match="has not been compiled"):
+        kernel._load_library(tmp_path)
+    library.write_bytes(b"not a library")
+    with pytest.raises(ImportError, match="cannot be loaded"):
+        kernel._load_library(tmp_path)
+    shutil.copy(kernel._library._name, library)
+    (tmp_path / "kernel.c").write_text("/* edited */")
+    with pytest.raises(ImportError, match="has changed since it was compiled"):
+        kernel._load_library(tmp_path)
