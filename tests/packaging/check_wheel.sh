@@ -1,23 +1,24 @@
 #!/usr/bin/env bash
 # Builds the source distribution, from that the wheel, and installs it in a fresh environment beside a project that
 # has packages called models, explorer, invariants, counterexamples and tests: nothing may collide.
+#
+# Usage: check_wheel.sh SOURCE BUILD_PYTHON INSTALL_PYTHON, where SOURCE is a copy of the repository without build
+# products. `.ci/run wheel` calls it.
 set -euo pipefail
-repository=$(cd "$(dirname "$0")/../.." && pwd)
+source=$1 build_python=$2 install_python=$3
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# A copy without products of earlier builds, for building leaves folders behind and picks old ones up.
-mkdir "$work/source" "$work/dist"
-tar -C "$repository" -cf - --exclude='./.*' --exclude=./build --exclude=./dist --exclude='*.egg-info' \
-  --exclude=__pycache__ . | tar -C "$work/source" -xf -
 # From elsewhere: Python would look for modules in the repository's folders first.
 cd "$work"
-"$repository/.venv/bin/python" -m build --outdir "$work/dist" "$work/source" > "$work/build.log" 2>&1 || {
+"$build_python" -m build --outdir "$work/dist" "$source" > "$work/build.log" 2>&1 || {
   cat "$work/build.log"
   exit 1
 }
-python3 -m venv "$work/.venv"
-"$work/.venv/bin/pip" install --quiet "$work"/dist/*.whl pytest
+wheel=$(echo "$work"/dist/*.whl)
+[[ $wheel == *-py3-none-* && $wheel != *-any.whl ]] || { echo "wrong tag: $wheel" >&2; exit 1; }
+"$install_python" -m venv "$work/.venv"
+"$work/.venv/bin/pip" install --quiet --no-compile "$wheel" pytest
 
 project=$work/project
 mkdir -p "$project"/{models,explorer,invariants,counterexamples,tests}
@@ -55,7 +56,7 @@ def test_the_plugin_is_there(request):
 PYTHON
 cd "$project"
 "$work/.venv/bin/python" -m pytest -q --everyway-diagrams "$project/diagrams" tests
-"$work/.venv/bin/python" - "$work/source" <<'PYTHON'
+"$work/.venv/bin/python" - "$source" <<'PYTHON'
 import sys
 from glob import glob
 from importlib import metadata, resources

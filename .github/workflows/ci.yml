@@ -1,0 +1,56 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  all-checks:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.11"
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/run
+
+  platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+        python: ["3.11", "3.14"]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: ${{ matrix.python }}
+      - name: Check two-phase commit, which blocks
+        run: |
+          status=0
+          python launch.py check 2pc --crashes 1 || status=$?
+          test "$status" -eq 1
+      - name: Run the quick tests
+        run: python launch.py test
+      - name: Install all extras
+        run: python launch.py install dev
+      - name: Run the main commands and the MCP server
+        run: |
+          PATH="$PWD/.venv/bin:$PWD/.venv/Scripts:$PATH"
+          python .ci/main_commands.py
+          pytest tests/cli/test_mcp.py
