@@ -17,7 +17,7 @@ from attrs import evolve
 from .action import Action, Kind
 from .behaviour import NOTHING, Answer, Behaviour, Outcome, Unread, check_hashable
 from .calls import Change, changes, endings
-from .declaration import call_declaration, check_declared
+from .declaration import call_declaration, check_declared, own_annotations
 from .equality import SeenValues
 from .errors import EverywayError, ModelError, UsageError, did_you_mean
 from .fairness import Fairness
@@ -240,18 +240,26 @@ class System:
             if not action.crashed and (action.writes or _changes_state(world, after)):
                 is_quiet = False
             yield action, after
+        # The order of steps is that of the table engine, whose checkpoints depend on it.
+        if self.timeouts is not Timeouts.LATE:
+            yield from self._drops(world)
         for outcome in self._timeouts(world, is_quiet):
             yield from self._apply_outcome(world, outcome)
         if not is_quiet:
             yield from self._premature_timeouts(world)
+        if self.timeouts is Timeouts.LATE:
+            yield from self._drops(world)
         yield from self._repairs(world)
         yield from self._faults(world)
 
     def _own_steps(self, world: World) -> Iterator[tuple[Action, World]]:
-        """Yield what can happen without timeouts, faults and repairs."""
+        """Yield what can happen without timeouts, drops, faults and repairs.
+
+        These steps hold back late timeouts, so they must not depend on the remaining budgets: a larger budget would
+        remove runs.
+        """
         for outcome in self._node_steps(world):
             yield from self._apply_outcome(world, outcome)
-        yield from self._drops(world)
 
     def _changing_steps(self, world: World) -> Iterator[tuple[Action, World]]:
         """Yield those own steps that change a node or a message or write a variable, if no crash interrupts them."""
@@ -784,7 +792,7 @@ def _named(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId, Nod
                     code="unknown-node",
                 )
         own = type(node).__mro__[: type(node).__mro__.index(Node)]
-        if any("id" in vars(kind).get("__annotations__", {}) for kind in own):
+        if any("id" in own_annotations(kind) for kind in own):
             raise ModelError(
                 f"{place}: {type(node).__name__} declares a field 'id', but self.id is the node's name, '{name}'. "
                 f"Call the field otherwise."

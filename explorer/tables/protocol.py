@@ -109,7 +109,7 @@ class ProtocolTables:
         self.premature: list[Source] = []
         """Late timeouts that fire too soon."""
         self.others: list[Source] = []
-        """Repairs and faults."""
+        """Repairs and faults; with late timeouts also drops."""
         self._arrange()
         self.arrange = model.journaled(lambda _: self._arrange())
         """Lists all sources anew; due whenever there is another channel."""
@@ -138,9 +138,14 @@ class ProtocolTables:
             for i in everyone:
                 if self._handles(i, Occasion.SUSPICION):
                     ordinary += [Source(self._suspicion(i, j, is_false=False)) for j in everyone if i != j]
-        if faults.restarts:
-            ordinary += [Source(self._drop(*ends)) for ends in lossy if self._strikes("restarts", ends[1])]
         timeouts = [i for i in everyone if self._handles(i, Occasion.TIMEOUT)]
+        others: list[int] = []
+        if faults.restarts:
+            drops = [self._drop(*ends) for ends in lossy if self._strikes("restarts", ends[1])]
+            if self.can_crash and timeouts and self.system.timeouts is Timeouts.LATE:
+                others += drops  # they depend on the budget, so they must not hold back late timeouts
+            else:
+                ordinary += map(Source, drops)
         self.late, self.premature = [], []
         if self.system.timeouts is Timeouts.EARLY:
             ordinary += [source for i in timeouts for source in self._own(i, Occasion.TIMEOUT)]
@@ -151,7 +156,6 @@ class ProtocolTables:
                 self.premature = [Source(look) for i in struck for look in self._too_soon(i)]
         self.ordinary = ordinary
 
-        others: list[int] = []
         if faults.restarts:
             others += [self._restart(i) for i in everyone if self._strikes("restarts", i)]
         if faults.partitions:

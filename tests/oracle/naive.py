@@ -129,6 +129,7 @@ class Model:
             moves += self.late_timeouts(state)
             if any(self.is_news(state, move) for move in self.own_moves(state)):
                 moves += self.premature_timeouts(state)
+        moves += self.drops(state)
         moves += self.restarts(state)
         moves += self.heals(state)
         moves += self.suspicions(state, are_true=False)
@@ -138,9 +139,9 @@ class Model:
         return moves
 
     def own_moves(self, state: State) -> list[Move]:
-        """What can happen without timeouts, faults and repairs."""
+        """What can happen without timeouts, drops, faults and repairs."""
         suspicions = self.suspicions(state, are_true=True)
-        return [*self.choices(state), *self.deliveries(state), *suspicions, *self.drops(state)]
+        return [*self.choices(state), *self.deliveries(state), *suspicions]
 
     def is_change(self, state: State, move: Move) -> bool:
         """Whether a step changes a node, a message or the table, and no crash interrupts it."""
