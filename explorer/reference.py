@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Broken, Property, PropertyKind
+from everyway.language.boundary import boundary_of
 from everyway.language.equality import describe_difference, difference_of
 from everyway.language.errors import ModelError
 from everyway.language.fairness import fairness_classes
@@ -22,6 +23,7 @@ from .growth import Growth, fastest_growing
 from .limits import Limits
 from .recoverability import Edge, trapped_states
 from .searching import BoundedSearch, explain
+from .statistics import judge_unreached
 from .time_limit import UNDECIDED, Ended, ProgressCallback, TimeLimit
 from .verdict import Outcome, Path, Verdict, Visit
 
@@ -88,6 +90,7 @@ class Exploration(BoundedSearch):
         self._checks_equality = not isinstance(system, System)
         """Whether to check that equal states are indistinguishable; a ``System`` does that itself."""
         self._spent: Callable[[Any], Iterable[str]] | None = getattr(system, "spent", None)
+        self._boundary = boundary_of(system)
         self._by_kind = {
             kind: [(i, p) for i, p in enumerate(self.properties) if p.kind is kind] for kind in PropertyKind
         }
@@ -166,7 +169,7 @@ class Exploration(BoundedSearch):
         if not was_expanded:
             self._count(steps)
             self._expanded[number] = True
-            if not goes_on:
+            if not goes_on and not self._is_pruned(state):
                 with self.time_limit:
                     self._end(number)
         return reached
@@ -199,9 +202,18 @@ class Exploration(BoundedSearch):
             self.statistics.spent.update(self._spent(state))
         with self.time_limit:
             self._judge_state(number)
+        self.statistics.pruned += self._is_pruned(state)
         return number
 
+    def _is_pruned(self, state: Any) -> bool:
+        if self._boundary is None:
+            return False
+        with self.time_limit:
+            return not self._boundary(state)
+
     def _steps(self, state: Any) -> list[tuple[Any, Any]]:
+        if self._is_pruned(state):
+            return []
         with self.time_limit:
             steps = list(_as_iterable(self.system, self.system.steps(state), "steps", state))
         for step in steps:
@@ -304,7 +316,7 @@ class Exploration(BoundedSearch):
         if not self.is_complete:
             return Verdict(prop, Outcome.UNKNOWN, why=self.limit_description)
         if prop.kind is PropertyKind.POSSIBLE:
-            return Verdict(prop, Outcome.VIOLATED, broken=Broken("no reachable state satisfies it"))
+            return judge_unreached(prop, self.statistics)
         return Verdict(prop, Outcome.HOLDS)
 
     def _recoverability(self, prop: Property) -> Verdict:
@@ -410,7 +422,11 @@ class Exploration(BoundedSearch):
 
     def expanded_numbers(self) -> list[int]:
         """Return the numbers of the states whose steps are known."""
-        return [number for number, is_expanded in enumerate(self._expanded) if is_expanded]
+        return [
+            number
+            for number, is_expanded in enumerate(self._expanded)
+            if is_expanded and not self._is_pruned(self.states[number])
+        ]
 
     def edges(self, numbers: list[int]) -> Iterator[tuple[list[int], list[int], list[bool], list[bool]]]:
         """Yield the steps out of some states: the states before and after, whether each is a fault, or a repair."""

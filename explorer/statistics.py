@@ -7,10 +7,12 @@ from typing import Any
 
 from attrs import define, field, frozen
 
+from everyway.invariants.property import Broken, Property
 from everyway.language.action import Action, Kind
 from everyway.language.rounds import MOST_WORLDS
 
 from .limits import Limits
+from .verdict import Outcome, Verdict
 
 
 @frozen
@@ -71,6 +73,8 @@ class Statistics:
     """Why checkpoints failed; empty if they did not."""
     asymmetry: str = field(default="", eq=False)
     """Why symmetry reduction was not used although the protocol declares interchangeable nodes."""
+    pruned: int = field(default=0, eq=False)
+    """States outside the model's ``within_boundary``. They count among ``states``, but were not expanded."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""
@@ -88,6 +92,13 @@ class Statistics:
     def taken(self, *kinds: Kind) -> int:
         """Return the number of steps of these kinds."""
         return sum(times for action, times in self.action_counts.items() if action.kind in kinds)
+
+
+def judge_unreached(prop: Property, statistics: Statistics) -> Verdict:
+    """Return the verdict on a ``possible`` property for which a complete search found no witness."""
+    if statistics.pruned:
+        return Verdict(prop, Outcome.UNKNOWN, why="not reached within the boundary of the model")
+    return Verdict(prop, Outcome.VIOLATED, broken=Broken("no reachable state satisfies it"))
 
 
 def describe_limit(stopped_by: str, limits: Limits, statistics: Statistics) -> str:

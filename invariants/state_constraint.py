@@ -1,9 +1,13 @@
-"""State constraints: exhausting a bound of the model is not reported as a fault of the protocol.
+"""State constraints and boundaries: exhausting a bound of the model is not reported as a fault of the protocol.
 
 A model bounds ballots, terms or retries, so it may deadlock at a bound where the protocol would continue.
-``Protocol.state_constraint(world)`` says which states lie within these bounds. Elsewhere ``recoverable`` properties and
-deadlocks are not checked. Unlike TLC's constraint it does not prune the search: states outside are explored, and safety
-properties must hold there too.
+``state_constraint(state)`` says which states lie within these bounds. Elsewhere ``recoverable`` properties and
+deadlocks are not checked. It does not prune the search: states outside are explored, and safety properties must hold
+there too.
+
+``within_boundary(state)`` does prune (``language/boundary.py``). A state outside has no steps in the search, although
+the model would continue. So it is no deadlock, it counts as a goal of every ``recoverable`` property, and a run that
+reaches it satisfies every temporal property.
 """
 
 from __future__ import annotations
@@ -13,7 +17,9 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.language.boundary import boundary_of
 from everyway.language.errors import ModelError
+from everyway.language.shared import Shared
 from everyway.language.system import System
 
 from .property import Predicate, Property, PropertyKind
@@ -21,22 +27,37 @@ from .temporal import Atom, Either, Formula, finally_, globally
 
 
 def constrained(properties: Iterable[Property], system: Any) -> list[Property]:
-    """Restrict ``recoverable`` and deadlock properties to the system's state constraint."""
-    if not isinstance(system, System) or not system.protocol.declares_state_constraint():
-        return list(properties)
-    return [_constrained(prop, _constraint_of(system)) for prop in properties]
+    """Restrict the properties of whole runs to the system's state constraint and boundary."""
+    found = list(properties)
+    if (constraint := _constraint_of(system)) is not None:
+        found = [_constrained(prop, constraint) for prop in found]
+    if (boundary := boundary_atom(system)) is not None:
+        found = [_pruned(prop, boundary) for prop in found]
+    return found
+
+
+def boundary_atom(system: Any) -> Property | None:
+    """Return the atom that is true within the system's boundary; None if it has none."""
+    boundary = boundary_of(system)
+    return None if boundary is None else Property("within boundary", PropertyKind.ATOM, boundary)
 
 
 def unless_at_a_bound(formula: Formula, system: Any) -> Formula:
     """Weaken a formula to accept runs that end outside the state constraint, as the protocol would continue."""
-    if not isinstance(system, System) or not system.protocol.declares_state_constraint():
+    if (is_within := _constraint_of(system)) is None:
         return formula
-    constraint = Property("state constraint", PropertyKind.ATOM, _constraint_of(system))
+    constraint = Property("state constraint", PropertyKind.ATOM, is_within)
     return Either(formula, finally_(globally(Atom(constraint, is_negated=True))))
 
 
-def _constraint_of(system: System) -> Predicate:
-    place, constraint = f"{type(system.protocol).__name__}.state_constraint", system.protocol.state_constraint
+def _constraint_of(system: Any) -> Predicate | None:
+    if isinstance(system, System) and system.protocol.declares_state_constraint():
+        model: Any = system.protocol
+    elif isinstance(system, Shared) and callable(getattr(system, "state_constraint", None)):
+        model = system
+    else:
+        return None
+    place, constraint = f"{type(model).__name__}.state_constraint", model.state_constraint
 
     def checked(world: Any) -> bool:
         answer = constraint(world)
@@ -48,14 +69,28 @@ def _constraint_of(system: System) -> Predicate:
 
 
 def _constrained(prop: Property, is_within: Predicate) -> Property:
-    premise, ends = prop.when, prop.predicate
+    premise = prop.when
 
     def is_premise(world: Any) -> Any:
         return is_within(world) and (premise is None or premise(world))
 
-    def is_end(world: Any) -> Any:
-        return ends(world) if is_within(world) else True
-
     if prop.kind is PropertyKind.RECOVERABLE:
         return evolve(prop, when=is_premise)
-    return evolve(prop, predicate=is_end) if prop.kind is PropertyKind.NO_DEADLOCK else prop
+    return _true_outside(prop, is_within) if prop.kind is PropertyKind.NO_DEADLOCK else prop
+
+
+def _pruned(prop: Property, boundary: Property) -> Property:
+    if prop.kind is PropertyKind.TEMPORAL:
+        return evolve(prop, formula=Either(prop.formula, finally_(Atom(boundary, is_negated=True))))
+    if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK):
+        return _true_outside(prop, boundary.predicate)
+    return prop
+
+
+def _true_outside(prop: Property, is_within: Predicate) -> Property:
+    predicate = prop.predicate
+
+    def is_true(world: Any) -> Any:
+        return predicate(world) if is_within(world) else True
+
+    return evolve(prop, predicate=is_true)

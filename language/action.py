@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from enum import Enum
 from fractions import Fraction
 
@@ -108,6 +109,12 @@ class Action(Watchable):
     def unsent_description(self) -> str:
         """The messages not sent, as text."""
         return enumerated([f"{envelope.message} to {envelope.to}" for envelope in self.unsent])
+
+    @property
+    def told_unsent(self) -> str:
+        """Deprecated: use ``unsent_description``."""
+        warnings.warn("Action.told_unsent is deprecated: use unsent_description.", DeprecationWarning, 2)
+        return self.unsent_description
 
     def _describe(self) -> str:
         message = self.envelope

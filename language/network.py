@@ -9,8 +9,9 @@ What is on its way from one node to another is a **link**. Its messages are kept
 - ``MessageSet``: unordered, and messages stay: each may be delivered any number of times, late or never. This includes
   loss, duplication and reordering, as in many TLA+ specifications.
 
-Beside its messages a link carries ``Calls``, which run over connections of their own on every network. All of these are
-immutable: ``put`` and ``take`` return a new one.
+Beside its messages a link carries ``Calls``, which run over connections of their own on every network. Only an
+at-least-once link duplicates them (``RepeatableCalls``); it keeps its messages in a bag. All of these are immutable:
+``put`` and ``take`` return a new one.
 """
 
 from __future__ import annotations
@@ -35,6 +36,8 @@ class Network(Enum):
     SET = "set"
     FIFO = "fifo"
     CONNECTION = "connection"
+    AT_LEAST_ONCE = "at-least-once"
+    """A bag on which ``duplicates`` also strikes the requests of calls, as with webhooks and job queues."""
 
     @property
     def is_ordered(self) -> bool:
@@ -58,6 +61,8 @@ def _empty_link(network: Network) -> Link:
             return Link(Queue())
         case Network.CONNECTION:
             return Link(Connection())
+        case Network.AT_LEAST_ONCE:
+            return Link(Bag(), RepeatableCalls())
     assert_never(network)
 
 
@@ -262,14 +267,53 @@ class Calls:
         """Return what is left when the callee gives another number to the request that it has received last."""
         return evolve(self, at_work=_inserted(self.at_work[:-1], number, self.at_work[-1]))
 
+    def repeated(self, envelope: Envelope) -> tuple[Calls, ...]:
+        """Return nothing: over a connection nothing comes twice."""
+        return ()
+
+    def deliverable(self) -> tuple[Envelope, ...]:
+        """Return the requests and answers that can be delivered next, which are all."""
+        return self.content()
+
     def content(self) -> tuple[Envelope, ...]:
-        """Return all requests and answers on their way. Each can be delivered next."""
+        """Return all requests and answers on their way."""
         if self is NO_CALLS:
             return ()
         waiting = [(number, one) for number, one in enumerate(self.open) if one]
         if len(self.open) > 1:
             waiting = [(number, evolve(one, number=number)) for number, one in waiting]
         return (*in_order(self.forgotten), *[one for _, one in waiting])
+
+
+@frozen(cache_hash=True)
+class RepeatableCalls(Calls):
+    """Calls with at-least-once delivery: the network may duplicate a request.
+
+    A copy is a forgotten request: it is carried out before, during or after the original, and its answer goes nowhere.
+    """
+
+    copies: Bag = Bag()
+    """The copies on their way. Unlike ``forgotten`` they are counted, which the budget keeps finite."""
+
+    def without(self, envelope: Envelope) -> Calls:
+        """Return what is left when a request, a copy of one or an answer does not arrive."""
+        if envelope.call is Call.FORGOTTEN and envelope not in self.forgotten:
+            return evolve(self, copies=self.copies.take(envelope))
+        return super().without(envelope)
+
+    def repeated(self, envelope: Envelope) -> tuple[Calls, ...]:
+        """Return what there is after the network duplicates a request; answers are not duplicated."""
+        if envelope.call is Call.ANSWER:
+            return ()
+        return (evolve(self, copies=self.copies.put(evolve(envelope, call=Call.FORGOTTEN, number=None))),)
+
+    def deliverable(self) -> tuple[Envelope, ...]:
+        """Return the requests and answers that can be delivered next; equal copies count as one."""
+        return tuple(dict.fromkeys(self.content()))
+
+    def content(self) -> tuple[Envelope, ...]:
+        """Return all requests and answers on their way, including copies."""
+        return super().content() + self.copies.content()
 
 
 def _inserted(items: tuple[T, ...], place: int, item: T) -> tuple[T, ...]:
@@ -316,14 +360,14 @@ class Link:
         return tuple(map(self._with, self.messages.lost(envelope)))
 
     def repeated(self, envelope: Envelope) -> tuple[Link, ...]:
-        """Return what there may be after the network duplicates a message; no network duplicates calls."""
+        """Return what there may be after the network duplicates a message."""
         if envelope.call:
-            return ()
+            return tuple(evolve(self, calls=calls) for calls in self.calls.repeated(envelope))
         return tuple(map(self._with, self.messages.repeated(envelope)))
 
     def deliverable(self) -> tuple[Envelope, ...]:
         """Return the messages that can be delivered next."""
-        return self.messages.deliverable() + self.calls.content()
+        return self.messages.deliverable() + self.calls.deliverable()
 
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages in flight."""

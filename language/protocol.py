@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import inspect
+import warnings
 from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar, Literal, get_args
 
@@ -25,14 +27,15 @@ TONES = get_args(Tone)
 class Protocol(Model):
     """Base of all protocols: a frozen attrs class whose fields are the parameters.
 
-    A subclass must define ``nodes``; everything else has a default. ``everyway show`` prints its docstring.
+    A subclass must define ``nodes``; everything else has a default. ``everyway show`` prints its docstring. A method
+    ``within_boundary(self, world)`` prunes the search: worlds for which it returns False are checked, but not expanded.
     """
 
     network: ClassVar[Network] = Network.BAG
     """What carries messages unless ``links`` or a check says otherwise."""
     links: ClassVar[Mapping[tuple[str, str], Network | str]] = {}
     """Other networks between two nodes, in both directions: ``{("api", "db"): Network.CONNECTION}``, by names, roles or
-    classes. The first entry that fits counts."""
+    classes. The first entry that fits counts. On an ``"at-least-once"`` link, ``duplicates`` also strikes calls."""
     timeouts: ClassVar[Timeouts] = Timeouts.LATE
     """When timeouts fire unless a check says otherwise."""
     assumes: ClassVar[tuple[Assumption, ...]] = ()
@@ -82,7 +85,7 @@ class Protocol(Model):
         """Return whether the world lies within the model's bounds, such as the number of terms or retries.
 
         Elsewhere ``recoverable`` properties and deadlocks are not checked, so exhausting a bound is not reported as a
-        deadlock.
+        deadlock. The search goes on there; ``within_boundary`` stops it.
         """
         return True
 
@@ -90,3 +93,32 @@ class Protocol(Model):
     def declares_state_constraint(cls) -> bool:
         """Return whether the protocol defines ``state_constraint``."""
         return cls.state_constraint is not Protocol.state_constraint
+
+    # Deprecated names.
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        """Let a method ``has_room(self, world)`` override ``state_constraint``."""
+        super().__init_subclass__(**options)
+        own = next(vars(kind) for kind in cls.__mro__ if {"has_room", "state_constraint"} & vars(kind).keys())
+        method = own.get("has_room")
+        if "state_constraint" not in own and inspect.isfunction(method) and method.__code__.co_argcount == 2:
+            warnings.warn(
+                f"{cls.__name__}.has_room is deprecated: call it state_constraint.", DeprecationWarning, 2
+            )
+            cls.state_constraint = Protocol.state_constraint if method is Protocol.has_room else method
+
+    def has_room(self, world: World) -> bool:
+        """Deprecated: use ``state_constraint``."""
+        warnings.warn("Protocol.has_room is deprecated: use state_constraint.", DeprecationWarning, 2)
+        # An override may call this through super(), and its own state_constraint is that override.
+        own = (vars(kind) for kind in type(self).__mro__ if "has_room" not in vars(kind))
+        method = next((one["state_constraint"] for one in own if "state_constraint" in one), None)
+        return method is None or method(self, world)
+
+    @classmethod
+    def declares_room(cls) -> bool:
+        """Deprecated: use ``declares_state_constraint``."""
+        warnings.warn(
+            "Protocol.declares_room is deprecated: use declares_state_constraint.", DeprecationWarning, 2
+        )
+        return cls.declares_state_constraint()

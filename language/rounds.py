@@ -23,7 +23,7 @@ MOST_WORLDS = 100_000
 class Round:
     """States that a system comes back to again and again when it is left to itself, as no step leads out of them.
 
-    In graph terms, a bottom strongly connected component of the steps without timeouts, faults and repairs.
+    In graph terms, a bottom strongly connected component of the steps without timeouts, drops, faults and repairs.
     """
 
     worlds: tuple[World, ...]
@@ -61,16 +61,26 @@ class Rounds:
 
     Args:
         steps: returns the steps out of a world that change a node or a message or write a variable, without timeouts,
-            faults and repairs.
+            drops, faults and repairs.
+        is_within: tells whether a world is within the boundary of the search. No round goes beyond it.
     """
 
-    def __init__(self, steps: Callable[[World], Iterable[tuple[Action, World]]]) -> None:
-        self._steps = steps
+    def __init__(
+        self,
+        steps: Callable[[World], Iterable[tuple[Action, World]]],
+        is_within: Callable[[World], bool] = lambda _: True,
+    ) -> None:
+        self._all_steps, self._is_within = steps, is_within
         self._known: dict[World, Round | None] = {}
+
+    def _steps(self, world: World) -> Iterable[tuple[Action, World]]:
+        return self._all_steps(world) if self._is_within(world) else ()
 
     def of(self, world: World) -> Round | None:
         """Return the round that a world is in; None if it is only on the way to one, or none is found."""
         world = evolve(world, memory=()) if world.memory else world
+        if not self._is_within(world):
+            return None
         if world not in self._known and not self._leads_to_an_end(world):
             self._search(world)
         return self._known[world]

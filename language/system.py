@@ -16,6 +16,7 @@ from attrs import evolve
 
 from .action import Action, Kind
 from .behaviour import NOTHING, Answer, Behaviour, Outcome, Unread, check_hashable
+from .boundary import boundary_of
 from .calls import Change, changes, endings
 from .declaration import call_declaration, check_declared, own_annotations
 from .equality import SeenValues
@@ -135,7 +136,8 @@ class System:
         self.says_all = False
         """Whether nodes say again what is still on its way, as proofs assume: that is more than a search looks at."""
         self._splits = tuple(self._partitions())
-        self._rounds = Rounds(self._changing_steps)
+        self._boundary = boundary_of(protocol)
+        self._rounds = Rounds(self._changing_steps, self._is_within_boundary)
         self._expiring: dict[Round, tuple[set[NodeId], bool]] = {}
         """What is known of the round that was asked about last."""
 
@@ -266,6 +268,10 @@ class System:
         for action, after in self._own_steps(world):
             if not action.crashed and (action.writes or _changes_state(world, after)):
                 yield action, after
+
+    def _is_within_boundary(self, world: World) -> bool:
+        """Return whether the look-ahead for rounds expands a world. There, observers have their initial states."""
+        return self._boundary is None or self._boundary(evolve(world, memory=self._memory))
 
     def _node_steps(self, world: World) -> Iterator[Outcome]:
         """Yield the outcomes of choices, deliveries and true suspicions."""

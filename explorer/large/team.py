@@ -31,6 +31,7 @@ from everyway.explorer.tables.worker import Edges, Gathering, Tally, Worker
 from everyway.explorer.time_limit import Ended, TimeLimit
 from everyway.invariants.fair_runs import asked_of
 from everyway.invariants.property import Property
+from everyway.invariants.state_constraint import boundary_atom
 from everyway.language.errors import ModelError, UsageError
 
 from .disk import Disk
@@ -74,7 +75,8 @@ class Member:
     def __init__(self, ranks: Ranks, check: Check) -> None:
         self.ranks, self._check, ranks.on_calls = ranks, check, self._attend
         self.memory = Allowance(check.limits.max_memory, ranks.here)
-        self.asked = asked_of(check.properties)
+        boundary = boundary_atom(check.system)
+        self.asked = asked_of([*check.properties, *([boundary] if boundary else [])])
         """The properties that ranks can ask together; they name them by their positions here."""
         self._is_dismissed = False
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from everyway.explorer.memory import format_size, give_back
+from everyway.explorer.statistics import judge_unreached
 from everyway.explorer.time_limit import UNDECIDED, Ended
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.fair_runs import ClassOf, premises_of
@@ -82,7 +83,7 @@ def _verdict(search: TableSearch, prop: Property) -> Verdict:
     if not search.is_complete:
         return Verdict(prop, Outcome.UNKNOWN, why=search.limit_description)
     if prop.kind is PropertyKind.POSSIBLE:
-        return Verdict(prop, Outcome.VIOLATED, broken=Broken("no reachable state satisfies it"))
+        return judge_unreached(prop, search.statistics)
     return Verdict(prop, Outcome.HOLDS)
 
 

@@ -15,7 +15,7 @@ from .rounds import RoundTable
 from .states import equal
 
 NOWHERE = -1
-"""The source of repairs, faults and late timeouts; and the round of a state that is in none."""
+"""The source of repairs, faults, late timeouts and the drops beside them; and the round of a state that is in none."""
 MOST_SLEEPERS = 1 << 11
 """Number of sources whose steps put others to sleep; the table of who sleeps grows with the square."""
 
@@ -103,8 +103,13 @@ class Expander:
         return steps
 
     def _from(self, rows: Rows, sources: Sequence[Source], found_by: Numbers | None = None) -> Steps:
-        """Return the steps that some sources offer."""
+        """Return the steps that some sources offer; none in states beyond the boundary."""
         looks = np.array([source.look for source in sources], np.int64)
+        if self.tables.is_within is not None:
+            # No step may sleep: the other order of two steps may cross the boundary.
+            within = np.flatnonzero(self.tables.is_within(rows))
+            (at, after, moves, source), _ = kernel.steps(self.model, rows[within], looks)
+            return Steps(within.take(at), after, moves, source)
         (at, after, moves, source), skipped = kernel.steps(self.model, rows, looks, found_by, self._sleeps)
         return Steps(at, after, moves, source, skipped)
 

@@ -15,6 +15,7 @@ import numpy as np
 from everyway.explorer.reads import Parts, Read
 from everyway.explorer.renaming import SAME
 from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.state_constraint import boundary_atom
 from everyway.language.errors import ModelError
 from everyway.language.naming import enumerated
 
@@ -169,6 +170,10 @@ class Promises:
         """What is seen of parts is the same for all properties that read the same."""
         self.ask_elsewhere: Callable[[Property, Cases], None] | None = None
         """Where several processes search together: has them share out some questions, and all ``learn`` the answers."""
+        self.boundary = boundary = boundary_atom(tables.system)
+        """True in the states that are expanded; None if all are."""
+        if boundary is not None:
+            tables.is_within = lambda rows: self.of_states(boundary, rows) & FOUND > 0
 
     def of_states(self, prop: Property, rows: Rows) -> Numbers:
         """Return what a property says of some states, as bits."""

@@ -31,7 +31,7 @@ from everyway.language.node import Node, Process, after_crash
 from everyway.language.system import System
 from everyway.language.world import World
 
-from .kernel import Rows
+from .kernel import Mask, Rows
 from .model import Model, Move, look_further
 from .observing import Observing
 
@@ -79,6 +79,8 @@ class ProtocolTables:
         self._position, self.layout = system.roster.position, system.roster.layout
         self.symmetry: Symmetry | None = None
         """What makes states that differ only in names one, if anything does."""
+        self.is_within: Callable[[Rows], Mask] | None = None
+        """Tells which states are within the model's boundary, if it has one; set by ``Promises``."""
         self._memo: dict[Hashable, int] = {}
         self._mailboxes: dict[tuple[tuple[int, int, int], ...], Mailbox] = {}
         faults, model = system.faults, self.model

@@ -36,7 +36,7 @@ from .promises import FOUND
 from .rounds import on_cycles
 from .states import NONE, MemoryStore, Store, Successors, distinct, equal, stretches
 from .symmetry import NotSymmetricError
-from .worker import Edges, Gathering, Tally, Worker
+from .worker import PRUNED, Edges, Gathering, Tally, Worker
 
 if TYPE_CHECKING:
     from .checkpoint import Checkpoints
@@ -425,7 +425,7 @@ class TableSearch(BoundedSearch):
             self.order.depth,
         )
         statistics.transitions, statistics.ends = tally.transitions, tally.ends
-        statistics.memory = self.store.nbytes
+        statistics.memory, statistics.pruned = self.store.nbytes, tally.premises[PRUNED]
         self.found = {self.properties[position]: where for position, where in tally.found.items()}
         self.found |= dict.fromkeys(self.lassos, (0, False))
 
@@ -436,7 +436,8 @@ class TableSearch(BoundedSearch):
         for some in stretches(self.store.count, first=self.judged):
             self.statistics.spent += self.tables.spent(self.store.read("rows", some))
         for position, count in (+self.tally.premises).items():
-            self.statistics.premises[self.properties[position].name] += count
+            if position != PRUNED:
+                self.statistics.premises[self.properties[position].name] += count
         self.statistics.alike = self.symmetry.description if self.symmetry is not None else ""
 
     @property
@@ -537,7 +538,8 @@ class TableSearch(BoundedSearch):
 
     def expanded_numbers(self) -> Numbers:
         """Return the numbers of the states whose steps were all taken over, in ascending order."""
-        return np.flatnonzero(self.order.is_expanded())
+        is_expanded, boundary = self.order.is_expanded(), self.worker.promises.boundary
+        return np.flatnonzero(is_expanded if boundary is None else is_expanded & self.marked(boundary))
 
     def marked(self, prop: Property) -> Mask:
         """Return which states a goal or an atom is true in."""

@@ -30,6 +30,8 @@ from .symmetry import symmetry_of
 
 MOST_APART = 32
 """Number of counts that a tally keeps apart before it adds them up."""
+PRUNED = -1
+"""The key in ``Tally.premises`` under which states outside the boundary are counted."""
 SKIPS = True
 """Whether steps that sleep or change nothing are only counted. Gray & Lamport's two-phase commit is 1.5
 times as fast by it, and others gain little (``benchmarks/suite.py --against no-skips``)."""
@@ -190,6 +192,8 @@ class Worker:
         tally = self.count(numbers, rows, steps, decided)
         is_end = np.ones(len(rows), np.bool_) if steps.skipped is None else ~steps.skipped.busy
         is_end[steps.at.compress(steps.changed & ~self.model.moves.items["is_fault"][steps.moves])] = False
+        if self.tables.is_within is not None:
+            is_end &= self.tables.is_within(rows)
         tally.ends = int(np.count_nonzero(is_end))
         for position, prop in self._asked(PropertyKind.NO_DEADLOCK):
             if tally.ends and position not in decided:
@@ -234,6 +238,8 @@ class Worker:
     def judge(self, numbers: Numbers, rows: Rows, decided: Container[int]) -> Tally:
         """Ask the properties of states about some."""
         tally = Tally(spent=self.tables.spent(rows))
+        if self.tables.is_within is not None:
+            tally.premises[PRUNED] = int(np.count_nonzero(~self.tables.is_within(rows)))
         for position, prop in self._asked(*OF_STATES):
             if position in decided and prop.when is None:
                 tally.premises[position] = 0 if prop.kind is PropertyKind.POSSIBLE else len(rows)

@@ -14,6 +14,7 @@ import numpy as np
 from attrs import field, frozen
 
 from everyway.invariants.property import Broken, Property, PropertyKind
+from everyway.language.boundary import boundary_of
 from everyway.language.clocks import Clocks
 from everyway.language.system import System
 from everyway.language.timing import Rule, Timing
@@ -21,6 +22,7 @@ from everyway.language.timing import Rule, Timing
 from ..growth import Growth, fastest_growing
 from ..limits import Limits
 from ..searching import BoundedSearch
+from ..statistics import judge_unreached
 from ..time_limit import ProgressCallback
 from ..verdict import Outcome, Path, Verdict, Visit
 from .location import Edge, Limit, Location, LocationGraph
@@ -106,6 +108,7 @@ class TimedSearch(BoundedSearch):
         """For each decided property by position: the state, the step that leads on from it if that decides, and why."""
         self._bounds: dict[tuple[Rule, str], Bound] = {}
         self._reasons = reasons
+        self._boundary = boundary_of(system)
         self._by_kind = {
             kind: [(i, p) for i, p in enumerate(self.properties) if p.kind is kind] for kind in PropertyKind
         }
@@ -153,7 +156,7 @@ class TimedSearch(BoundedSearch):
     def followed(self, location: Location, zone: Zone) -> Iterator[tuple[Edge, Zone]]:
         """Yield the steps that clock values allow, each with the clock values after it."""
         with self.time_limit:
-            edges = self.graph.edges(location)
+            edges = () if self._is_pruned(location.world) else self.graph.edges(location)
         for edge in edges:
             if self._reasons is not None and not self._reasons.matters(edge.target.world):
                 continue
@@ -194,6 +197,9 @@ class TimedSearch(BoundedSearch):
             with self.time_limit:
                 self._judge_world(number, location.world)
         return number
+
+    def _is_pruned(self, world: Any) -> bool:
+        return self._boundary is not None and not self._boundary(world)
 
     def _is_known(self, location: Location, zone: Zone) -> bool:
         including = [other for other in self.passed.get(location, ()) if zone.is_within(other)]
@@ -254,6 +260,9 @@ class TimedSearch(BoundedSearch):
                 self.found[position] = (number, None, None)
         if self._nodes[number].parent < 0:
             self._judge_start(number, world)
+        if self._is_pruned(world):
+            self.statistics.pruned += 1
+            return
         # Time never blocks: every enabled step other than a fault can be taken sooner or later.
         steps = self.clocks.situation(world).steps
         if all(action.is_fault or after == world for action, after in steps):
@@ -342,7 +351,7 @@ class TimedSearch(BoundedSearch):
         if not self.is_complete:
             return Verdict(prop, Outcome.UNKNOWN, why=self.limit_description)
         if prop.kind is PropertyKind.POSSIBLE:
-            return Verdict(prop, Outcome.VIOLATED, broken=Broken("no reachable state satisfies it"))
+            return judge_unreached(prop, self.statistics)
         return Verdict(prop, Outcome.HOLDS)
 
 

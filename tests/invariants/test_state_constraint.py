@@ -114,3 +114,29 @@ def test_if_there_never_was_room_that_is_told():
     assert [finding.code for finding in report.findings if "can win" in finding.text] == [
         "premise-never-true"
     ]
+
+
+def test_the_former_name_has_room_still_works_and_warns():
+    with pytest.warns(DeprecationWarning, match="Former.has_room is deprecated: call it state_constraint"):
+
+        @frozen
+        class Former(Unbounded):
+            def has_room(self, world):
+                return world["G"].tossed < self.tosses
+
+    assert check(Former(), can_win).outcome is Outcome.HOLDS
+    with pytest.warns(DeprecationWarning, match="use declares_state_constraint"):
+        assert (Former.declares_room(), Unbounded.declares_room()) == (True, False)
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_has_room_overrides_and_calls_an_inherited_state_constraint():
+    class Extended(Bounded):
+        def has_room(self, world):
+            return super().has_room(world) or world["G"].has_won
+
+    class Removed(Bounded):
+        has_room = Protocol.has_room
+
+    assert check(Extended(), can_win).statistics.premises["can win"] == 6
+    assert check(Removed(), can_win).outcome is Outcome.VIOLATED

@@ -49,6 +49,8 @@ class Call(NamedTuple):
     """Whether the caller still waits for the answer."""
     note: Note | None = None
     """What is on its way."""
+    copy: int = 0
+    """Equal duplicates of a request on their way are numbered from 1; 0 for anything else."""
 
 
 class Actor(NamedTuple):
@@ -195,12 +197,12 @@ class Model:
                 yield from self.taken(received, "delivery", letter.to, reply, before=state)
             if not offered and not is_for_later and self.network_of(letter) != "set":
                 yield self.move(state, received, "delivery", letter.to)
-        for call in state.calls:
+        for call in self.distinct_calls(state):
             if not self.connected(state, call.caller, call.callee):
                 continue
             if call.where == "asked" and call.callee in self.up(state) and self.is_idle(state, call.callee):
                 letter = Letter(call.caller, call.callee, call.note)
-                received = self.with_call(state, call, call._replace(where="at work", note=None))
+                received = self.with_call(state, call, call._replace(where="at work", note=None, copy=0))
                 ignored = self.given_up(received, call.callee)
             elif call.where == "answered":
                 letter = Letter(call.callee, call.caller, call.note)
@@ -249,7 +251,7 @@ class Model:
             ):
                 yield call.caller, call.callee
             if call.where == "asked" and call.callee in self.up(state) and self.is_idle(state, call.callee):
-                received = self.with_call(state, call, call._replace(where="at work", note=None))
+                received = self.with_call(state, call, call._replace(where="at work", note=None, copy=0))
                 for reply in self.offered(state, Letter(call.caller, call.callee, call.note))[0]:
                     is_silent = not self.letters(received, call.callee, reply)
                     if is_silent or not self.is_same(state, received, call.callee, reply):
@@ -384,7 +386,7 @@ class Model:
             if self.network_of(letter) != "set" and is_dropped(letter.sender, letter.to):
                 place = state.flight.index(letter)
                 yield self.move(state, state._replace(flight=self.lost_at(state, place)), "drop", "")
-        for call in state.calls:
+        for call in self.distinct_calls(state):
             if call.where == "asked" and is_dropped(call.caller, call.callee):
                 yield self.move(state, self.silenced(state, call), "drop", "")
 
@@ -404,11 +406,19 @@ class Model:
             words = self.node_words(sender) | self.node_words(to) | {type(note).__name__.lower()}
             return words | {kind.__name__ for kind in type(note).__mro__}
 
-        for call in state.calls:
-            is_struck = call.note and self.strikes("losses", words_for(call.caller, call.callee, call.note))
-            if is_struck and self.has(state, "losses"):
+        for call in self.distinct_calls(state):
+            words = words_for(call.caller, call.callee, call.note)
+            if call.note and self.strikes("losses", words) and self.has(state, "losses"):
                 lost = self.spend(self.silenced(state, call), "losses")
                 yield self.move(state, lost, "loss", "", is_fault=True)
+            network = self.network_of(Letter(call.caller, call.callee, call.note))
+            is_repeatable = call.where == "asked" and network == "at-least-once"
+            if is_repeatable and self.has(state, "duplicates") and self.strikes("duplicates", words):
+                copy = call._replace(is_open=False, copy=1)
+                while copy in state.calls:
+                    copy = copy._replace(copy=copy.copy + 1)
+                copied = self.spend(self.with_call(state, None, copy), "duplicates")
+                yield self.move(state, copied, "duplication", "", is_fault=True)
         for letter in sorted(set(state.flight), key=repr):
             if self.network_of(letter) == "set":
                 continue
@@ -620,6 +630,15 @@ class Model:
         return tuple(sorted(letters, key=place))
 
     # Calls.
+
+    def distinct_calls(self, state: State) -> list[Call]:
+        """The calls; of equal requests that nobody waits for only one: the original, or else the last duplicate."""
+        return [
+            call
+            for call in state.calls
+            if not call.copy
+            or not {call._replace(copy=0), call._replace(copy=call.copy + 1)} & set(state.calls)
+        ]
 
     def standing(self, state: State, name: str) -> tuple[str, set[str]]:
         """Whose request a node is at, if any, and whose answers it waits for."""

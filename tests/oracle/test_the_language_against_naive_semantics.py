@@ -56,6 +56,9 @@ def calls_in(world: World) -> Iterator[Call]:
         for caller, link in links.items():
             for request in link.calls.forgotten:
                 yield Call(caller, node.id, "asked", False, request.message)
+            for request, count in link.calls.copies.counts if hasattr(link.calls, "copies") else ():
+                for copy in range(1, count + 1):
+                    yield Call(caller, node.id, "asked", False, request.message, copy)
             if link.calls.at_work == (None,):
                 yield Call(caller, node.id, "at work", False)
         for caller in world:

@@ -1,0 +1,44 @@
+"""The boundary of a search, like TLC's ``CONSTRAINT``: states outside it are visited, but not expanded."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from attrs import frozen
+
+from .errors import EverywayError, ModelError, origin
+
+
+@frozen
+class Boundary:
+    """A model's method ``within_boundary``; a call raises ``ModelError`` unless the method returns True or False."""
+
+    _method: Callable[[Any], Any]
+    _place: str
+
+    def __call__(self, state: Any) -> bool:
+        """Return whether a state is within the boundary."""
+        try:
+            answer = self._method(state)
+        except EverywayError as error:
+            raise ModelError(f"{self._place}: {error}", code=error.code) from error
+        except Exception as error:
+            raise ModelError(
+                f"{self._place} raised {type(error).__name__}: {error} ({origin(error)}).", code="raised"
+            ) from error
+        if not isinstance(answer, bool):
+            raise ModelError(f"{self._place} returned {answer!r}, but it returns True or False.")
+        return answer
+
+
+def boundary_of(system: Any) -> Boundary | None:
+    """Return the boundary of a protocol's system, a ``Shared`` model or a plain transition system, if it has one."""
+    model = system if hasattr(system, "within_boundary") else getattr(system, "protocol", None)
+    method = getattr(model, "within_boundary", None)
+    if method is None:
+        return None
+    place = f"{type(model).__name__}.within_boundary"
+    if not callable(method):
+        raise ModelError(f"{place} is {method!r}, but it is a method: def within_boundary(self, state).")
+    return Boundary(method, place)

@@ -1,0 +1,179 @@
+"""``within_boundary`` prunes the search, and causes no violation."""
+
+import pytest
+from attrs import evolve, frozen
+
+from everyway import (
+    Message,
+    ModelError,
+    Node,
+    Outcome,
+    Protocol,
+    Shared,
+    Timing,
+    action,
+    always,
+    check,
+    choice,
+    durable,
+    eventually,
+    on,
+    possible,
+    recoverable,
+    simulate,
+    timeout,
+)
+
+ENGINES = ["auto", "reference"]
+
+
+@frozen
+class Counter(Shared):
+    def variables(self):
+        return {"n": 0, "stuck": False}
+
+    @action()
+    def count(self, now):
+        if not now.stuck:
+            now.n += 1
+
+    def within_boundary(self, state):
+        return state.n <= 3
+
+    def is_final(self, state):
+        return False
+
+    def value(self, state):
+        return state.n
+
+
+@frozen
+class Counting(Node):
+    n: int = durable(0)
+
+    @choice
+    def count(self):
+        return self.become(n=self.n + 1)
+
+    @timeout
+    def never_due(self):
+        return self.become(n=-1)
+
+
+@frozen
+class Nodes(Protocol):
+    def nodes(self):
+        return {"A": Counting()}
+
+    def within_boundary(self, world):
+        return world["A"].n <= 3
+
+    def is_final(self, world):
+        return False
+
+    def value(self, world):
+        return world["A"].n
+
+
+def promises(value):
+    return [
+        always(lambda state: value(state) >= 0, name="natural"),
+        always(lambda state: value(state) < 4, name="small"),
+        recoverable(lambda state: value(state) == 9, name="can reach 9"),
+        eventually(lambda state: value(state) == 9, name="reaches 9"),
+        possible(lambda state: value(state) == 9, name="may be 9"),
+    ]
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("model", [Counter(), Nodes()], ids=["variables", "nodes"])
+def test_states_outside_are_checked_but_not_expanded(model, engine):
+    report = check(model, promises(model.value), engine=engine)
+    statistics = report.statistics
+    assert (statistics.states, statistics.pruned, statistics.transitions, statistics.ends) == (5, 1, 4, 0)
+    assert {verdict.property.name: verdict.outcome.value for verdict in report.verdicts} == {
+        "natural": "holds",
+        "small": "violated",
+        "can reach 9": "holds",
+        "reaches 9": "holds",
+        "may be 9": "unknown",
+        "no deadlock": "holds",
+    }
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_deadlocks_traps_and_loops_within_the_boundary_are_found(engine):
+    class Sticking(Counter):
+        @action()
+        def stick(self, now):
+            if now.n == 1 and not now.stuck:
+                now.stuck = True
+
+    report = check(Sticking(), promises(Sticking().value), engine=engine)
+    for name in ("can reach 9", "reaches 9", "no deadlock"):
+        assert (report[name].outcome, report[name].length) == (Outcome.VIOLATED, 2)
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("model", [Counter(), Nodes()], ids=["variables", "nodes"])
+def test_random_walks_stop_at_the_boundary(model, engine):
+    report = simulate(model, promises(model.value), walks=3, engine=engine)
+    assert report.statistics.states == 5
+    assert [one.property.name for one in report.verdicts if one.outcome is Outcome.VIOLATED] == ["small"]
+
+
+class Tick(Message): ...
+
+
+@frozen
+class Source(Node):
+    @choice
+    def tick(self):
+        return self.send("sink", Tick())
+
+
+@frozen
+class Sink(Node):
+    n: int = durable(0)
+
+    @on(Tick)
+    def count(self):
+        return self.become(n=self.n + 1)
+
+    @choice
+    def take_back(self):
+        return self.become(n=self.n - 1) if self.n else None
+
+
+@frozen
+class Pipeline(Protocol):
+    def nodes(self):
+        return {"left": Source(), "sink": Sink(), "right": Source()}
+
+    def within_boundary(self, world):
+        return world["sink"].n + len(world.in_flight()) <= 3
+
+
+@pytest.mark.parametrize("faults", [{}, {"crashes": 1, "restarts": 1}, {"duplicates": 1}])
+def test_both_engines_prune_the_same_states(faults):
+    tables, reference = (check(Pipeline(), [], engine=engine, **faults).statistics for engine in ENGINES)
+    assert evolve(tables, seconds=0) == evolve(reference, seconds=0)
+    assert tables.pruned == reference.pruned > 0
+
+
+def test_a_search_with_time_bounds_is_pruned():
+    report = check(Pipeline(), [], timing=Timing("1..2ms"))
+    assert report.is_complete
+    assert report.statistics.pruned > 0
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_boundary_must_return_a_truth_value(engine):
+    class Forgetful(Counter):
+        def within_boundary(self, state):
+            return None
+
+    with pytest.raises(
+        ModelError, match=r"Forgetful.within_boundary returned None, but it returns True or False"
+    ):
+        check(Forgetful(), [], engine=engine)

@@ -1,0 +1,202 @@
+"""Budgets are upper bounds: every run under smaller budgets is a run under larger ones, in both engines."""
+
+from collections import deque
+from operator import attrgetter
+
+import pytest
+from attrs import evolve, frozen
+from generated_systems import cases
+from hypothesis import strategies as st
+from random_cases import tried
+
+from everyway import (
+    Faults,
+    Limits,
+    Message,
+    Node,
+    Outcome,
+    Process,
+    Protocol,
+    Timeouts,
+    at_most,
+    check,
+    choice,
+    durable,
+    eventually,
+    never,
+    on,
+    timeout,
+)
+from everyway.explorer.tables.search import TableSearch
+from everyway.language.fairness import fairness_classes
+from everyway.language.faults import FAULT_KINDS, Budget
+
+MAX_STATES = 60
+ENGINES = ["auto", "reference"]
+
+
+def enlarged(faults: Faults, kind: str, how: str) -> tuple[Faults, Faults]:
+    """Return a smaller and a larger budget that differ in one kind of fault."""
+    needed = {"restarts": "crashes", "heals": "partitions"}.get(kind)
+    if needed and not getattr(faults, needed):
+        faults = evolve(faults, **{needed: 1})
+    smaller, larger = {
+        "first": (Budget(0), Budget(1)),
+        "second": (Budget(1), None if kind == "heals" else Budget(2)),
+        "anywhere": (at_most(1, "A"), Budget(1)),
+    }[how]
+    return evolve(faults, **{kind: smaller}), evolve(faults, **{kind: larger})
+
+
+def plain(world):
+    """Return a world without what only budgets decide."""
+    return evolve(world, left=(), start=0)
+
+
+def table_steps(system):
+    """Return a function like ``system.steps`` that uses the table engine."""
+    search = TableSearch(system, limits=Limits(max_states=1))
+    search.begin()
+    tables, model, expander = search.tables, search.model, search.worker.expander
+    expander.looks_ahead = True
+
+    def steps(world):
+        found = search._fitting(lambda: expander.steps(search._rows_of([world])))
+        return [
+            (model.actions[move], tables.world(row))
+            for move, row in zip(found.moves, found.rows, strict=True)
+        ]
+
+    return steps
+
+
+def assert_simulated(smaller, larger, steps_of) -> None:
+    """Assert that the larger system can follow each step of the smaller one, and that fairness forces no other."""
+    small_steps, large_steps, class_of = steps_of(smaller), steps_of(larger), fairness_classes(smaller)
+
+    def urgent(steps):
+        return {kind.key for action, _ in steps if (kind := class_of(action)) and kind.is_urgent}
+
+    waiting = deque(zip(smaller.initial(), larger.initial(), strict=True))
+    seen = set(waiting)
+    for _ in range(MAX_STATES):
+        if not waiting:
+            break
+        # Depth-first and from the last step, which is a fault if there is any.
+        small, large = waiting.pop()
+        assert plain(small) == plain(large)
+        mine, theirs = list(small_steps(small)), dict(large_steps(large))
+        assert urgent(mine) == urgent(theirs.items())
+        for action, after in mine:
+            assert action in theirs, f"a larger budget removes '{action}'"
+            if (pair := (after, theirs[action])) not in seen:
+                seen.add(pair)
+                waiting.append(pair)
+
+
+@pytest.mark.parametrize("kind", FAULT_KINDS)
+@tried(
+    2,
+    5,
+    case=cases(timeouts=st.just(Timeouts.LATE)),
+    how=st.sampled_from(["first", "second", "anywhere"]),
+)
+def test_a_larger_budget_removes_no_step(kind, case, how):
+    smaller, larger = (evolve(case, faults=faults).system() for faults in enlarged(case.faults, kind, how))
+    for steps_of in (attrgetter("steps"), table_steps):
+        assert_simulated(smaller, larger, steps_of)
+
+
+class Ask(Message): ...
+
+
+class Ok(Message): ...
+
+
+@frozen
+class Client(Node):
+    api: str = "api"
+    gave_up: bool = durable(False)
+
+    @timeout(awaiting="api")
+    def give_up(self):
+        return self.become(gave_up=True)
+
+    @on(Ok)
+    def hear(self):
+        return self.stay()
+
+
+@frozen
+class Sender(Node):
+    db: str = "db"
+
+    @timeout(awaiting="db")
+    def ask_again(self):
+        return self.send("db", Ask())
+
+
+@frozen
+class Caller(Process):
+    has_asked: bool = durable(False)
+
+    @choice
+    def ask(self):
+        return None if self.has_asked else self.become(has_asked=True).call("db", Ask())
+
+    @timeout(awaiting="calls")
+    def ask_again(self):
+        return self.call("db", Ask())
+
+    @on(Ok)
+    def pass_on(self):
+        return self.send("client", Ok())
+
+
+@frozen
+class Database(Process):
+    @on(Ask)
+    def serve(self):
+        return self.answer(Ok()) if self.caller else self.stay()
+
+
+@frozen
+class Chain(Protocol):
+    """A client waits for an API, which asks a database again and again."""
+
+    api: Node
+
+    def nodes(self):
+        return {"client": Client(), "api": self.api, "db": Database()}
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("api", [Sender(), Caller()], ids=["messages", "calls"])
+def test_retries_towards_a_crashed_node_do_not_hold_back_a_late_timeout(api, engine):
+    gives_up = never(lambda world: world["client"].gave_up and bool(world.in_flight(Ask)), name="gives up")
+    for restarts in (0, 1, 2):
+        verdict = check(Chain(api), gives_up, crashes="1:db", restarts=restarts, engine=engine)["gives up"]
+        assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, 3)
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_restart_budget_does_not_force_a_message_to_be_dropped(engine):
+    @frozen
+    class Once(Node):
+        has_sent: bool = durable(False)
+
+        @choice
+        def ask(self):
+            return None if self.has_sent else self.become(has_sent=True).send("db", Ask())
+
+    @frozen
+    class Pair(Protocol):
+        def nodes(self):
+            return {"api": Once(), "db": Database()}
+
+    drains = eventually(lambda world: world["api"].has_sent and not world.in_flight(), name="drains")
+    for restarts in (0, 1):
+        assert (
+            check(Pair(), drains, crashes="1:db", restarts=restarts, engine=engine).outcome
+            is Outcome.VIOLATED
+        )
