@@ -14,6 +14,7 @@ import io
 import os
 import signal
 import sys
+import warnings
 
 
 def main() -> None:
@@ -40,6 +41,9 @@ def _run() -> None:
         sys.platform == "win32"
     ):  # Ctrl-Break is the only signal that one can send to a single child process there
         signal.signal(signal.SIGBREAK, lambda *_: signal.raise_signal(signal.SIGINT))
+    # Python hides these outside __main__, so the author of a model that uses an old name would never see them.
+    if not sys.warnoptions:
+        warnings.filterwarnings("default", message=r".* is deprecated: ", category=DeprecationWarning)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(
