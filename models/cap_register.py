@@ -454,7 +454,8 @@ class Cap(Protocol):
     }
     replica_class: ClassVar[type[Replica]] = Replica
     impatient_class: ClassVar[type[Replica]] = ImpatientReplica
-    assumes = (assume("available", crashes=0, partitions=0),)
+    # Nothing is sent again, so a majority of three makes up for one lost message only.
+    assumes = (assume("available", losses=1, crashes=0, partitions=0),)
 
     replicas: int = parameter(3, help="how many replicas there are", at_least=2)
     reads: int = parameter(
@@ -527,6 +528,7 @@ class SinglePrimary(Cap):
     """Consistent and available while the network is whole: the primary alone answers, and is waited for."""
 
     variant: ClassVar[str] = "ca"
+    assumes = (assume("available", losses=0, crashes=0, partitions=0),)
 
     write: Acknowledged = parameter(Acknowledged.LOCAL, help=HELP_WRITE)
     read: ReadFrom = parameter(ReadFrom.PRIMARY, help=HELP_READ)

@@ -27,6 +27,7 @@ from everyway.language import (
     Protocol,
     Steps,
     World,
+    assume,
     choice,
     durable,
     on,
@@ -291,6 +292,7 @@ class PaxosCommit(Protocol):
     }
     leader_class: ClassVar[type[Leader]] = Leader
     acceptor_class: ClassVar[type[Acceptor]] = Acceptor
+    assumes = (assume("non blocking", crashes=1),)  # a majority of the acceptors stays up
 
     managers: int = parameter(2, help="how many resource managers take part", at_least=1)
     acceptors: int = parameter(3, help="how many acceptors there are", at_least=1)

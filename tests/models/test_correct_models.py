@@ -1,0 +1,86 @@
+"""The library's correct models get no violation and no notice: a small version of ``benchmarks/library.py``."""
+
+import math
+import runpy
+from pathlib import Path
+
+import pytest
+
+from everyway import Faults, Outcome, Protocol, check, climb
+from everyway.explorer.frontier.climb import enough
+from everyway.models.catalogue import model
+
+SCRIPT = runpy.run_path(str(Path(__file__).parents[2] / "benchmarks" / "library.py"))
+CORRECT_MODELS = SCRIPT["CORRECT_MODELS"]
+SMALL = {
+    "abd": {"reads": 1},
+    "base-store": {"replicas": 2},
+    "cap": {"reads": 1},
+    "lamport-mutex": {"requests": 1},
+    "lww-map": {"updates": 1},
+    "multi-paxos": {"acceptors": 1},
+    "or-set": {"updates": 1},
+    "paxos-commit": {"managers": 1},
+    "pn-counter": {"updates": 1},
+    "raft": {"terms": 1},
+    "session-store": {"readers": 0},
+}
+"""Parameters for the models whose defaults take a second or more."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name in CORRECT_MODELS if issubclass(model(name), Protocol)])
+def test_the_first_checks_of_the_automatic_search_find_no_mistake(name):
+    subject = model(name)(**SMALL.get(name, {}))
+    found = climb(subject, workers=1, within=math.inf, on_progress=enough(checks=6, states=5_000))
+    assert [(one.verdict.property.name, str(one.combination)) for one in found.mistakes] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", CORRECT_MODELS)
+def test_without_faults_every_promise_holds_and_there_is_no_notice(name):
+    smaller = name in ("multi-paxos", "cap", "pn-counter")
+    report = check(model(name)(**SMALL[name] if smaller else {}))
+    assert (report.outcome, report.notices) == (Outcome.HOLDS, ())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "parameters", "promise", "faults"),
+    [
+        ("3pc", {}, "non-blocking", {"crashes": 3, "restarts": 1}),
+        ("cap", {"reads": 1}, "available", {"losses": 2}),
+        ("election", {}, "election possible", {"duplicates": 1, "crashes": 1}),
+        ("paxos-commit", {"managers": 1, "acceptors": 2}, "non blocking", {"crashes": 2}),
+        ("session-store", {"readers": 0}, "every read is answered", {"crashes": 1}),
+    ],
+    ids=str,
+)
+def test_what_a_protocol_cannot_survive_is_among_its_assumptions(name, parameters, promise, faults):
+    subject, budget = model(name)(**parameters), Faults(**faults)
+    assert check(subject, promise, faults=budget, stop_when_decided=True).outcome is Outcome.VIOLATED
+    assert not all(one.allows(promise, budget) for one in subject.assumes)
+
+
+@pytest.mark.slow
+def test_the_script_prints_a_line_for_each_model_and_fails_if_one_does(capsys):
+    assert SCRIPT["main"](["split-vote", "nothing", "--on", "1"]) == 1
+    passed, failed, total = capsys.readouterr().out.splitlines()
+    assert passed.split()[:2] == ["split-vote", "ok"]
+    assert failed.split()[:3] == ["nothing", "EXIT", "2"]
+    assert failed.endswith("unknown model 'nothing'.")
+    assert total == "1 of 2 passed; failed: nothing"
+
+
+def test_the_script_names_mistakes_and_undecided_promises():
+    breaks = [
+        {"faults": {"crashes": 1}, "parameters": {"terms": 3}, "is_mistake": True},
+        {"faults": {"losses": 1}, "parameters": {}, "is_mistake": False},
+    ]
+    promises = [
+        {"property": "safe", "outcome": "violated", "broken_by": breaks},
+        {"property": "live", "outcome": "unknown", "broken_by": []},
+    ]
+    assert SCRIPT["summarize"]({"checks": 2, "states": 1_500, "promises": promises}) == (
+        '2 checks, 1,500 states; safe: broken by {"crashes": 1, "terms": 3}; live: undecided'
+    )
