@@ -34,7 +34,7 @@ def check_command(name: str, within: str, on: str | None) -> list[str]:
 def summarize(report: Mapping[str, Any]) -> str:
     """Return the size of a search, its mistakes and its undecided promises, from its JSON report."""
     if "promises" not in report:
-        return str(report["error"]["message"])
+        return str(report["message"])
     parts = [f"{report['checks']:,} checks, {report['states']:,} states"]
     for promise in report["promises"]:
         if promise["outcome"] == "unknown":

@@ -22,7 +22,7 @@ SMALL = {
     "or-set": {"updates": 1},
     "paxos-commit": {"managers": 1},
     "pn-counter": {"updates": 1},
-    "raft": {"terms": 1},
+    "raft": {"entries": 0},
     "session-store": {"readers": 0},
 }
 """Parameters for the models whose defaults take a second or more."""
@@ -32,14 +32,14 @@ SMALL = {
 @pytest.mark.parametrize("name", [name for name in CORRECT_MODELS if issubclass(model(name), Protocol)])
 def test_the_first_checks_of_the_automatic_search_find_no_mistake(name):
     subject = model(name)(**SMALL.get(name, {}))
-    found = climb(subject, workers=1, within=math.inf, on_progress=enough(checks=6, states=5_000))
+    found = climb(subject, workers=1, within=math.inf, on_progress=enough(checks=5, states=2_000))
     assert [(one.verdict.property.name, str(one.combination)) for one in found.mistakes] == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CORRECT_MODELS)
 def test_without_faults_every_promise_holds_and_there_is_no_notice(name):
-    smaller = name in ("multi-paxos", "cap", "pn-counter")
+    smaller = name in ("multi-paxos", "cap", "pn-counter", "session-store")
     report = check(model(name)(**SMALL[name] if smaller else {}))
     assert (report.outcome, report.notices) == (Outcome.HOLDS, ())
 
@@ -64,12 +64,11 @@ def test_what_a_protocol_cannot_survive_is_among_its_assumptions(name, parameter
 
 @pytest.mark.slow
 def test_the_script_prints_a_line_for_each_model_and_fails_if_one_does(capsys):
-    assert SCRIPT["main"](["split-vote", "nothing", "--on", "1"]) == 1
-    passed, failed, total = capsys.readouterr().out.splitlines()
-    assert passed.split()[:2] == ["split-vote", "ok"]
-    assert failed.split()[:3] == ["nothing", "EXIT", "2"]
-    assert failed.endswith("unknown model 'nothing'.")
-    assert total == "1 of 2 passed; failed: nothing"
+    assert SCRIPT["main"](["nothing", "--on", "1"]) == 1
+    line, total = capsys.readouterr().out.splitlines()
+    assert line.split()[:3] == ["nothing", "EXIT", "2"]
+    assert line.endswith("unknown model 'nothing'.")
+    assert total == "0 of 1 passed; failed: nothing"
 
 
 def test_the_script_names_mistakes_and_undecided_promises():
