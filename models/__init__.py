@@ -2,5 +2,6 @@
 
 ``specifications.py`` has what they are to implement.
 
-``catalogue.py`` knows them by the names of the command line.
+``catalogue.py`` knows them by the names of the command line. ``deprecated.py`` and ``language/`` keep the names of
+earlier releases working.
 """

@@ -38,6 +38,7 @@ from everyway.language import (
     restart,
     volatile,
 )
+from everyway.language.deprecation import warn
 from everyway.models.two_phase_commit import (
     Coordinator,
     ForgetfulParticipant,
@@ -303,3 +304,13 @@ class NoTimeOut(Acid):
     def nodes(self) -> dict[NodeId, Node]:
         servers, _ = self.names
         return {**super().nodes(), "C": Patient(participants=frozenset(servers))}
+
+
+@frozen
+class _NoTimeOutAsSpelledBefore(NoTimeOut):
+    """Deprecated: another name for no-timeout."""
+
+    variant = "no-time-out"
+
+    def __attrs_post_init__(self) -> None:
+        warn("the variant 'no-time-out' of acid is deprecated: use 'no-timeout'.")

@@ -20,7 +20,6 @@ from everyway.language import (
     Network,
     Node,
     NodeId,
-    Protocol,
     Steps,
     Timeouts,
     World,
@@ -30,6 +29,7 @@ from everyway.language import (
     parameter,
     timeout,
 )
+from everyway.models.deprecated import WithRetryLimit, retry_limit
 
 
 @frozen
@@ -153,7 +153,7 @@ def everything_is_delivered(world: World) -> Any:
 
 
 @frozen
-class AlternatingBit(Protocol):
+class AlternatingBit(WithRetryLimit):
     """The alternating-bit protocol: one bit on each packet is enough over channels that lose and repeat."""
 
     name: ClassVar[str] = "alternating-bit"
@@ -169,6 +169,7 @@ class AlternatingBit(Protocol):
     sender_class: ClassVar[type[Sender]] = Sender
     receiver_class: ClassVar[type[Receiver]] = Receiver
     may_be_unused = ("timeouts",)
+    _retry_limit = retry_limit("retries", 2)
 
     items: int = parameter(3, help="how many items are sent", at_least=1)
 

@@ -13,6 +13,7 @@ from attrs import evolve
 
 from everyway.invariants import Property
 from everyway.language import Faults, ModelError, at_most
+from everyway.language.deprecation import warn
 from everyway.models.cap_register import (
     Acknowledged,
     Cap,
@@ -34,13 +35,20 @@ PARTITION = Faults(partitions=at_most(1), heals=at_most(0))
 
 
 def what_gives(
-    check: Callable[..., Any], faults: Faults | None = None, register: Cap | None = None
+    check: Callable[..., Any],
+    faults: Faults | None = None,
+    register: Cap | None = None,
+    *,
+    replicas: int | None = None,
 ) -> dict[Policy, Property | None]:
     """Return for each policy of a register a promise that it breaks, or None if it is both consistent and available.
 
     By Gilbert & Lynch none is both under ``PARTITION``, while some are where the network is whole. ``check`` is
     ``everyway.check``.
     """
+    if replicas is not None:
+        warn("what_gives(replicas=...) is deprecated: pass register=Cap(replicas=...).")
+        register = evolve(register or Cap(), replicas=replicas)
 
     def breaks(policy: Policy, promise: Property, reads: int) -> bool:
         model = evolve(

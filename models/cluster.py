@@ -40,6 +40,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
+from everyway.models import deprecated
 
 
 @frozen
@@ -606,3 +607,6 @@ class Impartial(LoadShedding):
 
     variant = "impartial"
     gateway_class = ImpartialGateway
+
+
+throughput = deprecated.cluster_throughput

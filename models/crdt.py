@@ -40,6 +40,7 @@ from everyway.language import (
     parameter,
 )
 from everyway.language.naming import shown
+from everyway.models import deprecated
 
 
 @frozen
@@ -536,3 +537,6 @@ class SkewedClocks(LwwMap):
 
     def payload(self) -> Payload:
         return OwnClock()
+
+
+added, total = deprecated.added, deprecated.total

@@ -39,6 +39,7 @@ from everyway.language import (
     suspect,
     volatile,
 )
+from everyway.models import deprecated
 
 
 @frozen
@@ -638,3 +639,6 @@ class AsNoted(Backup):
     """The study notes' telling: backups of the leader, and an election of which no majority and no epoch is told."""
 
     variant = "as-noted"
+
+
+makespan, throughput = deprecated.makespan, deprecated.leader_throughput

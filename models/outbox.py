@@ -25,7 +25,6 @@ from everyway.language import (
     Message,
     Node,
     NodeId,
-    Protocol,
     Steps,
     World,
     choice,
@@ -35,6 +34,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
+from everyway.models.deprecated import WithRetryLimit, retry_limit
 
 
 @frozen
@@ -304,7 +304,7 @@ def a_message_comes_twice(world: World) -> bool:
 
 
 @frozen
-class Outbox(Protocol):
+class Outbox(WithRetryLimit):
     """A local message table: what is committed in one database takes effect in another, at last and once."""
 
     tones: ClassVar[dict[str, str]] = {
@@ -320,6 +320,7 @@ class Outbox(Protocol):
     broker_class: ClassVar[type[Broker]] = Broker
     consumer_class: ClassVar[type[Consumer]] = Consumer
     may_be_unused = ("timeouts",)
+    _retry_limit = retry_limit("retries", 1)
 
     orders: int = parameter(2, help="how many orders come in", at_least=1)
     relays: int = parameter(1, help="how many relays read the table of messages", at_least=1)

@@ -21,7 +21,6 @@ from everyway.language import (
     Message,
     Node,
     NodeId,
-    Protocol,
     Step,
     Steps,
     World,
@@ -33,6 +32,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
+from everyway.models.deprecated import WithRetryLimit, retry_limit
 
 
 class Do(Message):
@@ -208,7 +208,7 @@ def what_was_seen_is_taken_back(world: World) -> bool:
 
 
 @frozen
-class Saga(Protocol):
+class Saga(WithRetryLimit):
     """A saga: steps at several services, taken back if one is refused. Atomic at last, not isolated."""
 
     tones: ClassVar[dict[str, str]] = {
@@ -225,6 +225,7 @@ class Saga(Protocol):
     orchestrator_class: ClassVar[type[Orchestrator]] = Orchestrator
     service_class: ClassVar[type[Service]] = Service
     may_be_unused = ("timeouts",)
+    _retry_limit = retry_limit("retries", 2)
 
     steps: int = parameter(3, help="how many steps there are, each at a service of its own", at_least=1)
 

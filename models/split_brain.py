@@ -41,6 +41,7 @@ from everyway.language import (
     suspect,
     volatile,
 )
+from everyway.models import deprecated
 
 View = frozenset[NodeId]
 """Nodes that can reach each other."""
@@ -692,3 +693,6 @@ class ForgottenVotes(Election):
 
     variant = "forgotten-votes"
     voter_class = Forgetful
+
+
+told, told_pieces = deprecated.told, deprecated.told_pieces

@@ -23,7 +23,6 @@ from everyway.language import (
     Node,
     NodeId,
     Process,
-    Protocol,
     Steps,
     Timeouts,
     World,
@@ -34,6 +33,7 @@ from everyway.language import (
     restart,
     timeout,
 )
+from everyway.models.deprecated import WithRetryLimit, retry_limit
 
 
 class Try(Message):
@@ -214,7 +214,7 @@ def it_is_called_off(world: World) -> bool:
 
 
 @frozen
-class Tcc(Protocol):
+class Tcc(WithRetryLimit):
     """Try, confirm, cancel: reservations at several services are all taken or all released."""
 
     name: ClassVar[str] = "tcc"
@@ -232,6 +232,7 @@ class Tcc(Protocol):
         "CALLED_OFF": "stop",
     }
     service_class: ClassVar[type[Service]] = Service
+    _retry_limit = retry_limit("retries", 1)
 
     services: int = parameter(2, help="how many services reserve", at_least=1)
 

@@ -22,7 +22,6 @@ from everyway.language import (
     Message,
     Node,
     NodeId,
-    Protocol,
     Steps,
     World,
     assume,
@@ -34,6 +33,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
+from everyway.models.deprecated import WithRetryLimit, retry_limit
 
 
 class Phase(Enum):
@@ -180,7 +180,7 @@ class Participant(Node):
 
 
 @frozen
-class TwoPhaseCommit(Protocol):
+class TwoPhaseCommit(WithRetryLimit):
     """Two-phase commit: all participants commit or all abort; they block if the coordinator dies at a bad time."""
 
     name: ClassVar[str] = "2pc"
@@ -194,6 +194,7 @@ class TwoPhaseCommit(Protocol):
     participant_class: ClassVar[type[Participant]] = Participant
     assumes = (assume("non-blocking", crashes=0, partitions=0),)
     may_be_unused = (Inquire, "timeouts")
+    _retry_limit = retry_limit("inquiries", 1)
 
     participants: int = parameter(2, help="how many participants vote", at_least=1)
 

@@ -72,12 +72,22 @@ def claims(
             show_default=False,
         ),
     ] = "",
+    processes: Annotated[
+        int | None, typer.Option(help="Deprecated: use --on.", metavar="N", show_default=False)
+    ] = None,
     output: FormatOptions,
 ) -> int:
     """Decide what the study notes claim of distributed systems, sentence by sentence.
 
     Every claim has cases: a model under bounds, a property, and what the check is expected to find.
     """
+    if processes is not None:
+        typer.echo(f"warning: --processes is deprecated: use --on {processes}.", err=True)
+        if processes < 1:
+            raise UsageError(f"--processes must be 1 or more, not {processes}.")
+        if on:
+            raise UsageError("--processes is the former name of --on; give only one of them.")
+        on = str(processes)
     if report is not None and report.suffix.lower() not in (".html", ".htm"):
         raise UsageError(f"the report is an HTML page: name it like claims.html, not {report.name}.")
     if report is not None and not report.parent.is_dir():
