@@ -50,6 +50,7 @@ def as_json(report: Report) -> dict[str, Any]:
             "starts": statistics.starts,
             "ends": statistics.ends,
             "cut": statistics.cut,
+            "pruned": statistics.pruned,
             "seconds": round(statistics.seconds, 3),
             "spent": dict(statistics.spent),
             "memory": statistics.memory,

@@ -188,7 +188,7 @@ def assert_survives(
         raise CounterexampleFound(
             f"nothing is broken so far, but not all states could be visited within {within}: {found.check.system}"
         )
-    _report_findings(found.check.system, getattr(found, "findings", ()), strict=strict)
+    _report_findings(found.check.system, found.findings, strict=strict)
     return found
 
 

@@ -35,7 +35,8 @@ def implicit_promises(system: Any, asked: Sequence[Property]) -> tuple[ImplicitP
     for prop in promises_of_nodes(system):
         if not any(other.predicate is prop.predicate for other in asked):
             name = f"{prop.name} (implicit)" if prop.name in taken else prop.name
-            found.append(ImplicitPromise(**attrs.asdict(prop, recurse=False) | {"name": name}))
+            fields: dict[str, Any] = {**attrs.asdict(prop, recurse=False), "name": name}
+            found.append(ImplicitPromise(**fields))
     return tuple(found)
 
 

@@ -8,6 +8,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.unused import unused_promises
 from everyway.language.action import Kind
 from everyway.language.faults import Timeouts
 from everyway.language.finding import Finding as Finding
@@ -30,7 +31,10 @@ _SPENT_BY: dict[str, Callable[[CountedAction], bool]] = {
     "premature": lambda action: action.kind is Kind.TIMEOUT and action.is_false,
 }
 _PLURALS = {"premature": "premature timeouts"}
-AT_LEAST_ONCE_ADVICE = "If a caller may deliver twice, as webhooks and queues do, declare it at-least-once"
+AT_LEAST_ONCE_ADVICE = (
+    "If a caller may deliver twice, as webhooks and queues do, declare that on the protocol: "
+    "links = {('caller', 'callee'): 'at-least-once'}"
+)
 
 
 @frozen
@@ -56,12 +60,16 @@ def vacuity(
     What the bounds exclude is not reported, such as restart handlers without restarts. Only a complete search shows
     that a fault cannot occur.
     """
-    found = [*_assumptions(statistics), *_premises(statistics, properties)]
+    found = [
+        *_assumptions(system, statistics),
+        *unused_promises(system, properties),
+        *_premises(statistics, properties),
+    ]
     if isinstance(system, System):
         found += [
             *(_about(system, *found) for found in _messages(system, statistics)),
             *(_about(system, *found) for found in _handlers(system, statistics)),
-            *_faults(system, statistics, is_complete=is_complete),
+            *_faults(system, statistics, is_complete=is_complete and not statistics.pruned),
             *dict.fromkeys(one for node in system.start.values() for one in node._findings(system.start)),
         ]
     return tuple(found)
@@ -111,7 +119,7 @@ def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Fi
             yield message, Finding("message-never-received", f"message {name} was sent, but never received")
 
 
-def _handlers(system: System, statistics: Statistics) -> Iterator[tuple[str, Finding]]:
+def _handlers(system: System, statistics: Statistics) -> Iterator[tuple[type | str, Finding]]:
     faults = system.faults
     ran = {
         (system.roles.get(action.node or "", ""), action.handler)
@@ -140,7 +148,8 @@ def _handlers(system: System, statistics: Statistics) -> Iterator[tuple[str, Fin
                 if expected and not any(issubclass(message, expected) for message in sent):
                     continue  # reported as message-never-sent
                 text = f"{role}: handler {handler.name} never did anything"
-                yield handler.name, Finding("handler-never-ran", text)
+                is_for_unused = expected and all(_may_be_unused(system, message) for message in expected)
+                yield expected[0] if is_for_unused else handler.name, Finding("handler-never-ran", text)
     if has_timeouts and not timeouts_fired and system.timeouts is not Timeouts.NEVER:
         late = (
             ": late ones fire only when nothing else can happen" if system.timeouts is Timeouts.LATE else ""
@@ -206,21 +215,43 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
 
 def _why_no_message_fault(kind: str, system: System) -> str:
     """Return how the kind of transport rules out losses or duplicates; empty if it does not."""
-    has_calls = any(issubclass(node, Process) for node in system.node_classes)
-    if kind == "duplicates" and has_calls:
+    if kind == "duplicates" and _has_only_exact_calls(system):
         return f"calls are never repeated. {AT_LEAST_ONCE_ADVICE}"
-    if Network.SET in system.networks and not has_calls:
+    if Network.SET in system.networks and not _has_calls(system):
         return "on a set network any message may be lost or repeated anyway, without a budget"
     if kind == "duplicates" and Network.CONNECTION in system.networks:
         return "a connection never repeats a message"
     return ""
 
 
+def _has_calls(system: System) -> bool:
+    return any(issubclass(kind, Process) for kind in system.node_classes)
+
+
+def _has_only_exact_calls(system: System) -> bool:
+    """Return whether there are calls, and no link on which one may be repeated."""
+    return _has_calls(system) and Network.AT_LEAST_ONCE not in system.networks
+
+
 def _has_handlers(system: System, occasion: Occasion) -> bool:
     return any(handlers_for(kind, occasion) for kind in system.node_classes)
 
 
-def _assumptions(statistics: Statistics) -> Iterator[Finding]:
+def _assumptions(system: Any, statistics: Statistics) -> Iterator[Finding]:
+    if statistics.pruned:
+        states = f"{statistics.pruned:,} state{'' if statistics.pruned == 1 else 's'}"
+        yield Finding(
+            "search-pruned",
+            f"within_boundary pruned the search at {states}: nothing beyond the boundary was checked, and runs that "
+            f"leave it count as recoverable and live",
+            is_assumption=True,
+        )
+    if isinstance(system, System) and statistics.taken(Kind.DUPLICATION) and _has_only_exact_calls(system):
+        yield Finding(
+            "calls-never-repeated",
+            f"duplicates strike messages only, and calls are never repeated. {AT_LEAST_ONCE_ADVICE}",
+            is_assumption=True,
+        )
     if statistics.sample:
         yield Finding(
             "symmetry-sampled",
@@ -231,7 +262,11 @@ def _assumptions(statistics: Statistics) -> Iterator[Finding]:
 
 def _about(system: System, subject: type | str, finding: Finding) -> Finding:
     """Return a finding about a message class, a handler or "timeouts"; as ``Unused`` if the protocol expects it."""
-    declared = getattr(system.protocol, "may_be_unused", ())
+    return Unused(finding.code, finding.text) if _may_be_unused(system, subject) else finding
+
+
+def _may_be_unused(system: System, subject: type | str) -> bool:
+    declared: Any = getattr(system.protocol, "may_be_unused", ())
     names = [declared] if isinstance(declared, (str, type)) else list(declared)
     spellings = (subject, subject.__name__) if isinstance(subject, type) else (subject,)
-    return Unused(finding.code, finding.text) if any(one in names for one in spellings) else finding
+    return any(one in names for one in spellings)

@@ -1,5 +1,6 @@
 """Notices and assumptions reach the user wherever a verdict does."""
 
+import ast
 import json
 import warnings
 
@@ -7,11 +8,34 @@ import pytest
 from attrs import frozen
 from typer.testing import CliRunner
 
-from everyway import Limits, Node, Outcome, Protocol, always, check, choice, durable, possible, simulate
+from everyway import (
+    Faults,
+    Limits,
+    Message,
+    Node,
+    Outcome,
+    Process,
+    Protocol,
+    always,
+    check,
+    choice,
+    durable,
+    on,
+    possible,
+    simulate,
+)
+from everyway.cli.brief import frontier_in_brief
 from everyway.cli.program import app
+from everyway.climbing import survival
 from everyway.language.finding import Finding
 from everyway.run_page import page_data
-from everyway.testing import AssumptionWarning, CounterexampleFound, NoticeWarning, assert_holds
+from everyway.testing import (
+    AssumptionWarning,
+    CounterexampleFound,
+    NoticeWarning,
+    assert_holds,
+    assert_survives,
+)
 
 NO_LOSSES = "losses cannot occur in this model: no node sends a message"
 ASSUMED = [f"assumption {number} is {'very ' * 90}long" for number in range(12)]
@@ -113,3 +137,69 @@ def test_the_page_and_the_repr_state_assumptions():
     data, _ = page_data(report)
     assert (data["assumptions"], data["notices"]) == (ASSUMED, [NO_LOSSES])
     assert repr(report).endswith("".join(f"; assumes: {text}" for text in ASSUMED) + ">")
+
+
+def test_assert_survives_warns_and_is_strict_like_assert_holds():
+    with pytest.warns(NoticeWarning, match=NO_LOSSES) as caught:
+        assert_survives(Silent(), losses=1)
+    assert [one.filename for one in caught] == [__file__]
+    with pytest.raises(CounterexampleFound, match=NO_LOSSES):
+        assert_survives(Silent(), losses=1, strict=True)
+    with pytest.warns(AssumptionWarning) as caught:
+        assert_survives(Assuming(), crashes=1, strict=True)
+    assert [one.message.finding.text for one in caught] == ASSUMED
+
+
+def test_the_brief_report_of_the_automatic_search_has_all_assumptions():
+    frontier = survival(Assuming(), None, Faults(crashes=1), "1min")
+    assert frontier_in_brief(frontier, [], None)["assumptions"] == ASSUMED
+
+
+class Credit(Message):
+    pass
+
+
+@frozen
+class Hook(Process):
+    also_sends: bool
+    is_done: bool = durable(False)
+
+    @choice
+    def deliver(self):
+        if self.id == "caller" and not self.is_done:
+            step = self.become(is_done=True).call("callee", Credit())
+            return step.send("callee", Credit()) if self.also_sends else step
+
+    @on(Credit)
+    def credit(self):
+        return self.stay()
+
+
+@frozen
+class Webhook(Protocol):
+    also_sends: bool = False
+
+    def nodes(self):
+        return {"caller": Hook(self.also_sends), "callee": Hook(False)}
+
+
+def test_calls_that_are_never_repeated_are_reported_with_a_declaration_that_works():
+    (notice,) = check(Webhook(), duplicates=1).notices
+    assert notice.text.startswith("duplicates cannot occur in this model: calls are never repeated.")
+    (assumption,) = check(Webhook(also_sends=True), duplicates=1).findings
+    assert (assumption.code, assumption.is_assumption) == ("calls-never-repeated", True)
+
+    class Declared(Webhook):
+        links = ast.literal_eval(notice.text.rpartition("links = ")[2])
+
+    assert check(Declared(), duplicates=1).findings == ()
+
+
+def test_pruning_is_an_assumption_and_no_fault_is_called_impossible_beyond_it():
+    class Bounded(Silent):
+        def within_boundary(self, world):
+            return not world["A"].is_on
+
+    report = check(Bounded(), losses=1)
+    assert [one.code for one in report.assumptions] == ["search-pruned"]
+    assert [one.text for one in report.notices] == ["losses ≤ 1 was allowed, but none has struck"]

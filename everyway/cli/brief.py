@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from everyway.checking import Report
 from everyway.explorer import Finding, Outcome
-from everyway.explorer.vacuity import notices
+from everyway.explorer.vacuity import assumptions, notices
 from everyway.json_report import exit_code
 from everyway.language.naming import shown
 from everyway.language.printable import printable
@@ -73,9 +73,9 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], worth: Strength 
     from everyway.climbing import trace_of
     from everyway.json_frontier import exit_code as of_climb
 
-    from .frontier import commands, describe_standing
+    from .frontier import commands, describe_standing, extent_sections, impossible_faults
 
-    noticed = None
+    extent, noticed = extent_sections(frontier), None
     if worth is not None and (tried := len(worth.noticed) + len(worth.unnoticed)):
         noticed = f"{len(worth.noticed)} of {tried} put into the code"
     traces = [trace_of(one) for one in frontier.mistakes[:1]]
@@ -84,6 +84,8 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], worth: Strength 
             "schema": SCHEMA,
             "outcome": frontier.outcome.value,
             "exit_code": of_climb(frontier),
+            "assumptions": _whole(assumptions(frontier.findings)),
+            "strict": "the check fails because of its notices" if frontier.fails_on_notices else None,
             "checked": _cut(f"{subject(frontier.check.system)}, with ever more faults", 2 * _WIDTH),
             "states": frontier.states,
             "promises": {
@@ -94,7 +96,10 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], worth: Strength 
             },
             "first_mistake": next((_run(trace, True) for trace in traces if trace is not None), None),
             "mistakes_noticed": noticed,
-            "notices": _some(frontier.notices),
+            "cannot_occur": _some(impossible_faults(frontier), 3 * _WIDTH),
+            "covered": _cut(" ".join(extent.get("covered", ())), 2 * _WIDTH),
+            "not_covered": _cut(" ".join(extent.get("next", ())).removeprefix("not covered: "), 2 * _WIDTH),
+            "notices": _some(frontier.notices, 3 * _WIDTH),
             "next": [f"{command} --brief" for command in commands(frontier, model)],
         }
     )

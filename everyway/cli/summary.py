@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from everyway.checking import Report
 from everyway.explorer import CountedAction, Outcome, Path, Verdict
 from everyway.explorer.memory import format_size
+from everyway.explorer.searching import RAN_OUT
 from everyway.explorer.vacuity import Unused
 from everyway.invariants.property import PropertyKind
 from everyway.json_report import as_json
@@ -249,13 +250,16 @@ def _coverage(report: Report) -> Iterator[str]:
     """Yield what the verdicts cover: the whole space or how much of it, and which bounds were touched how often."""
     states = counted(report.statistics.states, "zone" if report.check.timing else "state")
     if report.is_complete:
-        yield "the whole space under these bounds" + (
+        boundary = ", within the model's boundary" if report.statistics.pruned else ""
+        yield f"the whole space under these bounds{boundary}" + (
             ", at all real times: zones decide it exactly" if report.check.timing else ""
         )
     else:
         yield f"not the whole space: {report.stopped}"
         if report.growth:
             yield str(report.growth)
+        if report.stopped_by in RAN_OUT and _has_constraint_that_does_not_prune(report.system):
+            yield "state_constraint does not prune the search; define within_boundary for that"
         raised = {"max_states": "--max-states", "max_seconds": "--max-seconds", "max_memory": "--memory"}
         if report.stopped_by == "max_disk":
             yield "make room there, or name another disk by --spill, to see more"
@@ -272,6 +276,12 @@ def _coverage(report: Report) -> Iterator[str]:
             if budget:
                 spent = report.statistics.spent[kind]
                 yield f"{kind} ≤ {budget}: used up in {spent:,} of {states}"
+
+
+def _has_constraint_that_does_not_prune(system: Any) -> bool:
+    if not isinstance(system, System) or not system.protocol.declares_state_constraint():
+        return False
+    return not hasattr(system.protocol, "within_boundary")
 
 
 def _print_action_counts(report: Report, console: Console, ascii_only: bool) -> None:

@@ -83,7 +83,7 @@ def test_the_examples_are_json_with_documented_fields():
             assert set(json.loads(example)) <= set(documented(heading))
 
 
-FINDERS = ("vacuity.py", "purity.py", "../everyway/checking.py")
+FINDERS = ("vacuity.py", "purity.py", "../everyway/checking.py", "../invariants/unused.py")
 
 
 def test_every_code_of_a_finding_is_documented():

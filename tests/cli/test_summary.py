@@ -170,3 +170,11 @@ def test_a_terminal_that_knows_only_ascii_gets_ascii(start, environment):
     assert (process.returncode, stderr) == (1, "")
     assert stdout.isascii()
     assert "crashes <= 1" in stdout
+
+
+def test_a_state_constraint_that_was_meant_to_prune_gets_advice(everyway, counting):
+    constraint = "\n    def state_constraint(self, world):\n        return world['N'].count < 3\n"
+    counting.write_text(counting.read_text() + constraint)
+    text = everyway("check", counting, "--max-states", "9").stdout
+    assert "define within_boundary" in " ".join(text.split())
+    assert "within_boundary" not in everyway("check", "2pc", "--max-states", "9").stdout
