@@ -22,6 +22,8 @@ from types import (
 )
 from typing import Any
 
+from .errors import ModelError
+
 ATOMS = frozenset({int, str, bool, type(None), bytes})
 """Immutable types that contain nothing, and whose equal values cannot be told apart."""
 MAX_PARTS = 200_000
@@ -122,15 +124,17 @@ def attributes_of(value: Any) -> Iterator[tuple[str, Any]]:
 
 
 def _is_cached(owner: Any, name: str, value: Any) -> bool:
-    """Return whether an attribute is a ``cached_property`` whose value has not been changed in place."""
+    """Return whether an attribute is a ``cached_property`` that would be computed again with the same value.
+
+    Raises ``ModelError`` if the property is instrumented and impure.
+    """
     declared = next((vars(base)[name] for base in type(owner).__mro__ if name in vars(base)), None)
     if type(declared) is not functools.cached_property:
         return False
-    with suppress(TypeError):
-        hash(value)
-        return True
     try:
-        return bool(declared.func(owner) == value)
+        return type(value).__eq__ is object.__eq__ or bool(declared.func(owner) == value)
+    except ModelError:
+        raise
     except Exception:  # such as arrays, which have no plain equality
         return True
 

@@ -16,7 +16,7 @@ import site
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator, MutableMapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from enum import Enum
 from types import CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
@@ -74,6 +74,7 @@ class ModelCode:
         """The visited objects by id; they are kept so that no other object gets that id."""
         self._values: list[Any] = []
         """The values of the variables that were just added, which are visited next."""
+        self._has_cached_properties = False
         roots = list(roots)
         # A model may be installed, or named like a standard module; a partial or a built-in method is neither.
         owners = [root for root in roots if type(root) is MethodType or is_code(root)]
@@ -89,7 +90,12 @@ class ModelCode:
 
     def check_unchanged(self) -> None:
         """Raise ``ModelError`` if a variable used by the code has changed since the check began."""
-        for variable in self.variables.values():
+        # A snapshot computes cached properties again, which is the only time that they run instrumented.
+        with self.instrumented(SetOrder.FORWARDS) if self._has_cached_properties else nullcontext():
+            self._compare_variables()
+
+    def _compare_variables(self) -> None:
+        for variable in [one for one in self.variables.values() if one.first is not None]:
             value = variable.get()
             if snapshot(value, self.is_model_type) != variable.first:
                 now = _describe(value)
@@ -279,6 +285,7 @@ class ModelCode:
             if name.startswith("__annotate"):  # Python 3.14 computes annotations with this function
                 continue
             self._values.append(value)
+            self._has_cached_properties |= type(value) is functools.cached_property
             is_internal = name.startswith("_" if issubclass(kind, Enum) else "__")
             is_slot = inspect.isdatadescriptor(value) and not self.is_model_type(type(value))
             if not is_internal and not is_slot:

@@ -61,6 +61,10 @@ class Policy:
     def attribute(self):
         return clock()
 
+    @functools.cached_property
+    def cached(self):
+        return clock()
+
     def __call__(self):
         return clock()
 
@@ -112,6 +116,7 @@ def first(held):
     [
         (Policy(), lambda kept: kept.method()),
         (Policy(), lambda kept: kept.attribute),
+        (Policy(), lambda kept: kept.cached),
         (Policy(), lambda kept: kept()),
         (Policy(), lambda kept: kept[0]),
         (Holder(Holder(Policy())), lambda kept: kept.held.held.attribute),
