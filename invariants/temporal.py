@@ -247,6 +247,11 @@ def _from_promise(predicate: Predicate, promise: Property) -> Property:
     return evolve(promise, promise=" ".join(lines.split()) or promise.promise)
 
 
+def has_goal(promise: Property) -> bool:
+    """Return whether a promise has one predicate as its goal; combined and nested promises over time have none."""
+    return promise.predicate is not _nothing
+
+
 def _nothing(_: Any) -> bool:
     return False
 
