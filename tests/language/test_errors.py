@@ -355,7 +355,7 @@ def nested(depth):
             "Odd.observers returned NoneType, but it returns the observers by",
         ),
         ({"observers": lambda self: {"eye": Event}}, "Odd.observers: 'eye' is a type, not an Observer"),
-        ({"observers": lambda self: 1 // 0}, "Odd.observers raised ZeroDivisionError: integer division"),
+        ({"observers": lambda self: 1 / 0}, "Odd.observers raised ZeroDivisionError: division by zero"),
         ({"interchangeable": lambda self: None}, "Odd.interchangeable returned None, but it returns groups"),
         ({"interchangeable": lambda self: ["P1", "P2"]}, "returned ['P1', 'P2'], but it returns groups of n"),
         ({"interchangeable": lambda self: [["P1", "P3"]]}, "Odd.interchangeable names 'P3', but there is no"),
