@@ -163,6 +163,8 @@ def _searched(
             if keeper is not None and resumes:
                 keeper.restore(searching)
                 resumes = False  # what was found with symmetry is of no use without
+                if keeper.is_restarted:
+                    continue  # with new tables: the outdated checkpoint was replayed into these
             elif keeper is not None:
                 keeper.save(searching)  # so that there is something to go on with from the first moment on
             searching.run()

@@ -47,7 +47,9 @@ class SeenValues:
         """
         kind: Any = type(state)
         if (of, kind) not in self._values:
-            self._values[of, kind] = [(name, {}) for name in ("", *(_declared(kind) or ()))]
+            # The equality of some classes tells True from 1, so their fields may hold both.
+            declared = () if getattr(kind, "_is_compared_exactly", False) else _declared(kind) or ()
+            self._values[of, kind] = [(name, {}) for name in ("", *declared)]
         (_, instances), *fields = self._values[of, kind]
         first = instances.setdefault(state, state)
         if first is not state:

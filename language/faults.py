@@ -10,6 +10,7 @@ import attrs
 from attrs import field, frozen
 
 from .errors import UsageError
+from .quantity import parse_count
 
 
 class Timeouts(Enum):
@@ -44,9 +45,13 @@ class Budget:
         """
         number, is_restricted, listed = text.partition(":")
         names = [name.strip() for name in listed.split(",") if name.strip()]
-        if not number.strip().isdecimal() or (is_restricted and not names):
+        try:
+            count = parse_count(number, what)
+        except UsageError:
+            count = -1
+        if count < 0 or (is_restricted and not names):
             raise UsageError(f"{what} needs a number, or number:names such as 1:C,participant, not '{text}'.")
-        return at_most(int(number), *names)
+        return at_most(count, *names)
 
     def __bool__(self) -> bool:
         return self.count > 0

@@ -40,6 +40,9 @@ class Protocol(Model):
     """When timeouts fire unless a check says otherwise."""
     assumes: ClassVar[tuple[Assumption, ...]] = ()
     """The faults that it was not made for, as in ``(assume(losses=0),)``; what only they break is no mistake."""
+    may_be_unused: ClassVar[tuple[type | str, ...]] = ()
+    """Message classes, handler names and ``"timeouts"`` that only some faults or parameters bring into play. A check in
+    which they never occur lists them as unused, without a notice."""
     tones: ClassVar[Mapping[str, str]] = {}
     """The tone (one of ``TONES``) of each node state in diagrams, by ``str(node)``."""
 

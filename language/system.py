@@ -105,8 +105,10 @@ class System:
             for value in values:
                 entry = layout.entry(place, value)
                 self._seen_values.add(entry, entry.variable)
-        others = [one for start in self._starts for node in start.values() for one in node._runs()]
-        self.code = ModelCode([*self._kinds, *map(type, self._memory), type(protocol), *others])
+        nodes = [node for start in self._starts for node in start.values()]
+        others = [one for node in nodes for one in node._runs()]
+        classes = [*self._kinds, *map(type, self._memory), type(protocol)]
+        self.code = ModelCode([*classes, *others, protocol, *nodes, *self._memory])
         self._behaviour = Behaviour(
             names,
             self.code,

@@ -391,7 +391,7 @@ class TableSearch(BoundedSearch):
         if not self._stop_when_decided or self.store.count < self._looked_from:
             return
         self._sum_up()
-        left = [prop for prop in self.properties if prop not in self.found]
+        left = [prop for _, prop in self._awaited if prop not in self.found]
         if any(prop.kind is not PropertyKind.TEMPORAL for prop in left):
             return
         from .deciding import violated_so_far

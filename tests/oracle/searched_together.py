@@ -85,7 +85,7 @@ def drawn(count):
 
 @mock.patch.object(store, "LARGEST_BATCH", 20)
 @mock.patch.object(model, "BITS", 20)
-@mock.patch.object(checkpoint, "sources", mock.Mock(return_value={}))
+@mock.patch.object(checkpoint, "sources", mock.Mock(return_value={}), create=True)
 @mock.patch.object(team, "sources", mock.Mock(return_value={}))
 @mock.patch("everyway.explorer.tables.rounds.MOST_WORLDS", 1_000)
 @mock.patch("everyway.language.rounds.MOST_WORLDS", 1_000)

@@ -287,7 +287,7 @@ def _kept_before_each_batch():
     with (
         mock.patch.object(table_search, "FIRST_BLOCK", 2),
         mock.patch.object(Checkpoints, "is_due", True),
-        mock.patch.object(checkpoint, "sources", return_value={}),
+        mock.patch.object(checkpoint, "sources", return_value={}, create=True),
         mock.patch.object(checkpoint.os, "fsync"),
     ):
         yield
