@@ -572,7 +572,7 @@ def test_a_restriction_may_name_a_subclass_of_a_message_that_is_handled():
         ({"timeouts": "erly"}, "unknown timeouts 'erly'. Did you mean 'early'? Known: late, early, never"),
         (
             {"network": "bags"},
-            "unknown network 'bags'. Did you mean 'bag'? Known: bag, set, fifo, connection",
+            "unknown network 'bags'. Did you mean 'bag'? Known: bag, set, fifo, connection, at-least-once",
         ),
         ({"search": "dsf"}, "unknown search 'dsf'. Did you mean 'dfs'? Known: bfs, dfs"),
     ],
