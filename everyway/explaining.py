@@ -19,8 +19,10 @@ from attrs import evolve
 from everyway.counterexamples.explanation import Explanation, Need
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
-from everyway.explorer import Check, Limits, Outcome, Verdict, explore
-from everyway.explorer.danger import NEVER, UNKNOWN, Dangers
+from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict, explore
+from everyway.explorer.danger import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, Dangers
+from everyway.explorer.deadline import try_until
+from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol, System, Timeouts
 
@@ -30,6 +32,8 @@ if TYPE_CHECKING:
     from .checking import Report
 
 MOST_STATES = 2_000_000
+UNLIMITED_SLACK_SECONDS = 10.0
+"""By how much a part of an explanation may exceed its time if the check has no time limit."""
 _WORDS = {
     "losses": "a lost message",
     "duplicates": "a message that came twice",
@@ -62,10 +66,28 @@ def explain(check: Check, verdict: Verdict, trace: Trace, dangers: Dangers, seco
         mistake,
         is_wrong,
         tuple(_needs(check, verdict, trace, seconds)),
-        _ways_out(check, verdict, trace, dangers)
+        _ways_out(check, verdict, trace, dangers, seconds)
         if check.timing is None
-        else _timed_ways_out(verdict, dangers.search, 2 * seconds),
+        else try_until(
+            _deadline(check, 2 * seconds), lambda: _timed_ways_out(verdict, dangers.search, 2 * seconds)
+        ),
     )
+
+
+def _deadline(check: Check, seconds: float) -> float:
+    """Return when work that should stop by itself after some seconds is aborted."""
+    slack = UNLIMITED_SLACK_SECONDS if check.limits.max_seconds is None else ABORT_AFTER_SECONDS
+    return time.monotonic() + seconds + slack
+
+
+def _decide(check: Check, seconds: float) -> tuple[tuple[Verdict, ...], Statistics] | None:
+    """Return the verdicts of a further check and its statistics; None if it had to be aborted."""
+
+    def run() -> tuple[tuple[Verdict, ...], Statistics]:
+        search = explore(evolve(check, limits=_limits(check, seconds), spill=None))
+        return tuple(search.verdicts()), search.statistics
+
+    return try_until(_deadline(check, seconds), run)
 
 
 def _mistake(model: Any) -> tuple[str, bool]:
@@ -78,16 +100,20 @@ def _mistake(model: Any) -> tuple[str, bool]:
 
 
 def _ways_out(
-    check: Check, verdict: Verdict, trace: Trace, dangers: Dangers
+    check: Check, verdict: Verdict, trace: Trace, dangers: Dangers, seconds: float
 ) -> tuple[tuple[str, ...], ...] | None:
     """Return the other steps that would have saved the run, before each of its steps."""
     if trace.loop is not None or UNKNOWN in dangers.of(verdict, trace.states):
         return None
-    found = []
+    found, deadline = [], _deadline(check, seconds)
     for before, after in zip(trace.states, trace.states[1:], strict=False):
+        # Even the steps out of one state can take any time: late timeouts look for a livelock.
+        steps = try_until(deadline, partial(_steps, check.system, before))
+        if steps is None:
+            return None
         others = [
             (action, state)
-            for action, state in check.system.steps(before)
+            for action, state in steps
             if state not in (before, after)
             and not _is_spending(action)
             and not is_broken_by(verdict.property, before, action, state)
@@ -98,6 +124,10 @@ def _ways_out(
         saving = [action for (action, _), danger in zip(others, fates, strict=True) if danger == NEVER]
         found.append(tuple(dict.fromkeys(told(action) for action in saving)))
     return tuple(found)
+
+
+def _steps(system: Any, state: Any) -> list[tuple[Any, Any]]:
+    return list(system.steps(state))
 
 
 def _timed_ways_out(
@@ -131,17 +161,23 @@ def _limits(check: Check, seconds: float) -> Limits:
 def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iterator[Need]:
     """Yield what happens without each fault of the run, without early timeouts, and with the rule that was changed."""
     asked = list(_questions(check, verdict, trace))
-    until = time.monotonic() + seconds
+    until, overtime = time.monotonic() + seconds, _deadline(check, seconds)
     for number, (what, without, ask) in enumerate(asked):
         left = max((until - time.monotonic()) / (len(asked) - number), 0.05)
+        is_late = time.monotonic() > overtime
         try:
-            search = explore(evolve(ask(), limits=_limits(check, left), stop_when_decided=True, spill=None))
+            found = (
+                None if is_late else _decide(evolve(ask(), limits=check.limits, stop_when_decided=True), left)
+            )
         except (
             EverywayError
         ):  # a protocol may lack the promise, or what is taken away may be what it is about
             continue
-        (decided,) = search.verdicts()
-        yield Need(what, without, decided.outcome.value, search.statistics.states, decided.length)
+        if found is None:
+            yield Need(what, without, Outcome.UNKNOWN.value, 0, None)
+        else:
+            (decided,), statistics = found
+            yield Need(what, without, decided.outcome.value, statistics.states, decided.length)
 
 
 def margins(report: Report, seconds: float) -> dict[str, list[Need]]:
@@ -160,7 +196,6 @@ def margins(report: Report, seconds: float) -> dict[str, list[Need]]:
         left = (until - time.monotonic()) / (len(_ONE_MORE) - number)
         if left <= 0:
             break
-        limits = _limits(check, left)
         budget = getattr(system.faults, kind)
         harder = System(
             system.protocol,
@@ -170,15 +205,18 @@ def margins(report: Report, seconds: float) -> dict[str, list[Need]]:
             fairness=system.fairness,
         )
         try:
-            search = explore(evolve(check, system=harder, properties=kept, limits=limits, spill=None))
+            decided = _decide(evolve(check, system=harder, properties=kept), left)
         except EverywayError:  # a model need not say what a fault does that it was not checked under
             continue
+        if decided is None:
+            continue
+        verdicts, statistics = decided
+        # A fault that did not happen was not survived.
+        has_struck = statistics.spent[kind] and kind not in faults_that_never_struck(harder, statistics)
         without = "with one more" if budget.count else "with one"
-        for verdict in search.verdicts():
-            if verdict.outcome is not Outcome.UNKNOWN:
-                need = Need(
-                    _WORDS[kind], without, verdict.outcome.value, search.statistics.states, verdict.length
-                )
+        for verdict in verdicts:
+            if verdict.outcome is Outcome.VIOLATED or (verdict.outcome is Outcome.HOLDS and has_struck):
+                need = Need(_WORDS[kind], without, verdict.outcome.value, statistics.states, verdict.length)
                 found[verdict.property.name].append(need)
     return found
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -17,6 +18,7 @@ from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import EverywayError
 
+from .deadline import AbortedError, run_until
 from .tables.kernel import Mask, Numbers
 from .tables.states import MOST_ROWS
 from .tables.symmetry import NotSymmetricError
@@ -25,6 +27,8 @@ from .verdict import Outcome, Verdict
 NEVER, UNKNOWN = -1, -2
 BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
 """What the graph takes at most, and a search through it."""
+ABORT_AFTER_SECONDS = 0.1
+"""How long after the time is up a slow call into the model is aborted."""
 _FAR = 1 << 30
 """The distance of a state from which no way is known yet."""
 _OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER)
@@ -68,11 +72,15 @@ class Dangers:
             return [NEVER] * len(states)
         try:
             if verdict.property not in self._found:
-                self._found[verdict.property] = self._all(verdict.property)
+                deadline = time.monotonic() + max(self._left, 0) + ABORT_AFTER_SECONDS
+                self._found[verdict.property] = run_until(deadline, partial(self._all, verdict.property))
             found = self._found[verdict.property]
             if found is None:
                 return [UNKNOWN] * len(states)
             numbers = self._numbers_of(states)
+        except AbortedError:  # the search may be inconsistent now
+            self._search, self._found = None, {}
+            return [UNKNOWN] * len(states)
         except (EverywayError, NotSymmetricError, MemoryError, TimeoutError):
             # The search ended before the model was asked about some of these states, and there it is wrong, or tells
             # nodes apart that it said are alike. Or there is no memory or time for the graph.

@@ -13,13 +13,21 @@ import threading
 import time
 import traceback
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 T = TypeVar("T")
 
 POLL_SECONDS = 0.05
 REPEAT_SECONDS = 0.3
 """Interval between aborts, in case the code catches one. It also leaves time for ``finally`` blocks."""
+
+
+class Interruption(BaseException):
+    """Base of the exceptions that one thread raises in another; not an ``Exception``, which a model might catch."""
+
+
+lost_interruptions: set[int] = set()
+"""The threads in which an ``Interruption`` hit a finalizer. Python discards it there, so it must be raised again."""
 
 
 class AbortedError(Exception):
@@ -43,7 +51,7 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
     if time.monotonic() >= deadline:
         raise AbortedError
 
-    class Abort(BaseException):
+    class Abort(Interruption):
         """One class for each call, so that a nested deadline does not catch the abort of an outer one."""
 
     thread, is_finished, lock = threading.get_ident(), threading.Event(), threading.Lock()
@@ -81,10 +89,25 @@ def try_until(deadline: float, work: Callable[[], T]) -> T | None:
         return None
 
 
-def raise_in(thread: int, exception: type[BaseException] | None) -> None:
+def raise_in(thread: int, exception: type[Interruption] | None) -> None:
     """Raise an exception in a thread as soon as it runs Python code; None cancels a pending one."""
+    if not isinstance(sys.unraisablehook, _UnraisableHook):
+        sys.unraisablehook = _UnraisableHook(sys.unraisablehook)
     pointer = ctypes.py_object() if exception is None else ctypes.py_object(exception)
     ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), pointer)
+
+
+class _UnraisableHook:
+    """Records an ``Interruption`` that hit a finalizer, instead of printing its traceback."""
+
+    def __init__(self, previous: Callable[[Any], object]) -> None:
+        self._previous = previous
+
+    def __call__(self, unraisable: Any) -> None:
+        if issubclass(unraisable.exc_type, Interruption):
+            lost_interruptions.add(threading.get_ident())
+        else:
+            self._previous(unraisable)
 
 
 def _is_importing(thread: int) -> bool:

@@ -7,7 +7,6 @@ So models are called inside ``with time_limit:``, and only there a second thread
 
 from __future__ import annotations
 
-import ctypes
 import math
 import threading
 import time
@@ -15,14 +14,17 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import TypeVar
 
+from .deadline import Interruption, lost_interruptions, raise_in
 from .statistics import Statistics
 
 T = TypeVar("T")
 ProgressCallback = Callable[[Statistics, int], None]
 """Called with the statistics and the number of states still to expand, possibly from another thread."""
 
-GRACE = 0.5
+GRACE = 0.3
 """Seconds that a search may take to stop by itself after its time is up, before it is interrupted."""
+OVERTIME_SHARE = 0.05
+"""All work after a search ends when the limit is exceeded by this share of it, plus twice ``GRACE``."""
 TICK = 0.1
 """Interval of clock checks and progress callbacks, in seconds."""
 
@@ -30,8 +32,8 @@ UNDECIDED = "there was no time left to decide it"
 """Reason for an unknown verdict although every state was visited."""
 
 
-class Ended(BaseException):
-    """Raised to interrupt a search; not an ``Exception``, because a model might catch that."""
+class Ended(Interruption):
+    """Raised to interrupt a search."""
 
 
 class TimeLimit:
@@ -53,7 +55,8 @@ class TimeLimit:
         self._on_progress, self._statistics = on_progress, statistics or Statistics()
         self._frontier = 0
         self._begun = self._reported = 0.0
-        self._until = math.inf
+        self._until = self._cutoff = math.inf
+        """When the current work must stop, and when the work after the search must have stopped altogether."""
         self.reason = ""
         """Why the search must stop: "max_seconds" or "interrupt"; empty while it may continue."""
         self.seconds_before = 0.0
@@ -73,14 +76,18 @@ class TimeLimit:
         """Start the clock, and enforce the limit until the context ends."""
         self._begun = time.monotonic()
         self._until = self._begun + self._seconds - self.spent
+        self._cutoff = self._until + OVERTIME_SHARE * self._seconds + GRACE
         with self._supervised():
             yield
 
     @contextmanager
     def extended(self) -> Iterator[None]:
-        """Enforce the limit on work after the search: the time left, or only ``GRACE`` if the search was stopped."""
+        """Enforce the limit on work after the search: the time left, or only ``GRACE`` if the search was stopped.
+
+        However many stages of such work there are, they share the overtime.
+        """
         if self.reason:
-            self._until = time.monotonic()
+            self._until = min(time.monotonic(), self._cutoff)
         with self._supervised():
             yield
 
@@ -191,19 +198,21 @@ class TimeLimit:
     def _end(self) -> None:
         with self._ending:
             self._is_over = True
-            for thread in set(self._busy) - self._interrupted:
+            lost = self._interrupted & lost_interruptions
+            lost_interruptions.difference_update(lost)
+            for thread in set(self._busy) - (self._interrupted - lost):
                 self._interrupted.add(thread)
-                _raise_in(thread, ctypes.py_object(Ended))
+                raise_in(thread, Ended)
 
     def __enter__(self) -> None:
         """Enter a block that may be interrupted at any point by ``Ended``, or at once if time is up."""
         thread = threading.get_ident()
         self._busy[thread] = self._busy.get(thread, 0) + 1
         if self._is_over:
-            self.__exit__()
+            self.__exit__(Ended)
             raise Ended
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, raised: type[BaseException] | None, *_: object) -> None:
         thread = threading.get_ident()
         self._busy[thread] -= 1
         if self._busy[thread]:
@@ -211,10 +220,8 @@ class TimeLimit:
         del self._busy[thread]
         if self._is_over:
             with self._ending:
-                _raise_in(thread, ctypes.py_object())  # cancel it if it is still pending
+                raise_in(thread, None)  # cancel it if it is still pending
+                was_interrupted = thread in self._interrupted
                 self._interrupted.discard(thread)
-
-
-def _raise_in(thread: int, what: ctypes.py_object[type[Ended]]) -> None:
-    """Raise an exception in a thread as soon as it runs Python code; a null pointer cancels a pending one."""
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), what)
+            if was_interrupted and raised is None:
+                raise Ended  # the model may have caught it, and then its answer is not to be trusted

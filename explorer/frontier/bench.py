@@ -154,7 +154,8 @@ class Bench:
                     held.add(prop.name)
         is_pure = purity is None or search.time_limit.allows(lambda: self._confirm(purity, search))
         stopped_by = search.stopped_by
-        if not is_pure or (search.is_complete and len(held) + len(broken) < len(asked)):
+        needed = {prop.name for prop in asked if prop.kind is not PropertyKind.POSSIBLE}
+        if not is_pure or (search.is_complete and not needed <= {*held, *broken}):
             stopped_by = stopped_by or search.time_limit.reason or "max_memory"
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
         system = relabelled(self._system, faults)
@@ -206,14 +207,15 @@ def _decide(search: _Search, prop: Property) -> Fall | Outcome:
         verdict = over_time(search, prop, [])
         is_broken = verdict.outcome is Outcome.VIOLATED
         return Fall(verdict.path, verdict.loop, is_shortest=False) if is_broken else verdict.outcome
-    is_witnessed = prop.kind is PropertyKind.POSSIBLE and prop in search.found
-    return _fall(search, prop) or (Outcome.HOLDS if search.is_complete or is_witnessed else Outcome.UNKNOWN)
+    holds = prop in search.found if prop.kind is PropertyKind.POSSIBLE else search.is_complete
+    return _fall(search, prop) or (Outcome.HOLDS if holds else Outcome.UNKNOWN)
 
 
 def _fall(search: _Search, prop: Property) -> Fall | None:
     """Return how a promise that is not temporal is broken, if it is."""
     if prop.kind is PropertyKind.POSSIBLE:
-        return Fall(None) if search.is_complete and prop not in search.found else None
+        is_exhaustive = search.is_complete and not search.statistics.pruned
+        return Fall(None) if is_exhaustive and prop not in search.found else None
     if prop.kind is PropertyKind.RECOVERABLE:
         is_trapped = trapped(search, prop)
         if not is_trapped.any():
