@@ -107,8 +107,6 @@ def state_counts_page() -> str:
     for name in PLACES:
         kind = model(name)
         for variant, varied in [("", kind), *kind.variants().items()]:
-            if (varied.__doc__ or "").startswith("Deprecated"):
-                continue
             row = state_count(varied)
             print(name, variant, row, file=sys.stderr, flush=True)
             lines.append(f"| {name} | {variant} | {row} |")

@@ -39,6 +39,7 @@ from everyway.language import (
     suspect,
     volatile,
 )
+from everyway.language.assumption import Assumption
 from everyway.models import deprecated
 
 
@@ -331,7 +332,7 @@ class LeaderWorkers(Protocol):
     }
     worker_class: ClassVar[type[Worker]] = Worker
     store_class: ClassVar[type[Store]] = Store
-    assumes = (
+    assumes: ClassVar[tuple[Assumption, ...]] = (
         assume(losses=0, partitions=0),
         assume("at least once", "exactly once", crashes=0, suspicions=0),
     )
@@ -567,6 +568,7 @@ class BackupFenced(Backup):
     """The store refuses writes of an earlier epoch: a replaced leader does no harm, even with ``--suspicions 1``."""
 
     variant = "backup-fenced"
+    assumes = (*LeaderWorkers.assumes, assume("single active", suspicions=0))
     leader_class = DeposableLeader
     worker_class = FencedWorker
     store_class = FencedStore

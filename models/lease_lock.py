@@ -327,6 +327,8 @@ class Synchronous(NoFencing):
 
     variant = "synchronous"
     timeouts = Timeouts.LATE
+    # Every message arrives once and in time. A client may crash, but a budget of crashes includes the storage.
+    assumes = (assume(losses=0, duplicates=0, crashes=0, partitions=0, premature=0),)
 
     def promises(self) -> Iterable[Property]:
         return [*super().promises(), mutual_exclusion]

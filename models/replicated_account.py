@@ -20,6 +20,7 @@ from attrs import evolve, frozen
 from everyway.invariants import Property, always, broken, eventually_always, leads_to, possible
 from everyway.invariants.consistency import converged
 from everyway.language import (
+    LATER,
     Fairness,
     Message,
     Network,
@@ -251,8 +252,15 @@ class AskingReplica(PayingReplica):
         granted = self.become(balance=self.balance - 1).send(replica, Granted())
         return granted.send(self.others - {replica}, Booked(-1)).named("grant")
 
+    @on(Booked)
+    def add(self, message: Booked) -> Steps:
+        """Book a withdrawal only after the deposit that covers it, which may come from a third replica."""
+        return LATER if self.balance + message.amount < 0 else super().add(message)
+
     @on(Granted)
     def pay(self) -> Steps:
+        if not self.is_covered:
+            return LATER
         return self.become(balance=self.balance - 1, waits=False).named("withdraw 1")
 
     @on(Declined)

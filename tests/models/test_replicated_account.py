@@ -64,3 +64,8 @@ def test_asking_first_is_safe_but_not_available():
     assert_holds(model, never_overdrawn, **FOR_EVER)
     assert_violated(model, available, length=5, **FOR_EVER)
     assert_holds(model, available, partitions=1)
+
+
+@pytest.mark.slow
+def test_a_withdrawal_is_not_booked_before_the_deposit_that_covers_it():
+    assert_holds(VARIANTS["ask-first"](replicas=3), [never_overdrawn, converges])
