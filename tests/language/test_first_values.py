@@ -1,6 +1,7 @@
 """``each`` and ``one_of`` declare the first values of shared variables; ``@action`` declares what changes them."""
 
 import pytest
+from attrs import frozen
 
 from everyway import Map, ModelError, Shared, action, check, each, one_of
 
@@ -56,6 +57,29 @@ def test_initial_states(first, states):
 def test_a_declaration_without_a_meaning_is_an_error(first, words):
     with pytest.raises(ModelError, match=words):
         check(model_with(first))
+
+
+def test_equal_models_keep_their_own_values():
+    @frozen
+    class Split(Shared):
+        cents: float
+
+        @property
+        def amounts(self):
+            return [self.cents]
+
+        def variables(self):
+            return {"x": self.cents}
+
+        @action(amount="amounts")
+        def pay(self, now, amount):
+            now.x = amount
+
+    for cents in (5, 5.0):
+        model = Split(cents)
+        [start] = model.initial()
+        [(_, after)] = model.steps(start)
+        assert type(start.x) is type(after.x) is type(cents)
 
 
 def test_one_of_in_an_action_points_to_pick():
