@@ -137,7 +137,7 @@ class EnvironmentOptions(FaultOptions):
         str,
         typer.Option(
             help="bag: in any order; set: in any order and any number of times; fifo: in the order of sending; "
-            "connection: likewise, and nothing repeated.",
+            "connection: likewise, and nothing repeated; at-least-once: a bag that also duplicates calls.",
             metavar="bag|set|fifo|...",
             show_default=False,
         ),
@@ -319,10 +319,9 @@ class PictureOptions:
 
 _CHOICES = {
     "timeouts": ("", "late", "early", "never"),
-    "network": ("", "bag", "set", "fifo", "connection"),
+    "network": ("", "bag", "set", "fifo", "connection", "at-least-once"),
     "search": ("bfs", "dfs"),
     "theme": ("light", "dark", "auto"),
-    "engine": ("auto", "reference"),
 }
 """The options that take one of a few words. Those with an empty one need not be given."""
 _LEAST = {

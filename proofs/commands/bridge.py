@@ -21,9 +21,8 @@ from everyway.cli.options import (
     ThemeOption,
     VariantOption,
 )
-from everyway.cli.parameters import build
 from everyway.cli.pictures import refuse_unsavable, save_pictures
-from everyway.cli.preparation import environment_of, options_of
+from everyway.cli.preparation import ThreadsOption, environment_of, subject_with_words, warn_of_threads
 from everyway.cli.progress import progress
 from everyway.cli.target import file_module, named_module, variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
@@ -60,6 +59,7 @@ def bridge(
     environment: EnvironmentOptions,
     max_states: MaxStatesOption = None,
     max_seconds: MaxSecondsOption = None,
+    threads: ThreadsOption = "",
     diagram: DiagramOption = None,
     theme: ThemeOption = "light",
     quiet: QuietOption = False,
@@ -75,8 +75,9 @@ def bridge(
     kind = found_bridge(model)
     if variant or context.args:
         chosen = variant_of(protocol_of(kind), variant, model)
-        protocol: Any = build(chosen, context.args, [], options_of(context.command))
+        protocol: Any = subject_with_words(context, chosen, context.args, [])
     else:
+        warn_of_threads(threads)
         protocol = kind.instance()
     limits = Limits(None, DEFAULT_MAX_STATES if max_states is None else max_states, max_seconds)
     with interruptible() as heeding:
