@@ -34,6 +34,7 @@ import attrs
 from everyway.explorer.check import SystemOptions
 from everyway.explorer.conformance import MOST_STATES, NOT_COVERED, Case, Input, Reaction, Suite, suite_of
 from everyway.language import EverywayError, Kind, Protocol, UsageError, did_you_mean
+from everyway.language.declaration import signature_of
 from everyway.language.naming import enumerated, shown
 from everyway.language.plain import plain, plain_fields
 from everyway.language.printable import printable_lines
@@ -161,7 +162,7 @@ class _Implementation:
                 f"`python -m pydoc everyway.conforms` describes it."
             )
         method = getattr(self._methods, name)
-        parameters = inspect.signature(method).parameters.values()
+        parameters = signature_of(method).parameters.values()
         if all(one.kind is not one.VAR_POSITIONAL for one in parameters):
             arguments = arguments[: len(parameters)]
         answer = method(*arguments)

@@ -12,6 +12,7 @@ from typing import Any
 from attrs import field, frozen
 
 from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.temporal import has_goal
 from everyway.language.errors import ModelError, UsageError
 from everyway.language.naming import enumerated, spaced
 from everyway.language.quantity import Count, parse_count
@@ -105,7 +106,11 @@ def probability(
 
 def _goal_predicate(goal: Any) -> Callable[[Any], bool]:
     if isinstance(goal, Property):
-        if goal.kind not in (PropertyKind.POSSIBLE, PropertyKind.TEMPORAL) or goal.when is not None:
+        if (
+            goal.kind not in (PropertyKind.POSSIBLE, PropertyKind.TEMPORAL)
+            or goal.when is not None
+            or not has_goal(goal)
+        ):
             raise UsageError(
                 f"the goal must be a predicate of a state, not '{goal.name}' ({goal.kind.value})."
             )
