@@ -108,7 +108,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         return
     if event == "exec":  # a module that is imported by a computed name, or run by its path
         file = getattr(target, "co_filename", "")
-        is_module = file.endswith(".py") and not is_installed(file) and not _is_own(file)
+        is_module = file.endswith(".py") and not is_installed(file) and not is_own(file)
         if is_module and _is_model_reading(caller, through_imports=True):
             _record(file)
     elif isinstance(target, (str, bytes, os.PathLike)):
@@ -121,7 +121,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
             _record(os.path.join(os.curdir, path) if path.startswith("$") else path)
 
 
-def _is_own(file: str) -> bool:
+def is_own(file: str) -> bool:
     """Return whether a file is everyway's; in a checkout, the package's folders are links."""
     package = Path(sys.modules["everyway"].__path__[0])
     path = Path(file).resolve()

@@ -13,8 +13,6 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
-from everyway.language.quantity import parse_size
-
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
 TRIFLE = 16 << 20
@@ -142,11 +140,6 @@ def seldom_collected() -> Iterator[None]:
         yield
     finally:
         gc.set_threshold(*before)
-
-
-def parsed(words: str) -> int:
-    """Parse the value of ``--memory`` into bytes."""
-    return parse_size(words, "--memory")
 
 
 def format_size(amount: float) -> str:

@@ -1,4 +1,4 @@
-"""Sources: the files that say what a model does, so that a search does not go on with what an older one said."""
+"""Finds and digests the source files and installed packages that a model depends on."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ import hashlib
 import importlib.util
 import inspect
 import sys
-import sysconfig
-from collections.abc import Iterable, Iterator, Sequence
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -18,33 +18,68 @@ from everyway.invariants.property import Property
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
-_OURS = ("everyway.models", "everyway.invariants")
-"""Of everyway itself: where models and what they promise are; not what draws or prints."""
+from .inputs import is_installed
+
+_OWN_FOLDERS = ("language", "invariants", "explorer", "models", "code")
+_SUPPORT = frozenset({"everyway", "attr", "attrs", "numpy", "pytest", "_pytest", "typing_extensions"})
+"""Packages that are upgraded together with everyway, and so do not count as a part of the user's model."""
 
 
-def sources(system: System | Shared, properties: Sequence[Property]) -> dict[str, str]:
-    """Return digests of the files that a search depends on, by the names of their modules, as paths.
+def is_support(package: str) -> bool:
+    """Return whether a top-level name is that of everyway, a library that comes with it, or the standard library."""
+    return package in _SUPPORT or package in sys.stdlib_module_names
 
-    They are those of the protocol, its nodes, observers and properties, whatever these import, but for Python's own
-    modules and installed packages; and those of the language and the engine.
+
+def model_files(
+    system: System | Shared, properties: Sequence[Property], modules: Iterable[str] = ()
+) -> dict[str, Path]:
+    """Return the user's source files of a model by module path, the file of its class first.
+
+    They are those of the protocol, its nodes, observers and properties, and of whatever these import, except for
+    everyway, the standard library and other installed packages. ``modules`` names further modules that the model uses.
     """
     files: dict[str, Path] = {}
-    waiting = list(dict.fromkeys(_modules_of(_things(system, properties))))
+    used = dict.fromkeys(_modules_of(_things(system, properties)))
+    waiting = deque((name, path) for name, path in used if not _is_foreign(name, path))
     roots = {name.partition(".")[0] for name, _ in waiting}
+    waiting += [
+        (name, path) for name in sorted(modules) if (path := _file_of(name)) and _counts(name, path, roots)
+    ]
     while waiting:
-        name, path = waiting.pop()
+        name, path = waiting.popleft()
         key = _as_path(name, path)
         if key not in files:
             files[key] = path
             waiting += [found for found in dict.fromkeys(_imported(name, path)) if _counts(*found, roots)]
-    language, explorer = Path(inspect.getfile(System)).parent, Path(__file__).parent
-    for folder, name in (
-        (language, "everyway.language"),
-        (explorer, "everyway.explorer"),
-        (explorer / "tables", "everyway.explorer.tables"),
-    ):
-        files |= {_as_path(f"{name}.{path.stem}", path): path for path in folder.glob("*.py")}
-    return {name: digest(path) for name, path in sorted(files.items())}
+    return files
+
+
+def package_digests(modules: Iterable[str], files: Mapping[str, Path]) -> dict[str, str]:
+    """Return a digest of the source of each installed package that has one of some modules, or that files import."""
+    imported = (
+        name for key, path in files.items() for name, _ in _imported(key[:-3].replace("/", "."), path)
+    )
+    digests = {}
+    for package in sorted({name.partition(".")[0] for name in (*modules, *imported)}):
+        path = None if is_support(package) else _file_of(package)
+        if path is not None and is_installed(str(path)):
+            members = sorted(path.parent.rglob("*.py")) if path.name == "__init__.py" else [path]
+            digests[package] = hashlib.blake2b("".join(map(digest, members)).encode()).hexdigest()
+    return digests
+
+
+def sources(system: System | Shared, properties: Sequence[Property]) -> dict[str, str]:
+    """Return digests of a model's files and of everyway's, which must be the same on all ranks of a search."""
+    files = model_files(system, properties)
+    return {"everyway": own_digest(), **{name: digest(path) for name, path in files.items()}}
+
+
+@functools.cache
+def own_digest() -> str:
+    """Return a digest of those sources of everyway that decide what a search finds."""
+    package = Path(sys.modules["everyway"].__path__[0])
+    files = sorted(file for name in _OWN_FOLDERS for file in (package / name).rglob("*.py"))
+    return hashlib.blake2b("".join(map(digest, files)).encode()).hexdigest()
 
 
 def digest(path: Path) -> str:
@@ -57,7 +92,7 @@ def _things(system: System | Shared, properties: Sequence[Property]) -> Iterator
     """Yield the classes and functions that say what happens, and what is decided."""
     kinds: list[type] = [type(system)]
     if isinstance(system, System):
-        kinds += [type(system.protocol), *system.node_classes, *map(type, system._memory)]
+        kinds = [type(system.protocol), *system.node_classes, *map(type, system._memory)]
     for kind in kinds:
         yield from kind.__mro__
     for prop in [*properties, *asked_of(properties)]:
@@ -115,20 +150,15 @@ def _may_be_ours(name: str) -> bool:
     return name.partition(".")[0] not in sys.stdlib_module_names
 
 
-def _counts(name: str, path: Path, roots: set[str]) -> bool:
-    """Return whether a module belongs to the model: not Python's own, and installed only if the model is itself."""
+def _is_foreign(name: str, path: Path) -> bool:
+    """Return whether a module is everyway's, of one of its libraries, or of the standard library."""
     root = name.partition(".")[0]
-    if root == "everyway":
-        return name.startswith(_OURS)
-    return _may_be_ours(name) and (
-        root in roots or not any(path.resolve().is_relative_to(one) for one in _installed())
-    )
+    return root == "everyway" or (is_support(root) and is_installed(str(path)))
 
 
-@functools.cache
-def _installed() -> list[Path]:
-    """Return where Python's own modules are, and installed packages."""
-    return [Path(sysconfig.get_path(kind)).resolve() for kind in ("purelib", "platlib", "stdlib")]
+def _counts(name: str, path: Path, roots: set[str]) -> bool:
+    """Return whether an imported module belongs to the model; an installed one only if the model is in its package."""
+    return not _is_foreign(name, path) and (name.partition(".")[0] in roots or not is_installed(str(path)))
 
 
 def _as_path(name: str, path: Path) -> str:

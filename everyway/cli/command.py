@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from typing import Annotated, Any, get_type_hints
 
 import attrs
@@ -114,7 +115,7 @@ def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., No
     @functools.wraps(function)
     def run(*, debug: bool, **options: Any) -> None:
         try:
-            with exits_refused(), results_kept_apart():
+            with exits_refused(), results_kept_apart(), _recording_if_stored(options):
                 options = {name: parsers[name](value) for name, value in options.items()}
                 refuse_nonsense(options)
                 code = function(**options)
@@ -132,6 +133,15 @@ def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., No
     debug = inspect.Parameter("debug", inspect.Parameter.KEYWORD_ONLY, default=False, annotation=_DEBUG)
     _declare(run, [*(parameter for parameter, _ in own), debug])
     return run
+
+
+def _recording_if_stored(options: Mapping[str, Any]) -> AbstractContextManager[object]:
+    """For a search with checkpoints, record the files that the model reads from its import on."""
+    if options.get("checkpoint") is None:
+        return nullcontext()
+    from everyway.explorer.inputs import recording_inputs
+
+    return recording_inputs()
 
 
 def _tell(error: Exception, *, as_json: bool) -> None:

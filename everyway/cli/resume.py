@@ -9,7 +9,7 @@ import attrs
 import typer
 
 from everyway.explorer.frontier import journal
-from everyway.explorer.tables.checkpoint import requested
+from everyway.explorer.tables.checkpoint import POINTER, requested
 from everyway.language import UsageError
 
 from .check import check
@@ -27,6 +27,7 @@ from .options import (
     TestOption,
     ThemeOption,
 )
+from .preparation import ThreadsOption, warn_of_threads
 from .trust import Resumption
 
 
@@ -40,6 +41,8 @@ from .trust import Resumption
     notes=[
         "Options replace those that the check was started with; what is checked, and how deep, remains. Files "
         "are saved if they are asked for here.",
+        "After an upgrade of everyway the check continues, or else starts again in DIR/restarted and says why. If your "
+        "own model or a file that it reads has changed, it is refused.",
         "To go on with a model that is not of the library is to run its code. Name it, or you are asked whether to "
         "run the file that the folder names.",
     ],
@@ -63,6 +66,7 @@ def resume(
     max_seconds: MaxSecondsOption = None,
     memory: MemoryOption = "",
     spill: SpillOption = None,
+    threads: ThreadsOption = "",
     diagram: DiagramOption = None,
     graph: GraphOption = None,
     theme: ThemeOption | None = None,
@@ -74,11 +78,14 @@ def resume(
 
     It ends with the same counts and verdicts as if nothing had happened, and the same exit code.
     """
+    warn_of_threads(threads)
     climbed = journal.requested(folder)
     request = requested(folder) if climbed is None else climbed
     words = list(request.get("words", []))
     if not words:
         raise UsageError(f"the check in {folder} was not started from the command line; go on with it there.")
+    if climbed is None and within:
+        raise UsageError(f"{folder} holds a single check, and --within is for a climb; use --max-seconds.")
     files = {"--diagram": diagram, "--graph": graph, "--report": page, "--as-test": as_test}
     for option, file in files.items():
         if file is None and words != (words := _without(words, option)):
@@ -106,6 +113,8 @@ def resume(
             words = [*_without(words, option), option, str(value)]
     if climbed is not None and "--climb" not in words:
         words.append("--climb")  # so that an option which is only for a single check is refused
+    if (folder / POINTER).exists() and words == _without(words, "--search"):
+        words.append("--search=bfs")  # in format 1, a check without bounds was a single check too
     switches = attrs.asdict(report)
     words += [f"--{name}" for name, is_on in switches.items() if is_on]
     check.main(

@@ -6,27 +6,41 @@ the results that it had is soon where it was. Only checks that broke a promise a
 
 from __future__ import annotations
 
+import ast
 import json
 import os
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from attrs import asdict, define, field
+from attrs import asdict, define, evolve, field
 from filelock import FileLock
 
 from everyway.explorer.check import Check
-from everyway.explorer.sources import sources
-from everyway.explorer.tables.checkpoint import LOCK, see_unchanged, take
-from everyway.language import UsageError
+from everyway.explorer.corrections import corrections_since
+from everyway.explorer.inputs import merge_inputs, recording_inputs
+from everyway.explorer.limits import Limits
+from everyway.explorer.provenance import RESTARTED, OutdatedError, Provenance, announce_restart, model_changed
+from everyway.explorer.tables.checkpoint import LOCK, budgets, changed_setting, take
+from everyway.language import EverywayError, Faults, System, UsageError
 
-from .bench import Result
+from .axes import Axis, axes_of
+from .bench import Bench, Result
 
-FORMAT = "everyway-climb/1"
+FORMAT = "everyway-climb/2"
+READABLE = (FORMAT, "everyway-climb/1")
+"""The formats that can be continued. Format 1 has only the sources of its provenance."""
 NAME = "climb.jsonl"
-"""The file: the first line says what is climbed, and each of the others what one check has shown."""
+"""The file. Its first line says what is climbed; each other line is the result of a check, or inputs that it read."""
 BY_CHANCE = ("max_seconds", "max_memory", "interrupt")
 """What stops a check at another state each time, so that its result is not kept."""
+RERUN_STATES, RERUN_STATES_AFTER_UPGRADE = 5_000, 50_000
+"""On resuming, the smallest stored checks run again, up to this many states in all, to compare their results."""
+RERUN_SECONDS = 10
+"""Time limit for each of them."""
+_KEY = re.compile(r"(\(.*?\)) (\d+) (\[.*\])", re.DOTALL)
+"""Identifies a check: the level of each axis, the beam width, and the promises that were skipped."""
 
 
 def requested(folder: Path) -> Mapping[str, Any] | None:
@@ -36,7 +50,7 @@ def requested(folder: Path) -> Mapping[str, Any] | None:
     """
     if not (folder / NAME).exists():
         return None
-    request: Mapping[str, Any] = _read(folder)[0]["request"]
+    request: Mapping[str, Any] = _read(_current_folder(folder))[0].get("request", {})
     return request
 
 
@@ -59,64 +73,213 @@ class Journal:
     resumes: bool = False
     request: Mapping[str, Any] = field(factory=dict)
     problem: str = field(init=False, default="")
-    """Why not all results are kept; empty if they are."""
+    """Why results were not used or not stored; empty if all were."""
     _lock: FileLock = field(init=False)
     _results: dict[str, Result] = field(init=False, factory=dict)
+    _provenance: Provenance = field(init=False)
+    _axes: Sequence[Axis] = field(init=False)
 
     def __attrs_post_init__(self) -> None:
+        self._provenance = Provenance.of(self.check.system, self.check.properties)
+        self._axes = axes_of(self.check.system)
+        if self.resumes:
+            self.folder = _current_folder(self.folder)
+        self._take_folder()
+        try:
+            self._open()
+        except OSError as error:
+            self.close()
+            raise self._unwritable(error) from error
+        except BaseException:
+            self.close()
+            raise
+
+    def _take_folder(self) -> None:
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
-            self._lock = take(self.folder)
-            if not self.resumes and any(path.name != LOCK for path in self.folder.iterdir()):
-                raise UsageError(
-                    f"{self.folder} is not empty. Go on with the check in it by `everyway resume {self.folder}`, or "
-                    f"choose another folder."
-                )
-            asked = self.check.as_json()
-            head = {
-                "format": FORMAT,
-                "of": {name: asked[name] for name in ("model", "bounds")},
-                "promises": [prop.name for prop in self.check.properties],
-                "sources": sources(self.check.system, self.check.properties),
-                "request": dict(self.request),
-            }
-            if self.resumes:
-                head["request"] = self._recall(head)
-            # Written anew, without a last line that was cut off.
-            part = self.folder / f"{NAME}.part"
-            lines = [head, *([key, asdict(result)] for key, result in self._results.items())]
-            part.write_text("".join(map(_line, lines)), encoding="utf-8")
-            os.replace(part, self.folder / NAME)
         except OSError as error:
-            raise UsageError(f"cannot keep checkpoints in {self.folder}: {error.strerror}.") from error
+            raise self._unwritable(error) from error
+        self._lock = take(self.folder)
 
-    def _recall(self, head: Mapping[str, Any]) -> Any:
-        """Take over what is kept; return how that was asked for."""
-        written, *lines = _read(self.folder)
-        if any(written[name] != head[name] for name in ("of", "promises")):
+    def _unwritable(self, error: OSError) -> UsageError:
+        return UsageError(f"cannot keep checkpoints in {self.folder}: {error.strerror}.")
+
+    def _open(self) -> None:
+        asked = self.check.as_json()
+        head = {
+            "format": FORMAT,
+            "of": {name: asked[name] for name in ("model", "bounds")},
+            "promises": [prop.name for prop in self.check.properties],
+            "axes": [[axis.name, len(axis.values), axis.usual] for axis in self._axes],
+            "request": dict(self.request),
+        }
+        if self.resumes:
+            written, *lines = _read(self.folder)
+            head["request"] = written.get("request", {})
+            try:
+                self._recall(written, lines, head)
+            except OutdatedError as reason:
+                self.problem, self._results = announce_restart(self.folder, reason), {}
+                self.close()
+                self.folder /= RESTARTED
+                self._take_folder()
+        elif any(path.name != LOCK for path in self.folder.iterdir()):
+            raise UsageError(
+                f"{self.folder} is not empty. Go on with the check in it by `everyway resume {self.folder}`, or "
+                f"choose another folder."
+            )
+        head["provenance"] = asdict(self._provenance)
+        # Written anew, without a last line that was cut off.
+        part = self.folder / f"{NAME}.part"
+        results = ([key, _stored(result)] for key, result in self._results.items())
+        part.write_text("".join(map(_line, [head, *results])), encoding="utf-8")
+        os.replace(part, self.folder / NAME)
+
+    def _recall(self, written: Mapping[str, Any], lines: Sequence[Any], head: Mapping[str, Any]) -> None:
+        """Take over the stored results that are still valid. Raises ``UsageError`` or ``OutdatedError``."""
+        if written["format"] not in READABLE:
+            raise OutdatedError(f"it has the format {written['format']} of another version of everyway")
+        try:
+            then, now = Provenance.read(written), self._provenance
+            for line in lines:
+                if isinstance(line, dict):
+                    merge_inputs(then.inputs, line["inputs"])
+                else:
+                    self._results[line[0]] = Result(**{**line[1], "held": frozenset(line[1]["held"])})
+            levels = {key: _parse(key)[0] for key in self._results}
+        except (LookupError, TypeError, ValueError, SyntaxError):
+            raise _damaged(self.folder) from None
+        is_upgraded = then.build != now.build
+        is_same = all(written[name] == head[name] for name in ("of", "promises"))
+        if (
+            written["of"]["model"]["title"] != head["of"]["model"]["title"]
+            or budgets(written["of"]) != budgets(head["of"])
+            or not (is_same or is_upgraded)
+        ):
             raise UsageError(f"{self.folder} holds a climb of another model, or of other promises.")
-        see_unchanged(self.folder, written["sources"], head["sources"])
-        for key, result in lines:
-            self._results[key] = Result(**{**result, "held": frozenset(result["held"])})
-        return written["request"]
+        then.require_unchanged(now, self.folder)
+        for correction in corrections_since(then.revision, self.check.system, self.check.properties):
+            raise OutdatedError(f"an earlier version of everyway wrote it, and {correction.reason}")
+        if (
+            written["promises"] != head["promises"]
+            or changed_setting(written["of"], head["of"])
+            or list(written["of"]["model"]["parameters"]) != list(head["of"]["model"]["parameters"])
+            or written.get("axes", head["axes"]) != head["axes"]
+            or not all(map(self._is_on_axes, levels.values()))
+        ):
+            raise OutdatedError("another version of everyway wrote it, for other promises or parameters")
+        self._drop_corrected(then.revision, levels)
+        if is_upgraded or now.sources:
+            self._compare_results(is_upgraded=is_upgraded)
+        if "provenance" not in written and now.inputs:
+            raise OutdatedError(
+                f"an earlier version of everyway wrote it, without a digest of {min(now.inputs)}"
+            )
+        if now.sources:
+            now.add_inputs(then.moved_inputs(now))
+
+    def _is_on_axes(self, levels: Sequence[int]) -> bool:
+        sizes = [len(axis.values) for axis in self._axes]
+        return len(levels) == len(sizes) and all(map(int.__lt__, levels, sizes))
+
+    def _faults_at(self, levels: Sequence[int]) -> Faults:
+        system, at = self.check.system, zip(self._axes, levels, strict=True)
+        raised = {axis.name: axis.values[level] for axis, level in at if axis.is_fault}
+        return evolve(system.faults, **raised) if isinstance(system, System) else Faults()
+
+    def _drop_corrected(self, revision: int, levels: Mapping[str, Sequence[int]]) -> None:
+        """Forget the results under faults whose semantics has been corrected; the climb repeats those checks."""
+        reasons = {}
+        for key, level in levels.items():
+            faults = self._faults_at(level)
+            for correction in corrections_since(revision, self.check.system, self.check.properties, faults):
+                reasons[key] = correction.reason
+                self._results.pop(key, None)
+        if reasons:
+            self.problem = (
+                f"{len(reasons)} of the results in {self.folder} had to be checked again: an earlier version of "
+                f"everyway wrote them, and {min(reasons.values())}"
+            )
+
+    def _compare_results(self, *, is_upgraded: bool) -> None:
+        """Run some stored checks again, and raise an error if they end differently."""
+        bench = Bench(self.check, tests_purity=False)
+        with recording_inputs(enabled=bool(self._provenance.sources)) as inputs:
+            for key in self._smallest(RERUN_STATES_AFTER_UPGRADE if is_upgraded else RERUN_STATES):
+                (levels, width, skipped), stored = _parse(key), self._results[key]
+                # A beam may draw other states in another version, so only a complete check must match exactly.
+                states = stored.states + 1 if stored.is_complete else RERUN_STATES
+                limits = Limits(max_states=states, max_seconds=RERUN_SECONDS)
+                try:
+                    result = bench.run(self._faults_at(levels), skipped, width, limits)
+                except EverywayError:
+                    result = None
+                if result is not None and result.stopped_by in BY_CHANCE:
+                    break
+                if (
+                    result is None
+                    or result.broken
+                    or (stored.is_complete and _facts(result) != _facts(stored))
+                ):
+                    if is_upgraded:
+                        raise OutdatedError(
+                            "another version of everyway wrote it, and a check ends differently"
+                        )
+                    raise model_changed(self.folder, "its files are the same, but a check ends differently")
+        self._provenance.add_inputs(inputs)
+
+    def _smallest(self, states: int) -> Iterator[str]:
+        """Yield the smallest checks with the usual parameters: at least one, and more within a budget of states."""
+        for key in sorted(self._results, key=lambda key: self._results[key].states):
+            at = zip(self._axes, _parse(key)[0], strict=True)
+            if states > 0 and all(axis.is_fault or level == axis.usual for axis, level in at):
+                yield key
+                states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too
 
     def recall(self, key: str) -> Result | None:
         """Return what a check has shown; None if that is not known."""
         return self._results.get(key)
 
     def note(self, key: str, result: Result) -> None:
-        """Keep what a check has shown."""
-        if key not in self._results and not result.broken and result.stopped_by not in BY_CHANCE:
+        """Keep what a check has shown, and what it has read: later checks reuse its answers without reading again."""
+        lines: list[Any] = []
+        if inputs := self._provenance.add_inputs(result.inputs):
+            lines.append({"inputs": inputs})
+        if self._results.get(key) is not result and not result.broken and result.stopped_by not in BY_CHANCE:
             self._results[key] = result
+            lines.append([key, _stored(result)])
+        if lines:
             try:
                 with open(self.folder / NAME, "a", encoding="utf-8") as file:
-                    file.write(_line([key, asdict(result)]))
+                    file.write("".join(map(_line, lines)))
             except OSError as error:
                 self.problem = f"not all results could be written to {self.folder}: {error.strerror}"
 
     def close(self) -> None:
         """Let others have the folder."""
         self._lock.release()
+
+
+def _current_folder(folder: Path) -> Path:
+    """Return where the climb of a folder continues: in a subfolder, if it had to start again."""
+    while (folder / RESTARTED / NAME).exists():
+        folder /= RESTARTED
+    return folder
+
+
+def _parse(key: str) -> tuple[tuple[int, ...], int, frozenset[str]]:
+    match = _KEY.fullmatch(key)
+    if match is None:
+        raise ValueError(key)
+    return ast.literal_eval(match[1]), int(match[2]), frozenset(ast.literal_eval(match[3]))
+
+
+def _facts(result: Result) -> tuple[int, bool, frozenset[str]]:
+    return result.states, result.is_complete, result.held
+
+
+def _stored(result: Result) -> dict[str, Any]:
+    return {name: value for name, value in asdict(result).items() if name != "inputs"}
 
 
 def _line(values: Any) -> str:
@@ -133,6 +296,14 @@ def _read(folder: Path) -> Sequence[Any]:
         raise UsageError(f"there is no checkpoint in {folder}.") from None
     except ValueError:
         pass
-    if not lines or not isinstance(lines[0], dict) or lines[0].get("format") != FORMAT:
-        raise UsageError(f"the checkpoint in {folder} is damaged, or of another version of everyway.")
+    if (
+        not lines
+        or not isinstance(lines[0], dict)
+        or not str(lines[0].get("format")).startswith("everyway-climb/")
+    ):
+        raise _damaged(folder)
     return lines
+
+
+def _damaged(folder: Path) -> UsageError:
+    return UsageError(f"the checkpoint in {folder} is damaged: {NAME} cannot be read.")

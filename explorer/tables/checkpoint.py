@@ -5,40 +5,53 @@ A checkpoint holds no object of the model: the tables are a function of what was
 
 The newest two are kept, each in a folder of its own. The file that makes one count is written last; so a kill in
 between loses nothing, and if the newest is damaged there is the one before.
+
+A checkpoint of another version of everyway continues if it passes ``audit.py``. Otherwise its files stay as they are,
+and the search starts again in a subfolder.
 """
 
 from __future__ import annotations
 
 import hashlib
 import json
+import math
 import os
 import shutil
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO
 
 import numpy as np
-from attrs import define, field, frozen
+from attrs import asdict, define, field, frozen
 from filelock import FileLock, Timeout
 
 from everyway.explorer.check import Check
-from everyway.explorer.sources import digest, sources
-from everyway.invariants.property import Property
+from everyway.explorer.corrections import corrections_since
+from everyway.explorer.inputs import Inputs, recording_inputs
+from everyway.explorer.provenance import RESTARTED, OutdatedError, Provenance, announce_restart, model_changed
+from everyway.explorer.sources import digest
+from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import UsageError
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
+from .audit import TableDigest, audit
 from .kernel import Array
 from .model import Layout, Rewriting
 from .search import TableSearch
 from .states import Column, Successors, stretches
-from .symmetry import NotSymmetricError
+from .symmetry import NotSymmetricError, interchangeable
 from .worker import Tally
 
-FORMAT = "everyway-checkpoint/6"
+FORMAT = "everyway-checkpoint/7"
+READABLE = (FORMAT, "everyway-checkpoint/6")
+"""The formats that can be continued. Format 6 has no digest of the answers, and only the sources of its provenance."""
+FIRST_FORMAT, POINTER = "everyway-checkpoint/1", "latest.json"
+"""The format of another engine, whose search can only start again, and a file that only its folders have."""
 FOLDERS = ("a", "b")
 """Where the newest two are, in turn."""
 CONTENTS = "contents.json"
@@ -70,8 +83,11 @@ class Kept:
         """
         try:
             written = json.loads((folder / CONTENTS).read_text(encoding="utf-8"))
-            contents = written["contents"]
-            is_whole = written["digest"] == _digest(contents)
+            if "contents" not in written and written["format"] == FIRST_FORMAT:
+                contents, is_whole = written, True  # only its request is used
+            else:
+                contents = written["contents"]
+                is_whole = written["digest"] == _digest(contents)
         except (OSError, ValueError, KeyError, TypeError) as error:
             raise DamagedError(f"{folder.name}/{CONTENTS} cannot be read") from error
         if not is_whole:
@@ -81,7 +97,7 @@ class Kept:
     @property
     def number(self) -> int:
         """Its number: of two checkpoints, the newer one has the greater."""
-        return int(self.contents["number"])
+        return int(self.contents.get("number", 0))
 
     @property
     def has_begun(self) -> bool:
@@ -147,15 +163,22 @@ def kept_in(folder: Path) -> tuple[list[Kept], list[str]]:
     return sorted(found, key=lambda kept: -kept.number), damage
 
 
+def current_folder(folder: Path) -> Path:
+    """Return where the search of a folder continues: in a subfolder, if it had to start again."""
+    while any((folder / RESTARTED / name / CONTENTS).exists() for name in FOLDERS):
+        folder /= RESTARTED
+    return folder
+
+
 def requested(folder: Path) -> Mapping[str, Any]:
     """Return how the check was asked for that is kept in a folder.
 
     Raises ``UsageError`` if there is none, or it is damaged.
     """
-    found, damage = kept_in(folder)
+    found, damage = kept_in(current_folder(folder))
     if not found:
         raise _nothing_in(folder, damage)
-    request: Mapping[str, Any] = found[0].contents["request"]
+    request: Mapping[str, Any] = found[0].contents.get("request", {})
     return request
 
 
@@ -182,17 +205,34 @@ class Checkpoints:
     _damage: str = field(init=False, default="")
     _failure: str = field(init=False, default="")
     _lock: FileLock | None = field(init=False, default=None)
-    _sources: Mapping[str, str] = field(init=False, factory=dict)
-    """Digests of the model's sources as they were when the search began; it may be edited while it runs."""
+    _restart: str = field(init=False, default="")
+    _provenance: Provenance | None = field(init=False, default=None)
+    """What the search depended on when it began; the model may be edited while it runs."""
+    _inputs: Inputs = field(init=False, factory=dict)
+    """What the model has read since."""
+    _recording: ExitStack = field(init=False, factory=ExitStack)
+    _tables: TableDigest | None = field(init=False, default=None)
 
     @property
     def problem(self) -> str:
         """What went wrong with the checkpoints, in words; empty if nothing did."""
-        return "; ".join(filter(None, (self._damage, self._failure)))
+        return "; ".join(filter(None, (self._restart, self._damage, self._failure)))
 
     def note_sources(self, system: System | Shared, properties: Sequence[Property]) -> None:
-        """Note what the files of the model hold now."""
-        self._sources = sources(system, properties)
+        """Note what the model depends on now, and record what it reads from here on, until ``close``."""
+        self._provenance = Provenance.of(system, properties)
+        is_users = bool(self._provenance.sources)
+        self._inputs = self._recording.enter_context(recording_inputs(enabled=is_users))
+
+    def _provenance_of(self, search: TableSearch) -> Provenance:
+        known = self._provenance = self._provenance or Provenance.of(search.system, search.properties)
+        known.add_inputs(self._inputs)
+        return known
+
+    def _digest_tables(self, search: TableSearch) -> str:
+        if self._tables is None or self._tables.model is not search.model:
+            self._tables = TableDigest(search.model)
+        return self._tables()
 
     def prepare(self) -> None:
         """Take the folder for a new search.
@@ -201,7 +241,7 @@ class Checkpoints:
         """
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
-            if any(path.name not in (*FOLDERS, LOCK) for path in self.folder.iterdir()):
+            if any(path.name not in (*FOLDERS, LOCK, POINTER, RESTARTED) for path in self.folder.iterdir()):
                 raise UsageError(
                     f"{self.folder} holds something else; choose an empty folder for checkpoints."
                 )
@@ -209,7 +249,13 @@ class Checkpoints:
             raise UsageError(f"cannot keep checkpoints in {self.folder}: {error.strerror}.") from error
         self._lock = take(self.folder)
         found, damage = kept_in(self.folder)
-        if damage or any(kept.has_begun for kept in found):
+        is_foreign = any(kept.contents.get("format") not in READABLE for kept in found)
+        if (
+            damage
+            or is_foreign
+            or (self.folder / RESTARTED).exists()
+            or any(kept.has_begun for kept in found)
+        ):
             self.close()
             raise UsageError(
                 f"{self.folder} holds a checkpoint already. Go on with it by `everyway resume {self.folder}`, or "
@@ -220,6 +266,10 @@ class Checkpoints:
 
     def close(self) -> None:
         """Let others have the folder."""
+        self._recording.close()
+        self._unlock()
+
+    def _unlock(self) -> None:
         if self._lock is not None:
             self._lock.release()
             self._lock = None
@@ -267,7 +317,8 @@ class Checkpoints:
             "request": dict(self.request),
             "system": identity(search),
             "asymmetry": search.statistics.asymmetry,
-            "sources": dict(self._sources or sources(search.system, search.properties)),
+            "provenance": asdict(self._provenance_of(search)),
+            "answers": self._digest_tables(search),
             "values": values,
             "arrays": digests,
         }
@@ -276,34 +327,33 @@ class Checkpoints:
     def restore(self, search: TableSearch) -> None:
         """Bring a search that has not begun to where the one in the folder was, and keep it there from now on.
 
-        If the newest checkpoint is damaged, the one before is taken, and ``problem`` says so.
+        If the newest checkpoint is damaged, the one before is taken. If it is outdated, ``is_restarted`` is set, and
+        the caller begins a new search. ``problem`` reports both.
 
         Raises:
             UsageError: if there is no whole checkpoint, it is of another check, or its model has changed since.
             NotSymmetricError: if the search that was kept told interchangeable nodes apart, and this one would not.
         """
+        self.folder = current_folder(self.folder)
         found, damage = kept_in(self.folder)
         if not found:
             raise _nothing_in(self.folder, damage)
         if self._lock is None:
             self._lock = take(self.folder)
         for kept in found:
-            self._see_that_it_goes_on(kept.contents, search)
             try:
-                is_the_same = not kept.has_begun or _put_back(search, kept)
+                self._continue(kept, search)
             except DamagedError as error:
                 damage.append(str(error))
                 continue
+            except OutdatedError as reason:
+                self._start_again(reason)
+                return
             except MemoryError:
                 raise UsageError(
                     f"there is no room for the {kept.contents['values']['states']:,} states in {self.folder}. Allow "
                     f"more --memory, or name a folder with room for them by --spill."
                 ) from None
-            if not is_the_same:
-                raise UsageError(
-                    f"the model answers otherwise than when the checkpoint in {self.folder} was written, although its "
-                    f"source is the same: a handler depends on more than its state and its message."
-                )
             self._newest, self._number = kept.folder.name, kept.number
             if damage:
                 self._damage = (
@@ -314,20 +364,104 @@ class Checkpoints:
             return
         raise _nothing_in(self.folder, damage)
 
-    def _see_that_it_goes_on(self, contents: Mapping[str, Any], search: TableSearch) -> None:
-        """See that a checkpoint is of this search, and its model the same as then."""
-        if contents["format"] != FORMAT:
-            raise UsageError(
-                f"another version of everyway wrote the checkpoint in {self.folder}; check anew."
+    def _start_again(self, reason: OutdatedError) -> None:
+        self._unlock()
+        outdated, self.folder = self.folder, self.folder / RESTARTED
+        self.prepare()
+        self._restart, self.is_restarted = announce_restart(outdated, reason), True
+
+    def _continue(self, kept: Kept, search: TableSearch) -> None:
+        """Restore one checkpoint. Raises what ``restore`` does, ``DamagedError`` or ``OutdatedError``."""
+        contents = kept.contents
+        if contents.get("format") not in READABLE:
+            raise OutdatedError(f"it has the format {contents.get('format')} of another version of everyway")
+        then, now = Provenance.read(contents), self._provenance_of(search)
+        is_upgraded = then.build != now.build
+        self._require_same_check(contents, search, is_upgraded=is_upgraded)
+        then.require_unchanged(now, self.folder)
+        for correction in corrections_since(then.revision, search.system, search.properties):
+            if correction.changes_states:
+                raise OutdatedError(f"an earlier version of everyway wrote it, and {correction.reason}")
+        if contents["system"]["alike"] and now.sources and sampled_symmetry(then.revision, search.system):
+            raise OutdatedError(
+                "an earlier version of everyway wrote it, and only sampled the model's symmetry"
             )
-        if search.symmetry is not None and not contents["system"]["alike"]:
+        self._require_same_search(contents, search, is_upgraded=is_upgraded)
+        if kept.has_begun:
+            kept.verify()
+            if is_upgraded:
+                self._restore_after_upgrade(kept, search)
+            elif self._replay(kept, search):
+                _put_back(search, kept)
+            else:
+                raise model_changed(
+                    self.folder, "its files are the same, but its handlers answer differently"
+                )
+        if now.sources:
+            now.add_inputs(then.moved_inputs(now))
+
+    def _replay(self, kept: Kept, search: TableSearch) -> bool:
+        """Ask the stored questions again; return whether the answers are the same."""
+        search.begin()
+        model = search.model
+        try:
+            model.replay(kept.array("journal")[len(model.journal) :].tolist())
+        except LookupError:  # a question about a value that did not come up this time
+            return False
+        if [len(part.values) for part in model.parts] != kept.contents["values"]["sizes"]:
+            return False
+        return "answers" not in kept.contents or kept.contents["answers"] == self._digest_tables(search)
+
+    def _restore_after_upgrade(self, kept: Kept, search: TableSearch) -> None:
+        try:
+            if not self._replay(kept, search):
+                raise OutdatedError("the model answers differently")
+            _put_back(search, kept)
+            now = self._provenance_of(search)
+            # Format 6 does not say what the model read, and is older than the corrected premises and symmetry.
+            doubtful = {PropertyKind.EVERY_STEP, *([PropertyKind.NO_DEADLOCK] if search.symmetry else [])}
+            is_doubtful = bool(now.inputs) or any(prop.kind in doubtful for prop in search.properties)
+            audit(search, is_exhaustive="answers" not in kept.contents and bool(now.sources) and is_doubtful)
+        except (MemoryError, OSError):
+            raise
+        except Exception as error:  # the questions of another version may make no sense to this one
+            reason = (
+                error if isinstance(error, (OutdatedError, NotSymmetricError)) else "it cannot be replayed"
+            )
+            raise OutdatedError(f"another version of everyway wrote it, and {reason}") from error
+
+    def _require_same_check(
+        self, contents: Mapping[str, Any], search: TableSearch, *, is_upgraded: bool
+    ) -> None:
+        """Refuse a checkpoint of another model or other bounds, whatever version wrote it."""
+        then, now = contents["system"], identity(search)
+        if (
+            then["class"].rpartition(".")[2] != now["class"].rpartition(".")[2]
+            or any(then[name] != now[name] for name in ("max_depth", "is_shortest"))
+            or budgets(then) != budgets(now)
+            or (not is_upgraded and any(then[name] != now[name] for name in now.keys() - {"class", "alike"}))
+        ):
+            raise self._another_check(contents)
+
+    def _require_same_search(
+        self, contents: Mapping[str, Any], search: TableSearch, *, is_upgraded: bool
+    ) -> None:
+        """Compare what an upgrade may change by itself: defaults, promises, and whether symmetry is used."""
+        then, now = contents["system"], identity(search)
+        if then["properties"] != now["properties"]:
+            raise OutdatedError("another version of everyway wrote it, for other promises")
+        if difference := changed_setting(then, now):
+            raise OutdatedError(f"another version of everyway wrote it, with {difference}")
+        if now["alike"] and not then["alike"]:
             raise NotSymmetricError(contents["asymmetry"] or "the search that was kept went without")
-        if contents["system"] != identity(search):
-            raise UsageError(
-                f"{self.folder} holds a checkpoint of another check: {contents['system']['description']}."
-            )
-        see_unchanged(
-            self.folder, contents["sources"], self._sources or sources(search.system, search.properties)
+        if then["alike"] != now["alike"]:
+            if not is_upgraded:
+                raise self._another_check(contents)
+            raise OutdatedError("another version of everyway wrote it, with another symmetry reduction")
+
+    def _another_check(self, contents: Mapping[str, Any]) -> UsageError:
+        return UsageError(
+            f"{self.folder} holds a checkpoint of another check: {contents['system']['description']}."
         )
 
 
@@ -349,15 +483,26 @@ def take(folder: Path) -> FileLock:
     return lock
 
 
-def see_unchanged(folder: Path, then: Mapping[str, str], now: Mapping[str, str]) -> None:
-    """Raise ``UsageError`` if the sources of a model are not what they were, given the digests of both."""
-    changed = sorted(name for name, written in then.items() if now.get(name) != written)
-    if changed or now.keys() != then.keys():
-        which = ", ".join(changed) or "what it imports"
-        raise UsageError(
-            f"the model has changed since the checkpoint in {folder} was written ({which}); what was found then need "
-            f"not be true of it now. Check it anew."
-        )
+def sampled_symmetry(revision: int, system: System | Shared) -> bool:
+    """Return whether a revision tested a model's symmetry on only some permutations of its nodes."""
+    return revision == 1 and math.prod(math.factorial(len(group)) for group in interchangeable(system)) > 24
+
+
+def budgets(check: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the fault budgets of a check in its JSON form, without the kinds of faults that are not allowed."""
+    faults = (check["bounds"] or {}).get("faults", {})
+    return {kind: budget for kind, budget in faults.items() if budget["count"] or kind == "heals"}
+
+
+def changed_setting(then: Mapping[str, Any], now: Mapping[str, Any]) -> str:
+    """Return a parameter or mode that two checks in their JSON form both have, with its old value if that differs."""
+
+    def settings(check: Mapping[str, Any]) -> dict[str, Any]:
+        modes = {name: (check["bounds"] or {}).get(name) for name in ("timeouts", "network")}
+        return {"variant": check["model"]["variant"], **check["model"]["parameters"], **modes}
+
+    new = settings(now)
+    return next((f"{name}={old}" for name, old in settings(then).items() if new.get(name, old) != old), "")
 
 
 def identity(search: TableSearch) -> dict[str, Any]:
@@ -415,19 +560,14 @@ def _write_array(file: BinaryIO, count: int, read: Callable[[slice], Array]) -> 
         file.write(read(some).tobytes())
 
 
-def _put_back(search: TableSearch, kept: Kept) -> bool:
-    """Go back to what was kept; return whether the protocol gives the same answers as then."""
-    kept.verify()
-    search.begin()
+def _put_back(search: TableSearch, kept: Kept) -> None:
+    """Restore the states and counts of a search whose tables are those of the checkpoint."""
     model, values = search.model, kept.contents["values"]
-    try:
-        model.replay(kept.array("journal")[len(model.journal) :].tolist())
-    except LookupError:  # a question about a value that did not come up this time
-        return False
-    if [len(part.values) for part in model.parts] != values["sizes"]:
-        return False
     search.lay_out(model.wider())
     rewritten = Rewriting(kept.layout, model.layout)
+    starts = search.store.read("rows", slice(0, min(search.store.count, values["states"])))
+    if not np.array_equal(starts, rewritten(np.array(kept.array("rows")[: len(starts)]))):
+        raise OutdatedError("the initial states differ")
     _put_states_back(search, kept, rewritten)
     search.worker.expander.rounds.learn_again(rewritten(kept.array("rounds")))
     search.order.restore({name: kept.array(name) for name in search.order.arrays()})
@@ -437,7 +577,6 @@ def _put_back(search: TableSearch, kept: Kept) -> bool:
     search.tally.count(np.array(kept.array("moves")))
     search.judged, search.statistics.cut = values["judged"], values["cut"]
     search.started -= values["seconds"]
-    return True
 
 
 def _put_states_back(search: TableSearch, kept: Kept, rewritten: Rewriting) -> None:

@@ -28,6 +28,7 @@ from everyway import (
     volatile,
 )
 from everyway.explorer import Check, explore, searching, sources, time_limit
+from everyway.explorer.provenance import Provenance
 from everyway.explorer.tables import checkpoint, deciding
 from everyway.explorer.tables import search as table_search
 from everyway.explorer.tables.checkpoint import Checkpoints
@@ -53,13 +54,13 @@ class Clock:
 
 
 @pytest.fixture(autouse=True)
-def _sources_are_read_once(monkeypatch):
-    monkeypatch.setattr(checkpoint, "sources", lambda system, properties: read_once(type(system.protocol)))
+def _provenance_is_found_once(monkeypatch):
+    monkeypatch.setattr(Provenance, "of", lambda system, properties: found_once(type(system.protocol)))
 
 
 @functools.cache
-def read_once(kind):
-    return sources.sources(System(kind()), kind().promises())
+def found_once(kind, of=Provenance.of):
+    return of(System(kind()), kind().promises())
 
 
 class KilledError(BaseException):
@@ -382,30 +383,6 @@ def test_under_a_smaller_limit_a_search_ends_where_it_was(kept):
 def test_the_checkpoint_of_another_check_is_refused(kept, other):
     with pytest.raises(UsageError, match="of another check"):
         commit(kept, resumes=True, **other)
-
-
-def test_a_changed_model_is_refused(kept, monkeypatch):
-    digest = sources.digest
-    monkeypatch.setattr(checkpoint, "sources", sources.sources)
-    monkeypatch.setattr(
-        sources, "digest", lambda path: "other" if path.name == "two_phase_commit.py" else digest(path)
-    )
-    with pytest.raises(UsageError, match=r"the model has changed .*two_phase_commit\.py"):
-        commit(kept, resumes=True)
-
-
-@pytest.mark.slow
-def test_a_model_that_is_edited_while_it_is_checked_is_refused(tmp_path, monkeypatch):
-    digest, looks = sources.digest, itertools.count()
-
-    def edited(path):
-        return f"edition {next(looks)}" if path.name == "two_phase_commit.py" else digest(path)
-
-    monkeypatch.setattr(sources, "digest", edited)
-    monkeypatch.setattr(checkpoint, "sources", sources.sources)
-    commit(tmp_path / "kept", states=100)
-    with pytest.raises(UsageError, match=r"the model has changed .*two_phase_commit\.py"):
-        commit(tmp_path / "kept", resumes=True)
 
 
 # The folder.

@@ -1,0 +1,111 @@
+"""Corrections of everyway's semantics and library models that invalidate what an earlier version stored.
+
+A resumed search is compared with today's behaviour in any case. That comparison samples large searches, so a change
+that can make a stored result wrong is also listed here, under a new ``REVISION``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from attrs import frozen
+
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.faults import Faults, Timeouts
+from everyway.language.handler import Occasion, handlers_for
+from everyway.language.network import Network
+from everyway.language.node import Process
+from everyway.language.shared import Shared
+from everyway.language.system import System
+
+REVISION = 2
+"""Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
+
+
+@frozen
+class Subject:
+    """What a stored result is about."""
+
+    system: Any
+    properties: Sequence[Property]
+    faults: Faults
+
+    @property
+    def classes(self) -> list[type]:
+        """The classes of the model and of its nodes, with their bases."""
+        system = self.system
+        kinds = (
+            [type(system.protocol), *system.node_classes] if isinstance(system, System) else [type(system)]
+        )
+        return [base for kind in kinds for base in kind.__mro__]
+
+    def defines(self, method: str) -> bool:
+        """Return whether the model defines a method, rather than inherit the language's default."""
+        own = (kind for kind in self.classes if not kind.__module__.startswith("everyway.language."))
+        return any(method in vars(kind) for kind in own)
+
+
+@frozen
+class Correction:
+    """One change of behaviour."""
+
+    revision: int
+    """The first revision that has it."""
+    reason: str
+    applies: Callable[[Subject], bool]
+    changes_states: bool = True
+    """False if only verdicts change. A checkpoint holds none, so it stays valid."""
+
+
+def _uses(module: str) -> Callable[[Subject], bool]:
+    return lambda subject: any(f"{kind.__module__}.".startswith(f"{module}.") for kind in subject.classes)
+
+
+def _has_restarts(subject: Subject) -> bool:
+    return bool(subject.faults.crashes and subject.faults.restarts)
+
+
+def _has_late_timeouts_and_restarts(subject: Subject) -> bool:
+    system = subject.system
+    return (
+        _has_restarts(subject)
+        and system.timeouts is Timeouts.LATE
+        and any(handlers_for(kind, Occasion.TIMEOUT) for kind in system.node_classes)
+        and (system.networks != {Network.SET} or Process in subject.classes)
+    )
+
+
+def _has_liveness_and_restarts(subject: Subject) -> bool:
+    return _has_restarts(subject) and any(prop.kind is PropertyKind.TEMPORAL for prop in subject.properties)
+
+
+def _has_boundary(subject: Subject) -> bool:
+    return subject.defines("has_room") or subject.defines("within_boundary")
+
+
+def _has_shared_constraint(subject: Subject) -> bool:
+    return isinstance(subject.system, Shared) and subject.defines("state_constraint")
+
+
+CORRECTIONS = (
+    Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
+    Correction(2, "fairness forced messages to a crashed node to be lost", _has_liveness_and_restarts, False),
+    Correction(2, "the model's bound on its states was ignored", _has_boundary),
+    Correction(2, "the model's state_constraint was ignored", _has_shared_constraint),
+    Correction(2, "the states and timers of production code have been corrected", _uses("everyway.code")),
+    Correction(2, "the Raft model has been corrected", _uses("everyway.models.raft"), False),
+    Correction(2, "the cluster model has been corrected", _uses("everyway.models.cluster")),
+    Correction(2, "the Redlock model has been corrected", _uses("everyway.models.redlock")),
+    Correction(2, "the Kafka model has been corrected", _uses("everyway.models.kafka_isr")),
+)
+
+
+def corrections_since(
+    revision: int, system: Any, properties: Sequence[Property], faults: Faults | None = None
+) -> list[Correction]:
+    """Return the corrections that concern a result of some revision; ``faults`` replace those of the system."""
+    if faults is None:
+        faults = system.faults if isinstance(system, System) else Faults()
+    subject = Subject(system, properties, faults)
+    return [one for one in CORRECTIONS if one.revision > revision and one.applies(subject)]

@@ -1,0 +1,189 @@
+"""Digests of Python values that are the same in every process, and of the constants that a model's code uses.
+
+A model may have read a file or the environment when it was imported, before anything could record that. What it read
+is then in a global, a closure, a default argument or a class attribute, where ``Constants`` finds it.
+"""
+
+from __future__ import annotations
+
+import datetime
+import functools
+import hashlib
+import os
+import re
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Set
+from contextlib import suppress
+from enum import Enum
+from numbers import Number
+from pathlib import PurePath
+from types import CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
+from typing import Any
+
+import attrs
+import numpy as np
+
+MAX_DEPTH = 60
+"""Values nested more deeply count by their type alone; this keeps below Python's recursion limit."""
+_PRINTABLE = (type(None), bytes, bytearray, Number, range, datetime.date, datetime.time, datetime.timedelta)
+
+
+class Fingerprints:
+    """Computes digests of values. Objects of unknown classes count by their type alone."""
+
+    def __init__(self) -> None:
+        self._known: dict[int, tuple[bytes, Any]] = {}
+        """By the identity of a value, which is kept alive so that no other value gets that identity."""
+
+    def __call__(self, value: Any, depth: int = 0) -> bytes:
+        """Return the digest of a value."""
+        if isinstance(value, Enum):
+            return f"{type(value).__qualname__}.{value.name};".encode()
+        if isinstance(value, (str, *_PRINTABLE)):
+            return f"{value!r};".encode(errors="backslashreplace")
+        if id(value) not in self._known:
+            name = type(value).__qualname__.encode()
+            self._known[id(value)] = name, value  # in case it contains itself
+            if depth < MAX_DEPTH:
+                parts = [self(part, depth + 1) for part in self._parts(value)]
+                content = b"".join(sorted(parts) if isinstance(value, Set) else parts)
+                self._known[id(value)] = hashlib.blake2b(name + content, digest_size=16).digest(), value
+        return self._known[id(value)][0]
+
+    def _parts(self, value: Any) -> list[Any]:
+        if isinstance(value, (tuple, list, deque, Set)):
+            return list(value)
+        if attrs.has(type(value)):
+            # Without defaults, so that a new field in one of everyway's classes changes no digest.
+            held = [(one, getattr(value, one.name, None)) for one in attrs.fields(type(value)) if one.eq]
+            return [(one.name, part) for one, part in held if part is not one.default]
+        if isinstance(value, Mapping) and value is not os.environ:
+            return [frozenset(self(item) for item in list(value.items()))]
+        return []
+
+
+class Constants(Fingerprints):
+    """Collects the values that some code can reach by name, following the user's functions, classes and modules.
+
+    Args:
+        is_users: whether a module, given by its name and its file, is the user's.
+        folder: where the model is. Paths in it count as equal, so that the project can be moved.
+    """
+
+    def __init__(self, is_users: Callable[[str, str], bool], folder: str) -> None:
+        super().__init__()
+        self.modules: set[str] = set()
+        """The names of the modules whose functions, classes or instances were reached."""
+        self.imports_by_name = False
+        """Whether the code imports modules whose names it computes."""
+        self._is_users, self._folder = is_users, folder
+        self._digests: dict[str, set[bytes]] = {}
+        self._waiting: list[Any] = []
+
+    def collect(self, roots: Mapping[str, Any]) -> dict[str, str]:
+        """Return the digests of some named values, and of all constants of the code in them."""
+        found = iter(roots.items())
+        while True:
+            for name, value in found:
+                if not (isinstance(value, str) and self._is_place(value)):
+                    self._digests.setdefault(name, set()).add(self(value))
+            if not self._waiting:
+                break
+            code = self._waiting.pop()
+            found = self._of_class(code) if isinstance(code, type) else self._of_function(code)
+        return {
+            name: hashlib.blake2b(b"".join(sorted(digests)), digest_size=16).hexdigest()
+            for name, digests in sorted(self._digests.items())
+        }
+
+    def _is_place(self, text: str) -> bool:
+        if not (self._folder and os.path.isabs(text)):
+            return False
+        path, folder = PurePath(text), PurePath(self._folder)
+        return path.is_relative_to(folder) or path in folder.parents[:-1]
+
+    def _parts(self, value: Any) -> list[Any]:
+        kind = type(value)
+        if isinstance(value, ModuleType):
+            self.modules.add(value.__name__)
+            return []
+        if isinstance(value, (type, FunctionType)):
+            self.modules.add(str(value.__module__))
+            self._waiting.append(value)
+            return [value.__qualname__]
+        self(kind)
+        if isinstance(value, (MethodType, staticmethod, classmethod)):
+            return [value.__func__, getattr(value, "__self__", None)]
+        if isinstance(value, functools.partial):
+            return [value.func, value.args, value.keywords]
+        if isinstance(value, property):
+            return [value.fget]
+        if isinstance(value, functools.cached_property):
+            return [value.func]
+        if isinstance(value, re.Pattern):
+            return [value.pattern, value.flags]
+        if isinstance(value, np.ndarray):
+            return [value.tolist()]
+        if kind.__module__.startswith("everyway.code.") and "__reduce__" in vars(kind):
+            return list(value.__reduce__()[1])  # what another process needs to rebuild it
+        if isinstance(value, SimpleNamespace) or (self._owns(kind) and not attrs.has(kind)):
+            return [*super()._parts(value), dict(_attributes(value))]
+        if kind.__module__ == "functools" and hasattr(value, "__wrapped__"):
+            return [value.__wrapped__]
+        return super()._parts(value)
+
+    def _owns(self, kind: type) -> bool:
+        return self._is_users(str(kind.__module__), "")
+
+    def _of_class(self, kind: type) -> Iterator[tuple[str, Any]]:
+        for base in kind.__mro__:
+            self.modules.add(str(base.__module__))
+            for name, value in list(vars(base).items()) if self._owns(base) else ():
+                if isinstance(value, FunctionType):
+                    self(value)
+                elif not name.startswith("__"):
+                    yield f"{base.__qualname__}.{name}", value
+
+    def _of_function(self, function: FunctionType) -> Iterator[tuple[str, Any]]:
+        code, title = function.__code__, function.__qualname__
+        closure = {}
+        for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
+            with suppress(ValueError):  # not assigned yet
+                closure[name] = cell.cell_contents
+        if not self._is_users(str(function.__module__), code.co_filename):
+            for value in closure.values():  # a decorator or a combinator around the user's functions
+                if isinstance(value, FunctionType) or type(value).__module__.startswith(
+                    "everyway.invariants."
+                ):
+                    self(value)
+            return
+        yield from ((f"{name} in {title}", value) for name, value in closure.items())
+        if function.__defaults__ or function.__kwdefaults__:
+            yield f"the defaults of {title}", (function.__defaults__, function.__kwdefaults__)
+        self.imports_by_name |= not _names(code).isdisjoint(("import_module", "__import__"))
+        names = sorted(name for name in _names(code) if not name.startswith("__"))
+        scopes, seen = [function.__globals__, closure], set()
+        for scope in scopes:
+            for name in names:
+                if name in scope:
+                    value = scope[name]
+                    yield name, value
+            for name in names if scope is not closure else closure:
+                value = scope.get(name)
+                if isinstance(value, ModuleType) and value not in seen and self._is_users(value.__name__, ""):
+                    seen.add(value)
+                    scopes.append(vars(value))
+
+
+def _names(code: CodeType) -> set[str]:
+    """Return the globals and attributes that some code mentions, also in nested functions."""
+    return set(code.co_names).union(*(_names(one) for one in code.co_consts if isinstance(one, CodeType)))
+
+
+def _attributes(value: Any) -> Iterator[tuple[str, Any]]:
+    yield from getattr(value, "__dict__", {}).items()
+    for base in type(value).__mro__:
+        slots = vars(base).get("__slots__", ())
+        for name in [slots] if isinstance(slots, str) else slots:
+            if not name.startswith("__"):
+                yield name, getattr(value, name, None)

@@ -1,0 +1,112 @@
+"""Compares a restored search with the model's present behaviour.
+
+``TableDigest`` shows whether replaying a journal of questions gave the same answers. ``audit`` covers what the tables
+do not hold, such as when late timeouts fire and what the properties say, and needs nothing but the stored states.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import math
+
+import numpy as np
+
+from everyway.explorer.fingerprint import Fingerprints
+from everyway.explorer.provenance import OutdatedError
+from everyway.invariants.property import PropertyKind
+
+from .kernel import Numbers
+from .model import SPARSE, Model
+from .promises import OF_STATES
+from .search import LARGEST_BLOCK, TableSearch
+from .states import NONE, stretches
+from .worker import Tally
+
+MAX_AUDITED_STATES = 200_000
+"""In a larger search, the steps out of about this many states are taken again, in blocks spread over all states."""
+_BLOCK = 1 << 10
+
+
+class TableDigest:
+    """The digest of a model's values, moves and answers. The tables only grow, so each entry is digested once."""
+
+    def __init__(self, model: Model) -> None:
+        self.model = model
+        self._hashes: dict[int, hashlib.blake2b] = {}
+        self._counts: dict[int, int] = {}
+
+    def __call__(self) -> str:
+        """Return the digest of the tables as they are now."""
+        model, fingerprint = self.model, Fingerprints()
+        for number, entries in enumerate([model.made, *(part.values for part in model.parts)]):
+            running = self._hashes.setdefault(number, hashlib.blake2b(digest_size=16))
+            for some in stretches(len(entries), _BLOCK, self._counts.get(number, 0)):
+                if number:
+                    running.update(b"".join(map(fingerprint, entries[some])))
+                else:  # not the action: its wording may change
+                    moves = ([*move.changes, *move.puts, move.then, move.is_cut] for move in entries[some])
+                    running.update("".join(map(str, moves)).encode())
+                self._counts[number], fingerprint = some.stop, Fingerprints()
+        digests = b"".join(running.digest() for running in self._hashes.values())
+        return hashlib.blake2b(digests + _answers(model).astype("<i8").tobytes(), digest_size=16).hexdigest()
+
+
+def _answers(model: Model) -> Numbers:
+    """Return the answer to each look in the journal."""
+    looks, values, _ = np.array(model.journal, np.int64).reshape(-1, 3).T
+    looks, values = looks[looks >= 0], values[looks >= 0]
+    firsts = np.array(model._firsts, np.int64)[looks]
+    answers, is_sparse = np.zeros(len(looks), np.int64), firsts == SPARSE
+    answers[~is_sparse] = model.answers.items[(firsts + values)[~is_sparse]]
+    if is_sparse.any():
+        pairs = dict(zip(model.pairs.rows[:, 0].tolist(), model.of_pairs.items.tolist(), strict=True))
+        pairs |= model._new_pairs
+        answers[is_sparse] = [pairs[pair] for pair in (looks << 32 | values)[is_sparse].tolist()]
+    return answers
+
+
+def audit(search: TableSearch, *, is_exhaustive: bool) -> None:
+    """Check that a restored search is one that this version could have made.
+
+    All stored states are judged again. Expanded states must lead to stored states only, and to all those that name
+    them as their parent; unless ``is_exhaustive``, this is checked on a sample of a large search.
+
+    Raises ``OutdatedError`` if anything differs.
+    """
+    store, worker, stored = search.store, search.worker, search.tally.found
+    tally = Tally()
+    for some in stretches(search.judged, LARGEST_BLOCK):
+        tally.add(worker.judge(np.arange(some.start, some.stop), store.read("rows", some), tally.found))
+
+    is_expanded = search.order.is_expanded()
+    stride = 1 if is_exhaustive else max(1, math.ceil(len(is_expanded) / MAX_AUDITED_STATES))
+    is_reached = np.zeros(store.count, np.bool_)
+    witnesses = {number // _BLOCK for number, _ in stored.values()}
+    is_audited = np.zeros(store.count, np.bool_)
+    for index, some in enumerate(stretches(len(is_expanded), _BLOCK)):
+        numbers = some.start + np.flatnonzero(is_expanded[some])
+        if len(numbers) and (index % stride == 0 or index in witnesses):
+            is_audited[numbers] = True
+            is_reached[_successors(search, numbers, tally)] = True
+    for some in stretches(store.count, first=len(search.starts)):
+        if (is_audited[store.read("parents", some)] & ~is_reached[some]).any():
+            raise OutdatedError("it has steps that the model no longer takes")
+
+    for position, prop in enumerate(search.properties):
+        is_start = prop.refines is not None and stored.get(position, (0, True))[1] is False
+        if (position in tally.found) != (position in stored) and not is_start:
+            raise OutdatedError(f"'{prop.name}' is judged differently")
+        if prop.kind in OF_STATES and tally.found.get(position) != stored.get(position):
+            raise OutdatedError(f"'{prop.name}' is judged differently")
+
+
+def _successors(search: TableSearch, numbers: Numbers, tally: Tally) -> Numbers:
+    """Return the states that some lead to, and note in the tally which properties their steps break."""
+    rows, _, reached = search._steps(numbers)
+    successors = search.store.find(reached)
+    if (successors == NONE).any():
+        raise OutdatedError("it lacks steps that the model now takes")
+    kinds = {prop.kind for prop in search.properties}
+    if kinds & {PropertyKind.EVERY_STEP, PropertyKind.NO_DEADLOCK}:
+        tally.add(search._fitting(lambda: search.worker.expand(numbers, rows, None, tally.found)[0]))
+    return successors

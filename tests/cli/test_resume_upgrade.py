@@ -1,0 +1,206 @@
+"""What the releases stored is continued, or started again with the reason; see ``tests/compat/stored``."""
+
+import json
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from everyway import Limits, Outcome, check, climb
+from everyway.explorer import provenance
+from everyway.explorer.frontier import climb as climbing
+from everyway.explorer.tables import checkpoint
+from everyway.explorer.tables.states import MemoryStore
+from everyway.models.two_phase_commit import TwoPhaseCommit
+
+STORED = Path(__file__).parent.parent / "compat" / "stored"
+
+
+@pytest.fixture
+def stored(tmp_path, monkeypatch):
+    """Return a function that copies a stored search next to its models, in the working directory."""
+    shutil.copytree(STORED / "models", tmp_path, dirs_exist_ok=True)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    yield lambda name: Path(shutil.copytree(STORED / name, "kept"))
+    for model in (STORED / "models").glob("*.py"):
+        sys.modules.pop(model.stem, None)
+
+
+def files_in(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def result(report):
+    statistics = report["statistics"]
+    verdicts = [(verdict["property"], verdict["outcome"]) for verdict in report["verdicts"]]
+    return statistics["states"], statistics["transitions"], verdicts
+
+
+def run(everyway, *words, states=10_000):
+    done = everyway(*words, "--max-states", states, "--json")
+    assert done.exit_code != 2, done.output
+    return json.loads(done.stdout)
+
+
+@pytest.mark.parametrize(
+    ("name", "model", "words", "states"),
+    [
+        ("2pc", [], "2pc --crashes 1", 40),
+        ("symmetric", [], "gray-lamport --managers 6", 100),
+        ("shared", [], "job-table --jobs 4", 50),
+        ("counters", ["counters.py"], "counters.py", 10),
+        ("quota", ["quota.py"], "quota.py", 10),
+    ],
+)
+def test_a_checkpoint_of_ed677c3_continues_where_it_stopped(everyway, stored, name, model, words, states):
+    folder = stored(f"ed677c3/{name}")
+    # A new search would stop at one state.
+    assert states // 2 < run(everyway, "resume", folder, *model, states=1)["statistics"]["states"] <= states
+    report = run(everyway, "resume", folder, *model)
+    assert report["statistics"]["checkpoint_error"] is None
+    assert result(report) == result(run(everyway, "check", *words.split()))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "model", "words", "reason"),
+    [
+        ("0c5600c/2pc", [], "2pc --crashes 1", "it has the format everyway-checkpoint/1"),
+        ("0c5600c/no-bounds", [], "gray-lamport", "it has the format everyway-checkpoint/1"),
+        ("ed677c3/restarts", [], "2pc --participants 1 --crashes 1 --restarts 1", "held back late timeouts"),
+        ("ed677c3/greeting", ["greeting.py"], "greeting.py", "production code have been corrected"),
+        ("ed677c3/crowd", ["crowd.py"], "crowd.py", "only sampled the model's symmetry"),
+        ("ed677c3/redlock", [], "redlock", "the Redlock model has been corrected"),
+    ],
+)
+def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
+    everyway, stored, caplog, name, model, words, reason
+):
+    folder = stored(name)
+    before = files_in(folder)
+    message = run(everyway, "resume", folder, *model, states=2)["statistics"]["checkpoint_error"]
+    assert reason in message
+    assert caplog.messages == [f"{message}."]
+    report = run(everyway, "resume", folder, *model, states=300)
+    assert report["statistics"]["checkpoint_error"] is None  # the new search was stored, and continues
+    assert result(report) == result(run(everyway, "check", *words.split(), states=300))
+    assert before.items() <= files_in(folder).items()
+
+
+@pytest.mark.parametrize("release", ["0c5600c", "ed677c3"])
+def test_the_api_ends_with_the_verdicts_that_the_release_reported(stored, release):
+    released = json.loads((STORED / release / "2pc.json").read_text(encoding="utf-8"))
+    report = check(TwoPhaseCommit(), crashes=1, checkpoints=stored(f"{release}/2pc"), resumes=True)
+    assert (report.statistics.states, report.statistics.transitions) == result(released)[:2]
+    assert set(result(released)[2]) <= {(one.property.name, one.outcome.value) for one in report.verdicts}
+    assert ("runs from the start" in report.statistics.checkpoint_error) == (release == "0c5600c")
+
+
+def test_a_checkpoint_of_0c5600c_is_neither_overwritten_nor_called_damaged(everyway, stored):
+    folder = stored("0c5600c/2pc")
+    assert "holds a checkpoint already" in everyway.complaint(
+        "check", "2pc", "--crashes", 1, "--checkpoint", folder
+    )
+
+
+@pytest.mark.parametrize("name", ["counters", "counters-climb"])
+def test_the_users_files_count_by_digest_across_an_upgrade(everyway, stored, name):
+    folder = stored(f"ed677c3/{name}")
+    with open("counters.py", "a") as file:
+        file.write("# a comment\n")
+    assert "the model has changed" in everyway.complaint("resume", folder, "counters.py")
+
+
+@pytest.mark.parametrize(("name", "words"), [("quota", ["--max-states", 99]), ("quota-climb", [])])
+def test_an_edit_of_a_file_that_ed677c3_did_not_record_is_not_missed(everyway, stored, caplog, name, words):
+    folder = stored(f"ed677c3/{name}")
+    Path("forbidden.txt").write_text("3")  # a state that the stored search has passed
+    assert everyway("resume", folder, "quota.py", *words).exit_code == 1
+    assert "runs from the start" in caplog.text
+
+
+@pytest.mark.slow
+def test_a_journal_of_ed677c3_continues(everyway, stored, caplog):
+    folder = stored("ed677c3/counters-climb")
+    before = (folder / "climb.jsonl").read_text().splitlines()[1:]
+    done = everyway("resume", folder, "counters.py", "--within", "0s")
+    assert (done.exit_code, caplog.messages) == (3, [])
+    after = (folder / "climb.jsonl").read_text().splitlines()[1:]
+    assert [json.loads(line)[0] for line in after] == [json.loads(line)[0] for line in before]
+
+
+@pytest.mark.slow
+def test_only_the_corrected_results_of_a_journal_are_dropped(everyway, stored):
+    folder = stored("ed677c3/2pc-climb")
+
+    def restarts():
+        lines = (folder / "climb.jsonl").read_text().splitlines()[1:]
+        return [json.loads(line)[0].split(", ")[position] != "0" for line in lines]
+
+    position = len(TwoPhaseCommit.parameters()) + 3  # after losses, duplicates and crashes
+    before = restarts()
+    assert set(before) == {False, True}
+    assert "held back late timeouts" in everyway("resume", folder, "--within", "0s", "--json").stdout
+    assert restarts() == [False] * before.count(False)
+
+
+# Upgrades to come.
+
+
+def commit(folder, states=None, **options):
+    return check(
+        TwoPhaseCommit(2), crashes=1, limits=Limits(max_states=states), checkpoints=folder, **options
+    )
+
+
+@pytest.fixture
+def upgrade(monkeypatch):
+    """Return a function that makes everyway's own source differ."""
+    return lambda: monkeypatch.setattr(provenance, "_build", lambda: "another build")
+
+
+@pytest.mark.slow
+def test_a_change_of_everyways_source_alone_stops_nothing(tmp_path, upgrade, monkeypatch):
+    options = {"workers": 1, "checkpoints": tmp_path / "climb", "on_progress": climbing.enough(3, 10**9)}
+    climb(TwoPhaseCommit(1), **options)
+    commit(tmp_path / "search", 100)
+    upgrade()
+    report = commit(tmp_path / "search", resumes=True)
+    assert (report.statistics.checkpoint_error, report.statistics.states) == (
+        "",
+        commit(None).statistics.states,
+    )
+    climb(TwoPhaseCommit(1), resumes=True, **options)
+    assert list(tmp_path.rglob("restarted")) == []
+
+
+def test_a_search_that_lacks_a_step_starts_again(tmp_path, upgrade, monkeypatch):
+    def add_only_one_at_first(store, successors, add=MemoryStore.add):
+        add(store, successors.only([0]) if store.count == 1 else successors)
+
+    with monkeypatch.context() as patch:  # an engine with a bug outside of its tables
+        patch.setattr(MemoryStore, "add", add_only_one_at_first)
+        commit(tmp_path, 100)
+    upgrade()
+    report = commit(tmp_path, resumes=True)
+    assert "it lacks steps" in report.statistics.checkpoint_error
+    assert report.statistics.states == commit(None).statistics.states
+
+
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [
+        ({"answers": "other"}, "the model answers differently"),
+        ({"format": "everyway-checkpoint/99"}, "it has the format everyway-checkpoint/99"),
+    ],
+)
+def test_other_answers_or_a_later_format_start_it_again(tmp_path, upgrade, change, reason):
+    commit(tmp_path, 100)
+    newest = checkpoint.kept_in(tmp_path)[0][0]
+    checkpoint.write_contents(newest.folder, {**newest.contents, **change})
+    upgrade()
+    report = commit(tmp_path, resumes=True)
+    assert reason in report.statistics.checkpoint_error
+    assert (report.is_complete, report["agreement"].outcome) == (True, Outcome.HOLDS)
