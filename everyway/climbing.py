@@ -156,14 +156,13 @@ def survival(
     )
 
 
-def trace_of(found: Break, deadline: float = math.inf) -> Trace | None:
+def trace_of(found: Break, must_abort: Callable[[], bool] | None = None) -> Trace | None:
     """Return the counterexample of a break, run again by the plain semantics.
 
-    None for something that never happens, or if the first replay did not end by its deadline, a value of
-    ``time.monotonic()``.
+    None for something that never happens, or if ``must_abort`` ended the first replay.
     """
     if not found.replays:
-        found.replays.append(try_until(deadline, lambda: _replay(found)))
+        found.replays.append(try_until(math.inf, lambda: _replay(found), must_abort))
     trace: Trace | None = found.replays[0]
     return trace
 

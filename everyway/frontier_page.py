@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -55,12 +55,12 @@ Runs = Mapping[int, str]
 """The diagram of each break as SVG, by the ``id`` of the break."""
 
 
-def draw_runs(frontier: Frontier, deadline: float = math.inf) -> Runs:
-    """Draw the counterexamples, mistakes first, until a deadline by ``time.monotonic()``."""
+def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) -> Runs:
+    """Draw the counterexamples, mistakes first, until ``must_abort`` returns true."""
     runs = {}
     for one in (*frontier.mistakes, *(one for standing in frontier.standings for one in standing.breaks)):
-        trace = None if id(one) in runs else trace_of(one, deadline)
-        if trace is not None and (svg := try_until(deadline, partial(to_svg, trace, "auto"))):
+        trace = None if id(one) in runs else trace_of(one, must_abort)
+        if trace is not None and (svg := try_until(math.inf, partial(to_svg, trace, "auto"), must_abort)):
             runs[id(one)] = svg
     return runs
 

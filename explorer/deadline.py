@@ -20,6 +20,8 @@ T = TypeVar("T")
 POLL_SECONDS = 0.05
 REPEAT_SECONDS = 0.3
 """Interval between aborts, in case the code catches one. It also leaves time for ``finally`` blocks."""
+OUTPUT_CPU_SECONDS = 0.5
+"""The CPU time that replaying and drawing results get in any case, so that a busy machine does not lose them."""
 
 
 class Interruption(BaseException):
@@ -48,7 +50,7 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
     """
     if deadline == math.inf and must_abort is None:
         return work()
-    if time.monotonic() >= deadline:
+    if time.monotonic() >= deadline or (must_abort is not None and must_abort()):
         raise AbortedError
 
     class Abort(Interruption):
@@ -81,10 +83,18 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
         is_finished.set()
 
 
-def try_until(deadline: float, work: Callable[[], T]) -> T | None:
-    """Return the result of ``work``, or None if it did not finish before the deadline."""
+def overtime(deadline: float) -> Callable[[], bool]:
+    """Return the condition for aborting output: the deadline has passed, and it has had ``OUTPUT_CPU_SECONDS``."""
+    used_up = time.process_time() + OUTPUT_CPU_SECONDS
+    return lambda: time.monotonic() >= deadline and time.process_time() >= used_up
+
+
+def try_until(
+    deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None
+) -> T | None:
+    """Like ``run_until``, but return None if the work did not finish."""
     try:
-        return run_until(deadline, work)
+        return run_until(deadline, work, must_abort)
     except AbortedError:
         return None
 

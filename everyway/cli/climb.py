@@ -14,6 +14,7 @@ import typer
 from attrs import evolve, frozen
 
 from everyway.explorer import Limits, Outcome
+from everyway.explorer.deadline import overtime
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.language import Protocol, UsageError
 from everyway.language.quantity import parse_duration
@@ -30,8 +31,8 @@ CLIMBING = 0.75
 """The share of the time that goes into the climb; the rest shows what its promises are worth."""
 BASE_CHECK = 0.3
 """The largest share that goes into the base check, which the JSON reports as a single check."""
-OVERTIME_SHARE, OVERTIME_SECONDS = 0.05, 0.5
-"""Counterexamples are still replayed and drawn until the time is exceeded by this share plus these seconds."""
+OVERTIME_SHARE = 0.05
+"""Counterexamples are still replayed and drawn until the time is exceeded by this share."""
 _PANEL = "Without bounds"
 WithinOption = Annotated[
     str,
@@ -147,7 +148,6 @@ def run_climb(
 
     begun, limit = time.monotonic(), parse_duration(climbing.within or DEFAULT_CLIMB, "--within")
     deadline = begun + limit
-    overtime = deadline + OVERTIME_SHARE * limit + OVERTIME_SECONDS
     options["max_memory"] = memory_of(context.params.get("memory") or "")
     base = _base_check(subject, options, BASE_CHECK * limit) if report.json and not report.brief else {}
     is_interrupted = base.get("stopped_by") == "interrupt"
@@ -165,12 +165,13 @@ def run_climb(
             **options,
         )
     found = evolve(found, is_interrupted=found.is_interrupted or is_interrupted)
-    _replay_breaks(found, overtime)
+    is_over = overtime(deadline + OVERTIME_SHARE * limit)
+    _replay_breaks(found, is_over)
     runs = None
     if page is not None:
         from everyway.frontier_page import draw_runs
 
-        runs = draw_runs(found, overtime)
+        runs = draw_runs(found, is_over)
     times = long_enough(found, _seconds_until(deadline) / 2)
     worth = None
     # That they hold says little if they are weak.
@@ -207,12 +208,12 @@ def _base_check(subject: Any, options: dict[str, Any], seconds: float) -> dict[s
     return base_check_as_json(check(subject, limits=limits, **shared))
 
 
-def _replay_breaks(found: Frontier, deadline: float) -> None:
+def _replay_breaks(found: Frontier, must_abort: Callable[[], bool]) -> None:
     """Replay the counterexamples, the most important first. Those for which there is no time are not shown."""
     from everyway.climbing import trace_of
 
     for one in (*found.mistakes, *(one for standing in found.standings for one in standing.breaks)):
-        trace_of(one, deadline)
+        trace_of(one, must_abort)
 
 
 def place(on: str) -> str | int | None:
