@@ -30,7 +30,7 @@ from everyway.models.claims.statement import describe_model, statement
 HERE = Path(__file__).resolve().parent
 CHECKS, STATES = 30, 400_000
 """For the page of frontiers a climb of a protocol ends after so many checks, or so many states in all."""
-MOST_CHECKS, MOST_STATES_IN_ALL = 80, 1_000_000
+MOST_CHECKS, MOST_STATES_IN_ALL = 160, 2_000_000
 """The same for a variant, unless its mistake is found before."""
 MISSED = "not found | | "
 MOST_STATES = 2_000_000

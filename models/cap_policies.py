@@ -39,14 +39,14 @@ def what_gives(
     faults: Faults | None = None,
     register: Cap | None = None,
     *,
-    replicas: int | None = None,
+    replicas: int = 3,
 ) -> dict[Policy, Property | None]:
     """Return for each policy of a register a promise that it breaks, or None if it is both consistent and available.
 
     By Gilbert & Lynch none is both under ``PARTITION``, while some are where the network is whole. ``check`` is
     ``everyway.check``.
     """
-    if replicas is not None:
+    if replicas != Cap().replicas:
         warn("what_gives(replicas=...) is deprecated: pass register=Cap(replicas=...).")
         register = evolve(register or Cap(), replicas=replicas)
 
