@@ -160,6 +160,8 @@ def _searched(
         try:
             searching = kind(checkpoints=keeper, symmetry=symmetry, **common)
             searching.statistics.asymmetry, searching.time_limit.spent = reason, spent
+            # Whether other processes, or the one before a resume, evaluated properties on whole orbits is not known.
+            is_partial = resumes or ranks is not None
             if keeper is not None and resumes:
                 keeper.restore(searching)
                 resumes = False  # what was found with symmetry is of no use without
@@ -167,6 +169,8 @@ def _searched(
                     continue  # with new tables: the outdated checkpoint was replayed into these
             elif keeper is not None:
                 keeper.save(searching)  # so that there is something to go on with from the first moment on
+            if searching.symmetry is not None and is_partial:
+                searching.symmetry.assume_for_properties()
             searching.run()
             searching.verdicts()  # only now are the properties known not to tell nodes apart
         except NotSymmetricError as error:

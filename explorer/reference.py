@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.boundary import boundary_of
-from everyway.language.equality import describe_difference, difference_of
+from everyway.language.equality import describe_difference, difference_of, refuse_difference
 from everyway.language.errors import ModelError
 from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
@@ -186,6 +186,8 @@ class Exploration(BoundedSearch):
         """Add a new state; return its number, or None if the limit on states is reached."""
         self.time_limit.check()
         if parent < 0 and state in self._number:  # two starts may be alike
+            if self._checks_equality:
+                refuse_difference(self.states[self._number[state]], state, "the state")
             return None
         if self.limits.max_states is not None and len(self.states) >= self.limits.max_states:
             self.stopped_by = "max_states"

@@ -8,13 +8,15 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from enum import Enum
 from functools import cache, partial
 from operator import is_not
 from typing import Any
 
 import attrs
+
+from everyway.language.equality import difference_of
 
 MOST_WRITTEN = 10_000
 """Number of serialised values that are remembered."""
@@ -53,10 +55,15 @@ SAME: Mapping[str, str] = {}
 
 class Aliases:
     """Values under other names. Equal ones are given back as one object, so they compare quickly; and what a value is
-    made of is renamed once, also if others are made of it."""
+    made of is renamed once, also if others are made of it.
 
-    def __init__(self) -> None:
-        self._known: dict[tuple[str, Any], Any] = {}
+    Args:
+        is_exact: whether to keep equal values apart that can be distinguished, such as 1 and True.
+    """
+
+    def __init__(self, *, is_exact: bool = False) -> None:
+        self._is_exact = is_exact
+        self._known: dict[tuple[Hashable, Any], Any] = {}
         self._ids: set[int] = set()
         self._whole: dict[tuple[int, int], Any] = {}
         self._renamed: dict[tuple[int, int], tuple[Any, Any, Mapping[str, str]]] = {}
@@ -68,7 +75,11 @@ class Aliases:
     def of(self, value: Any, names: Mapping[str, str] = SAME, owner: str = "") -> Any:
         """Return a value under other names; ``owner`` keeps values apart that are equal but behave differently."""
         if id(value) not in self._ids:
-            value = self._known.setdefault((owner, value), value)
+            given, variant = value, 0
+            value = self._known.setdefault((owner, given), given)
+            while self._is_exact and difference_of(value, given) is not None:
+                variant += 1
+                value = self._known.setdefault(((owner, variant), given), given)
             self._ids.add(id(value))
         if names is SAME:
             return value

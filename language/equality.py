@@ -7,12 +7,13 @@ values would behave differently in a state that the search skips as visited, and
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+import dataclasses
+from collections.abc import Hashable, Iterable, Mapping
 from datetime import date, time
 from decimal import Decimal
 from enum import Enum
 from functools import cache
-from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any
 
 import attrs
@@ -46,6 +47,8 @@ class SeenValues:
             of: its owner, if instances with other owners may differ in fields excluded from comparison.
         """
         kind: Any = type(state)
+        if _declared(kind) is None:
+            kind = object  # a message may be any value, and then equal one of another class
         if (of, kind) not in self._values:
             # The equality of some classes tells True from 1, so their fields may hold both.
             declared = () if getattr(kind, "_is_compared_exactly", False) else _declared(kind) or ()
@@ -53,20 +56,28 @@ class SeenValues:
         (_, instances), *fields = self._values[of, kind]
         first = instances.setdefault(state, state)
         if first is not state:
-            _refuse_difference(first, state, kind.__name__)
+            refuse_difference(first, state, "a message" if kind is object else kind.__name__)
             return first
         for name, known in fields:
             value, count = getattr(state, name), len(known)
             found = known.setdefault(value, value)
             if found is not value:
-                _refuse_difference(found, value, f"{kind.__name__}.{name}")
+                refuse_difference(found, value, f"{kind.__name__}.{name}")
                 object.__setattr__(state, name, found)
             elif len(known) > count:
                 _refuse_mutable(value, f"{kind.__name__}.{name}")
         return state
 
 
-def _refuse_difference(first: Any, value: Any, where: str) -> None:
+def refuse_lookalikes(values: Iterable[Hashable], where: str) -> None:
+    """Raise ``ModelError`` if two of some values are equal but distinguishable."""
+    seen: dict[Hashable, Hashable] = {}
+    for value in values:
+        refuse_difference(seen.setdefault(value, value), value, where)
+
+
+def refuse_difference(first: Any, value: Any, where: str) -> None:
+    """Raise ``ModelError`` if two equal values are distinguishable; ``where`` says what holds them."""
     if (difference := difference_of(first, value)) is not None:
         raise ModelError(describe_difference(difference, where))
 
@@ -125,6 +136,8 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
         return None
     if isinstance(one, _COMPARED_BY_REPR):
         return None if repr(one) == repr(other) else ("", one, other)
+    if isinstance(one, Mapping) and not attrs.has(kind):
+        return difference_of(frozenset(one.items()), frozenset(other.items()))
     for name in _attributes(one):
         mine, yours = getattr(one, name, None), getattr(other, name, None)
         if mine is not yours:
@@ -141,7 +154,16 @@ def _attributes(value: Any) -> Iterable[str]:
     declared = _declared(kind)
     if declared is not None:
         return declared
-    return () if isinstance(value, Enum) else getattr(value, "__dict__", ())
+    return () if isinstance(value, Enum) else (*getattr(value, "__dict__", ()), *_slots(kind))
+
+
+@cache
+def _slots(kind: Any) -> tuple[str, ...]:
+    """Return the slots that hold an object's content; private ones may be caches, unless they are declared fields."""
+    if dataclasses.is_dataclass(kind):
+        return tuple(declared.name for declared in dataclasses.fields(kind))
+    members = (pair for base in kind.__mro__ if "__slots__" in vars(base) for pair in vars(base).items())
+    return tuple(name for name, one in members if isinstance(one, MemberDescriptorType) and name[0] != "_")
 
 
 @cache

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from everyway.explorer.memory import Allowance
+from everyway.language.equality import refuse_difference
 
 from .kernel import Numbers, Rows
 from .states import Growing, RowSet, stretches
@@ -184,8 +185,11 @@ class Rewriting:
 class Part:
     """A part of the state, the values that it took so far, and the answers to all looks at it."""
 
-    def __init__(self, name: str, *, matters: bool) -> None:
+    def __init__(self, name: str, *, matters: bool, is_checked: bool = False) -> None:
         self.name = name
+        self.is_checked = is_checked
+        """Whether to refuse a value that equals an earlier one but can be told from it, such as 5.0 after 5. The
+        ``System`` of a protocol has done that already."""
         self.matters = matters
         """Whether a change of it keeps late timeouts from firing: that of a node, a message or a variable, not of a
         budget."""
@@ -242,9 +246,9 @@ class Model:
 
     # Parts.
 
-    def part(self, name: str, value: Hashable, *, matters: bool = True) -> int:
+    def part(self, name: str, value: Hashable, *, matters: bool = True, is_checked: bool = False) -> int:
         """Add a part; in all states so far it has this value, which is number 0."""
-        self.parts.append(Part(name, matters=matters))
+        self.parts.append(Part(name, matters=matters, is_checked=is_checked))
         self.number(len(self.parts) - 1, value)
         return len(self.parts) - 1
 
@@ -258,6 +262,8 @@ class Model:
             self._is_settled = False
             if number >= held.room[2] and held.looks and not held.is_sparse:
                 self._make_room(held)
+        elif held.is_checked:
+            refuse_difference(held.values[number], value, f"the variable {held.name}")
         return number
 
     def _make_room(self, part: Part) -> None:

@@ -7,7 +7,7 @@ all that the property has ever read, so the states of a block are compared by th
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
 import numpy as np
@@ -23,6 +23,7 @@ from . import kernel
 from .expansion import Steps
 from .kernel import Numbers, Rows, Sight
 from .model import Layout, Model, Rewriting
+from .orbits import find_orbit, view_of
 from .protocol import ProtocolTables, attribute
 from .states import Growing, RowSet, distinct
 from .symmetry import WORDING, WORDS, NotSymmetricError, Symmetry
@@ -33,6 +34,9 @@ OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.POSSIBLE)
 """The kinds of properties that are decided by looking at single states."""
 ASKED_AT_ONCE = 256
 """Maximum number of questions asked before the remaining states are compared again: they may look alike by then."""
+MAX_VIEWS, MAX_VIEWS_IN_ALL = 4_000, 8_000
+"""Budgets for whole orbits under a large symmetry group, for each property and for all together. A view is a distinct
+combination of the values that a property reads, and costs one evaluation."""
 MOVE = 2
 """What is seen of the action between two states, not of the one before (0) or after it (1)."""
 
@@ -101,6 +105,12 @@ class _Question:
         self.elsewhere: dict[tuple[int, bool], Sights] = {}
         """The same after nodes have swapped names, by these names; see ``Promises._shown_under``."""
         self.channels = 0
+        self.symmetric: set[Hashable] = set()
+        """Under a large symmetry group: the values of the reads on whose whole orbit the answer is the same."""
+        self.views = 0
+        """How many views were evaluated for that."""
+        self.is_sampled = False
+        """Whether the budget is used up, so that only some permutations are tried."""
         self.forget()
 
     def forget(self) -> None:
@@ -168,6 +178,7 @@ class Promises:
         self._questions: dict[Property, _Question] = {}
         self._shown: dict[Hashable, _Shown] = {}
         """What is seen of parts is the same for all properties that read the same."""
+        self._views_left = MAX_VIEWS_IN_ALL
         self.ask_elsewhere: Callable[[Property, Cases], None] | None = None
         """Where several processes search together: has them share out some questions, and all ``learn`` the answers."""
         self.boundary = boundary = boundary_atom(tables.system)
@@ -234,6 +245,7 @@ class Promises:
             # What it reads of one node it reads of others under other names.
             question.reads |= dict.fromkeys([read] if symmetry is None else symmetry.alike(read))
         if new:
+            question.symmetric = set()
             self._cover(question)
         return bool(new)
 
@@ -256,8 +268,15 @@ class Promises:
 
         It must say the same of all. As ever, it is asked only once about all that look alike to it.
         """
+        if (
+            symmetry.is_large
+            and not question.is_sampled
+            and not self._check_orbits(question, about, symmetry)
+        ):
+            return
         turns = [(SAME, False, np.arange(len(about)))]
-        for names, asked in symmetry.turns(len(about)):
+        is_proven = symmetry.is_large and not question.is_sampled
+        for names, asked in () if is_proven else symmetry.turns(len(about)):
             # An action's messages are once in the order in which they were sent, and once in that of the new names.
             turns += [(names, in_order, asked) for in_order in (False, True)[: len(cases)]]
         seen = [
@@ -285,6 +304,52 @@ class Promises:
         if len(wrong := np.flatnonzero(said != said[place])):
             who = enumerated(list(turns[turn[wrong[0]]][0]))
             raise NotSymmetricError(f"'{question.prop.name}' tells {who} apart")
+
+    def _check_orbits(self, question: _Question, about: Sequence[About], symmetry: Symmetry) -> bool:
+        """Evaluate a property on the whole orbits of some states or steps, as far as its budget allows.
+
+        Returns False if it has read something new, so that it must be asked again. Raises ``NotSymmetricError`` if its
+        answer depends on names.
+        """
+        reads, name = list(question.reads), question.prop.name
+        reads_messages = any(read.part == "messages" for read in reads)
+
+        def rename(one: About, names: Mapping[str, str]) -> list[About]:
+            worlds, action = [symmetry.parts_renamed(world, names) for world in one[0]], one[1]
+            if reads_messages:  # they are renamed on demand, through every step of the way here
+                worlds = [world._replace(mailboxes=cache(world.mailboxes)) for world in worlds]
+            if action is None:
+                return [(worlds, None, True)]
+            forms = (symmetry.action_renamed(action, names, in_order=in_order) for in_order in (False, True))
+            return [(worlds, form, True) for form in forms]
+
+        def key_of(one: About) -> Hashable:
+            return view_of(reads, *one[:2])
+
+        for one in about:
+            if key_of(one) in question.symmetric:
+                continue
+            # The first evaluation finds most reads, so that few orbits are enumerated in vain.
+            if self._asked(question, [one]) is None:
+                return False
+            budget = min(MAX_VIEWS - question.views, self._views_left)
+            with self._tables.time_limit:
+                orbit = find_orbit(one, symmetry.generators, rename, key_of, budget)
+            if orbit is None:
+                question.is_sampled = True
+                symmetry.assume_for_properties()
+                break
+            answers = self._asked(question, list(orbit.members.values()))
+            if answers is None:
+                return False
+            said = dict(zip(orbit.members, answers.tolist(), strict=True))
+            for before, names, after in orbit.edges:
+                if said[before] != said[after]:
+                    raise NotSymmetricError(f"'{name}' tells {enumerated(list(names))} apart")
+            question.symmetric.update(said)
+            question.views += len(said)
+            self._views_left -= len(said)
+        return True
 
     def _asked(self, question: _Question, about: Sequence[About]) -> Numbers | None:
         """Return what a property says of some states or steps; None if it reads what it never read before."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 import itertools
 import math
 import random
-from collections import Counter, deque
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -32,19 +32,25 @@ from everyway.language.world import World
 
 from . import kernel
 from .kernel import Numbers, Rows
+from .orbits import Orbit, find_orbit, generators_of
 from .states import NONE, Growing, distinct
 
 if TYPE_CHECKING:
     from .protocol import ProtocolTables
 
+Question = tuple[Any, ...]
+"""The arguments of a handler, an action or an observer."""
+
 ALL_NAMES = 120
-"""Up to 120 permutations (5!) nodes and observers are asked each question under all of them, so symmetry is proven."""
+"""Up to 120 permutations (5!), handlers and observers are always evaluated under all of them."""
+MAX_RENAMED_QUESTIONS = 3_000
+"""With more permutations: the budget of renamed questions for whole orbits; handlers and observers each have one."""
 ALL_ORDERS = 24
-"""Up to 24 permutations (4!) properties are, too; it costs more, for all that was read under any of them counts."""
+"""Up to 24 permutations (4!), properties are always evaluated under all of them; with more see ``MAX_VIEWS``."""
 SOME_ORDERS = 3
-"""With more permutations a property is tried on three each time, going through swaps and random ones in turn."""
+"""Permutations per evaluation of a property whose budget is used up; swaps and random ones in turn."""
 OTHER_NAMES = 2
-"""Permutations under which a question is asked where there are too many for all."""
+"""Permutations per question to a handler or an observer once the budget is used up."""
 OWN_SHIFT, OWN_MASK, OTHERS_MASK = 40, (1 << 22) - 1, (1 << 31) - 1
 """A signature is a sum: in its upper bits a node's own state, by which nodes are sorted first, below what others
 show."""
@@ -92,17 +98,20 @@ class Symmetry:
         self._hidden = [Writer(others | {names[i]: "self"}) for i in self._columns]
         """For each node what writes values with the names of the others hidden."""
         self._exact: dict[tuple[int, ...], tuple[int, ...]] = {}
-        orders = math.prod(math.factorial(len(group)) for group in self.groups)
-        self._are_questions_sampled, self._are_properties_sampled = orders > ALL_NAMES, orders > ALL_ORDERS
-        who = "neither the model nor a promise tells" if self._are_questions_sampled else "no promise tells"
-        sample = (
-            f"that {who} them apart was tried on some of the {orders:,} orders of their names, not on all"
-        )
-        self.sample = sample if self._are_properties_sampled else ""
-        """What was not tried on all orders of names, as they are too many, as text; empty if everything was."""
+        self._order = math.prod(math.factorial(len(group)) for group in self.groups)
+        self.is_large = self._order > ALL_ORDERS
+        """Whether there are too many permutations to evaluate properties under each."""
+        self.generators = generators_of([[names[i] for i in group] for group in self.groups])
+        self._has_question_budget = self._order > ALL_NAMES
+        self._questions_left = [MAX_RENAMED_QUESTIONS] * 2
+        """The budgets of handlers and of observers."""
+        self._closed: set[tuple[Hashable, Question]] = set()
+        """The questions that the budgets were spent on. Unlike ``_asked`` it is never cleared: which variables are
+        looked at depends on the budget, and must be the same when a journal is replayed."""
+        self._sampled: set[str] = set()
         self._orders = list(self._tried_orders())
         self._turn = 0
-        self._aliases = Aliases()
+        self._aliases = self._new_aliases()
         self._asked: set[tuple[Hashable, ...]] = set()
         """The questions to nodes and observers that were asked under other names."""
         self._pairs = {
@@ -111,7 +120,26 @@ class Symmetry:
         }
         self._neighbours_swapped = [self._swap(column) for column in self._swaps_of_neighbours()]
 
+    @property
+    def sample(self) -> str:
+        """What was tested on a sample of the permutations only, as text; empty if symmetry was proven."""
+        if not self._sampled:
+            return ""
+        what = enumerated(sorted(self._sampled))
+        return (
+            f"symmetry was assumed: it was tested for {what} on a sample of the {self._order:,} permutations"
+        )
+
+    def assume_for_properties(self) -> None:
+        """Note that properties were possibly not evaluated on whole orbits, if the group is large."""
+        if self.is_large:
+            self._sampled.add("the promises")
+
     # Names.
+
+    def _new_aliases(self) -> Aliases:
+        # In a protocol, equal values that differ have been refused already.
+        return Aliases(is_exact=isinstance(self._tables.system, Shared))
 
     def _swap(self, column: int) -> dict[str, str]:
         """Return the names after two neighbours have swapped theirs."""
@@ -125,7 +153,7 @@ class Symmetry:
     def _tried_orders(self) -> Iterator[dict[str, str]]:
         """Yield the orders of names that are tried: all, or all swaps and as many at random."""
         names = self._tables.names
-        if not self._are_properties_sampled:
+        if not self.is_large:
             for orders in itertools.product(*(itertools.permutations(group) for group in self.groups)):
                 pairs = zip(self._columns, itertools.chain(*orders), strict=True)
                 found = {names[i]: names[j] for i, j in pairs if i != j}
@@ -146,7 +174,7 @@ class Symmetry:
         These are all, or for each question a few, whose turn it is.
         """
         orders, questions = len(self._orders), np.arange(count)
-        if not self._are_properties_sampled:
+        if not self.is_large:
             yield from ((names, questions) for names in self._orders)
             return
         for number, names in enumerate(self._orders):
@@ -272,35 +300,25 @@ class Symmetry:
     ) -> bool:
         """See that a question has the same answer under all names, each time renamed like the question.
 
-        Any order of names comes of swapping neighbours. So the question is asked under every name that swaps make of
-        it, and of those again, until there are no more. Where they may be too many, it is asked under some.
+        The question is asked under all names. Where the group is large and the budget for that is used up, it is
+        asked under some, and symmetry is assumed.
 
         Returns whether it was asked, and not with the same question under other names before.
         """
         if len(self._aliases) > REMEMBERED:
-            self._aliases, self._asked = Aliases(), set()
+            self._aliases, self._asked = self._new_aliases(), set()
         aliases = self._aliases
         first = tuple([aliases.of(value, SAME, owner) for value in question])
-        if (kind, *map(id, first)) in self._asked:
+        if (kind, *map(id, first)) in self._asked or (self._closed and (kind, first) in self._closed):
             return False
-        questions, swaps = {tuple(map(id, first)): first}, []
-        orders = dict.fromkeys(questions, SAME)
-        """For each question the names that made it of the first one."""
-        waiting = deque(questions.items())
-        while waiting:
-            key, one = waiting.popleft()
-            for names in self._orders_for(one) if self._are_questions_sampled else self._neighbours_swapped:
-                other = tuple([aliases.of(value, names, owner) for value in one])
-                there = tuple(map(id, other))
-                swaps.append((key, names, there))
-                if there not in questions:
-                    questions[there], orders[there] = other, self._then(orders[key], names)
-                    waiting.append((there, other))
-            if self._are_questions_sampled:
-                break
+        (questions, swaps), is_whole = self._orbit_of(first, owner)
         answers = dict(zip(questions, ask(list(questions.values())), strict=True))
         for key, answer in answers.items():
             if isinstance(answer, Unread):
+                orders: dict[Hashable, Mapping[str, str]] = {_identities(first): SAME}
+                for before, names, there in swaps:
+                    if there not in orders:
+                        orders[there] = self._then(orders[before], names)
                 back = {new: old for old, new in orders[key].items()}
                 raise _MoreToReadError(self._cell_under(answer.place, back))
         summaries = {key: summary(answer, SAME) for key, answer in answers.items()}
@@ -308,9 +326,34 @@ class Symmetry:
             if summaries[there] != summary(answers[key], names):
                 raise NotSymmetricError(complaint(enumerated(list(names))))
         # If all names were tried, none of them needs to be tried again.
-        tried = itertools.islice(answers, 1 if self._are_questions_sampled else None)
-        self._asked.update((kind, *key) for key in tried)
+        tried = list(questions.values()) if is_whole else [first]
+        self._asked.update((kind, *map(id, one)) for one in tried)
+        if is_whole and self._has_question_budget:
+            self._closed.update((kind, one) for one in tried)
         return True
+
+    def _orbit_of(self, first: Question, owner: str) -> tuple[Orbit[Question], bool]:
+        """Return a question under other names, and whether these are all names."""
+
+        def rename(question: Question, names: Mapping[str, str]) -> list[Question]:
+            return [tuple([self._aliases.of(value, names, owner) for value in question])]
+
+        if not self._has_question_budget:
+            whole = find_orbit(first, self._neighbours_swapped, rename, _identities, math.inf)
+        elif budget := self._questions_left[bool(owner)]:
+            whole = find_orbit(first, self.generators, rename, _identities, budget)
+            self._questions_left[bool(owner)] -= budget if whole is None else len(whole.members) - 1
+        else:
+            whole = None
+        if whole is not None:
+            return whole, True
+        self._sampled.add("the model")
+        some = Orbit({_identities(first): first}, [])
+        for names in self._orders_for(first):
+            [other] = rename(first, names)
+            some.members.setdefault(_identities(other), other)
+            some.edges.append((_identities(first), names, _identities(other)))
+        return some, False
 
     def _then(self, before: Mapping[str, str], names: Mapping[str, str]) -> dict[str, str]:
         """Return the names after nodes have swapped theirs twice."""
@@ -670,6 +713,11 @@ class Symmetry:
             if len(set(finer.values())) == len(set(colours.values())):
                 return finer
             colours = finer
+
+
+def _identities(question: Question) -> Hashable:
+    """Return the key of a question whose arguments come from ``Aliases``."""
+    return tuple(map(id, question))
 
 
 def symmetry_of(tables: ProtocolTables) -> Symmetry | None:
