@@ -43,7 +43,8 @@ _RECORDS = frozenset(
 )
 """Library classes, by module and name, whose attributes hold data of their user and no caches."""
 _INTERNAL_ATTRIBUTES = frozenset({"__weakref__", "__dict__", "_attrs_cached_hash", "_watch"})
-_CODE = (FunctionType, type, ModuleType, staticmethod, classmethod, property, type(functools.cache(id)))
+CachedFunction = type(functools.cache(id))
+_CODE = (FunctionType, type, ModuleType, staticmethod, classmethod, property, CachedFunction)
 
 
 def is_code(value: Any) -> bool:

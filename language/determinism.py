@@ -17,6 +17,7 @@ import datetime
 import linecache
 import random
 import sys
+import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum
@@ -42,6 +43,10 @@ HOOKS = "__everyway_determinism__"
 """The global variable through which instrumented functions call this module."""
 
 
+BeforeCall = Callable[[Any, tuple[Any, ...], dict[str, Any]], None]
+"""Receives a function that instrumented code is about to call, and its arguments."""
+
+
 class SetOrder(Enum):
     """The iteration orders of sets in instrumented code; independent of hashes, so every process finds the same errors.
 
@@ -60,12 +65,12 @@ class _Current:
     order = SetOrder.FORWARDS
     was_used = False
     is_repeating = False
-    before_call: Callable[[Any], None] | None = None
+    before_call: BeforeCall | None = None
 
 
 @contextmanager
-def using_order(order: SetOrder, before_call: Callable[[Any], None] | None = None) -> Iterator[None]:
-    """Make instrumented functions iterate over sets in this order, and pass each callee to ``before_call``."""
+def using_order(order: SetOrder, before_call: BeforeCall | None = None) -> Iterator[None]:
+    """Make instrumented functions iterate over sets in this order, and pass each call to ``before_call``."""
     before = _Current.order, _Current.is_repeating, _Current.before_call
     _Current.order, _Current.is_repeating, _Current.before_call = order, True, before_call
     try:
@@ -160,10 +165,10 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
     callee = function
     while type(callee) is partial:
         callee = callee.func
-    if _is_nondeterministic(callee):
+    if _is_nondeterministic(callee) or (not named and _has_nondeterministic_default(function, arguments)):
         _refuse(callee)
     if _Current.before_call is not None:
-        _Current.before_call(callee)
+        _Current.before_call(function, arguments, named)
     if HOOKS in getattr(function, "__globals__", ()) or _may_store_arguments(function):
         return function(*arguments, **named)
     function = _REPLACEMENTS.get(function, function) if function in (id, hash) else function
@@ -210,6 +215,13 @@ def _is_nondeterministic(function: Any) -> bool:
     if isinstance(owner, type) and issubclass(owner, datetime.date):
         return name in ("now", "utcnow", "today")
     return name.removesuffix("_ns") in _NONDETERMINISTIC.get(getattr(function, "__module__", None) or "", ())
+
+
+def _has_nondeterministic_default(function: Any, arguments: tuple[Any, ...]) -> bool:
+    """Return whether a call leaves out the argument that would make it deterministic: a seed, or a time."""
+    if function is random.Random or function is time.asctime:
+        return not arguments
+    return function is time.strftime and len(arguments) < 2
 
 
 def _refuse(function: Any) -> NoReturn:

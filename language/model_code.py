@@ -24,7 +24,7 @@ from typing import Any
 import attrs
 from attrs import define, field
 
-from .contents import ATOMS, MAX_PARTS, attributes_of, is_code, parts_of, snapshot
+from .contents import ATOMS, MAX_PARTS, CachedFunction, attributes_of, is_code, parts_of, snapshot
 from .determinism import SetOrder, instrumented_code, using_order
 from .dropped_steps import check_methods
 from .errors import ModelError
@@ -38,6 +38,9 @@ _EMPTY = object()
 """The value of an unbound variable."""
 _HOLDERS = ("everyway.language.", "everyway.invariants.", "everyway.models.")
 """Packages whose objects may hold functions of the model, as a property holds its predicate."""
+_KEEP_IN_STATE = (
+    "Whatever a handler, predicate or observer remembers must be part of the state: keep it in a field."
+)
 TRUSTED = ("everyway",)
 """Packages checked by their own tests instead of in every run."""
 
@@ -75,7 +78,10 @@ class ModelCode:
         self._values: list[Any] = []
         """The values of the variables that were just added, which are visited next."""
         self._has_cached_properties = False
+        self._bypassed: set[FunctionType] = set()
         roots = list(roots)
+        self._runs_production_code = any(isinstance(root, Node) and root._runs() for root in roots)
+        """Cached functions of production code may open resources, so they are not run a second time."""
         # A model may be installed, or named like a standard module; a partial or a built-in method is neither.
         owners = [root for root in roots if type(root) is MethodType or is_code(root)]
         self._packages = {(getattr(root, "__module__", None) or "").partition(".")[0] for root in owners}
@@ -104,8 +110,7 @@ class ModelCode:
                 raise ModelError(
                     f"{variable.where} changed{change} during the check; "
                     f"{enumerated(users)} {'use' if len(users) > 1 else 'uses'} it.\n"
-                    f"Whatever a handler, predicate or observer remembers must be part of the state: keep it in a "
-                    f"field. To cache slow computations, use functools.cache.",
+                    f"{_KEEP_IN_STATE} To cache slow computations, use functools.cache.",
                     code="impure",
                 )
 
@@ -128,18 +133,17 @@ class ModelCode:
                     plain[function] = function.__code__
                     function.__code__ = code
 
-        def add_callee(callee: Any) -> None:
-            code = callee.__func__ if type(callee) is MethodType else callee
-            code = code if issubclass(type(code), (FunctionType, type)) else type(code)
-            # Nested functions are made anew in every call, from code that is instrumented already.
-            is_new = id(code) not in self._seen and "<locals>" not in code.__qualname__
-            if is_new and self._is_model_module(code.__module__):
-                self._visit(code)
+        def before_call(callee: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> None:
+            if self._add_callee(callee):
                 instrument()
+            if type(callee) is MethodType:
+                callee, arguments = callee.__func__, (callee.__self__, *arguments)
+            if type(callee) is CachedFunction:
+                self._bypass_cache(callee, arguments, named)
 
         try:
             instrument()
-            with using_order(order, add_callee):
+            with using_order(order, before_call):
                 yield
         finally:
             for function, code in plain.items():
@@ -149,6 +153,38 @@ class ModelCode:
     def is_model_type(self, kind: type) -> bool:
         """Return whether what objects of a class hold belongs to the model."""
         return kind in (SimpleNamespace, threading.local) or self._is_model_module(kind.__module__)
+
+    def _add_callee(self, callee: Any) -> bool:
+        """Add a function or class of the model that is being called; return whether it is new."""
+        code = callee.__func__ if type(callee) is MethodType else callee
+        code = code if issubclass(type(code), (FunctionType, type)) else type(code)
+        # Nested functions are made anew in every call, from code that is instrumented already.
+        if (
+            id(code) in self._seen
+            or "<locals>" in code.__qualname__
+            or not self._is_model_module(code.__module__)
+        ):
+            return False
+        self._visit(code)
+        return True
+
+    def _bypass_cache(self, cached: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> None:
+        """Run the function behind a ``functools.cache`` once, as a cache hit would hide its instrumented code.
+
+        Raises ``ModelError`` if the function is impure, or if the container that it returned has grown or shrunk.
+        """
+        function = cached.__wrapped__
+        if self._runs_production_code or function not in self.functions or function in self._bypassed:
+            return
+        self._bypassed.add(function)
+        fresh, kept = function(*arguments, **named), cached(*arguments, **named)
+        where = f"the cached result of {function.__name__}"
+        if type(kept) in (dict, list, set) and len(kept) != len(fresh):
+            raise ModelError(
+                f"{where} changed from {_describe(fresh)} to {_describe(kept)} during the check.\n{_KEEP_IN_STATE}",
+                code="impure",
+            )
+        self._add_object(kept, function.__name__, where)
 
     def _record_variables(self) -> None:
         """Take the first snapshot of each variable that has none."""

@@ -6,6 +6,7 @@ import dataclasses
 import functools
 import logging
 import queue
+import random
 import sys
 import time
 import uuid
@@ -132,6 +133,7 @@ def first(held):
         (defaultdict(clock), lambda kept: kept.copy()["a"]),
         (functools.partial(clock), first),
         (functools.singledispatch(clock), first),
+        (functools.cache(clock), lambda kept: kept()),
         (managed, enter),
         (Described(), lambda kept: kept.value),
         (WithMeta, lambda kept: 0 in kept),
@@ -148,6 +150,8 @@ def test_a_clock_is_found_behind_an_object(kept, use):
     ("ask", "words"),
     [
         (functools.partial(time.monotonic), "time.monotonic"),
+        (random.Random, "random.Random"),
+        (time.asctime, "time.asctime"),
         (np.random.rand, "rand"),
         *[(getattr(uuid, name), name) for name in ("uuid6", "uuid7", "uuid8") if hasattr(uuid, name)],
     ],
@@ -214,6 +218,7 @@ strategy = enter
         (Undeclared(), Undeclared.take),
         (Lazy(), lambda kept, name: kept.owners.setdefault("owner", name)),
         (Counting(first), lambda kept, name: kept(name)),
+        (functools.cache(lambda: {}), lambda kept, name: kept().setdefault("owner", name)),  # noqa: PIE807
         (None, rebind),
     ],
 )
@@ -245,6 +250,8 @@ def chain(length):
     [
         (Settings(), lambda kept: kept.positions and repr(kept) and kept == Settings()),
         (namedtuple("Point", "x y")(1, 2), lambda kept: kept._replace(x=2)),
+        (functools.cache(lambda: [Holder()]), lambda kept: kept()),
+        (random.Random, lambda kept: kept(1).random()),
         (Key(), lambda kept: kept in {Key()}),
         (logging.getLogger("model"), lambda kept: [kept.debug("asked")]),
         (Path("a") / "b", str),
