@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from http.client import HTTPConnection
@@ -34,6 +35,14 @@ def status(port: int, path: str, host: str = "") -> int:
     connection = HTTPConnection(HOST, port, timeout=10)
     connection.request("GET", path, headers={"Host": host or f"{HOST}:{port}"})
     return connection.getresponse().status
+
+
+def wait_for(browser: Browser, condition: str) -> None:
+    for _ in range(1200):
+        if browser(condition):
+            return
+        time.sleep(0.05)
+    pytest.fail(f"never true: {condition}")
 
 
 def test_only_who_knows_the_token_and_asks_for_this_machine_is_answered(served: tuple[Walker, int]) -> None:
@@ -93,10 +102,12 @@ def test_one_walks_beyond_what_the_page_holds_and_takes_the_walk_home_as_a_test(
         assert browser.text("#detail h2") == "The start"
         for number in range(1, 8):
             browser.press("1")
-            browser(f"new Promise((done) => setTimeout(done, 100 * {number} && 150))")
-            assert browser.text("#dock .count button") == f"Step {number} of {number}"
+            wait_for(
+                browser,
+                f"document.querySelector('#dock .count button').textContent == 'Step {number} of {number}'",
+            )
         browser("document.querySelector('#foot details:last-of-type summary').click()")
-        browser("new Promise((done) => setTimeout(done, 200))")
+        wait_for(browser, "document.getElementById('test').textContent.includes('def test_')")
         source = browser("document.getElementById('test').textContent")
         assert browser.errors == []
     assert source.count(" receives ") >= 3

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shlex
+
 import pytest
 from typer.testing import CliRunner
 
@@ -11,7 +13,7 @@ from everyway.models.catalogue import PLACES
 
 def completed(line: str) -> list[str]:
     """Return what bash is offered for the last word of a line."""
-    words = line.split(" ")
+    words = shlex.split(f"{line}_")
     environment = {
         "_EVERYWAY_COMPLETE": "complete_bash",
         "COMP_WORDS": line,
@@ -67,5 +69,6 @@ def test_a_model_that_prints_is_not_offered_as_a_word(counting):
 
 
 def test_a_plain_system_has_promises_but_no_variants(jugs):
+    jugs = shlex.quote(str(jugs))  # the clone's path may contain spaces
     assert completed(f"everyway check {jugs} -p ") == ["no-overflow", "four-litres"]
     assert completed(f"everyway check {jugs} --variant ") == []
