@@ -6,11 +6,15 @@ is then in a global, a closure, a default argument or a class attribute, where `
 
 from __future__ import annotations
 
+import argparse
+import dataclasses
 import datetime
 import functools
 import hashlib
 import os
 import re
+import string
+import uuid
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Set
 from contextlib import suppress
@@ -26,6 +30,7 @@ import numpy as np
 MAX_DEPTH = 60
 """Values nested more deeply count by their type alone; this keeps below Python's recursion limit."""
 _PRINTABLE = (type(None), bytes, bytearray, Number, range, datetime.date, datetime.time, datetime.timedelta)
+_RECORDS = (SimpleNamespace, argparse.Namespace, string.Template)
 
 
 class Fingerprints:
@@ -74,6 +79,8 @@ class Constants(Fingerprints):
         super().__init__()
         self.modules: set[str] = set()
         """The names of the modules whose functions, classes or instances were reached."""
+        self.has_user_code = False
+        """Whether any function or class of the user's was reached."""
         self.imports_by_name = False
         """Whether the code imports modules whose names it computes."""
         self._is_users, self._folder = is_users, folder
@@ -122,11 +129,19 @@ class Constants(Fingerprints):
             return [value.func]
         if isinstance(value, re.Pattern):
             return [value.pattern, value.flags]
+        if isinstance(value, PurePath):  # by its name, so that the project can be moved
+            return [] if value in (PurePath(self._folder), *PurePath(self._folder).parents) else [value.name]
+        if isinstance(value, uuid.UUID):
+            return [value.int]
         if isinstance(value, np.ndarray):
             return [value.tolist()]
         if kind.__module__.startswith("everyway.code.") and "__reduce__" in vars(kind):
             return list(value.__reduce__()[1])  # what another process needs to rebuild it
-        if isinstance(value, SimpleNamespace) or (self._owns(kind) and not attrs.has(kind)):
+        if (
+            isinstance(value, _RECORDS)
+            or dataclasses.is_dataclass(kind)
+            or (self._owns(kind) and not attrs.has(kind))
+        ):
             return [*super()._parts(value), dict(_attributes(value))]
         if kind.__module__ == "functools" and hasattr(value, "__wrapped__"):
             return [value.__wrapped__]
@@ -138,6 +153,7 @@ class Constants(Fingerprints):
     def _of_class(self, kind: type) -> Iterator[tuple[str, Any]]:
         for base in kind.__mro__:
             self.modules.add(str(base.__module__))
+            self.has_user_code |= self._owns(base)
             for name, value in list(vars(base).items()) if self._owns(base) else ():
                 if isinstance(value, FunctionType):
                     self(value)
@@ -157,6 +173,9 @@ class Constants(Fingerprints):
                 ):
                     self(value)
             return
+        self.has_user_code = True
+        if not os.path.isfile(code.co_filename) and not code.co_filename.startswith("<attrs"):
+            yield f"the code of {title}", _bytecode(code)  # as in a notebook: there is no file to digest
         yield from ((f"{name} in {title}", value) for name, value in closure.items())
         if function.__defaults__ or function.__kwdefaults__:
             yield f"the defaults of {title}", (function.__defaults__, function.__kwdefaults__)
@@ -178,6 +197,11 @@ class Constants(Fingerprints):
 def _names(code: CodeType) -> set[str]:
     """Return the globals and attributes that some code mentions, also in nested functions."""
     return set(code.co_names).union(*(_names(one) for one in code.co_consts if isinstance(one, CodeType)))
+
+
+def _bytecode(code: CodeType) -> tuple[Any, ...]:
+    constants = [_bytecode(one) if isinstance(one, CodeType) else one for one in code.co_consts]
+    return code.co_code, code.co_names, constants
 
 
 def _attributes(value: Any) -> Iterator[tuple[str, Any]]:

@@ -28,6 +28,8 @@ _MODEL_CALLERS = ("everyway.language.", "everyway.invariants.", "everyway.code."
 """The modules of everyway that call a model's code. Progress callbacks are called from elsewhere."""
 
 _recordings: list[Inputs] = []
+_created: set[str] = set()
+"""Files that the model wrote from scratch during the recordings; reading them back is not an input."""
 
 
 @contextmanager
@@ -47,6 +49,7 @@ def recording_inputs(*, enabled: bool = True) -> Iterator[Inputs]:
         _recordings[:] = [other for other in _recordings if other is not inputs]
         if not _recordings:
             _Environment.__getitem__ = _getenv
+            _created.clear()
 
 
 def merge_inputs(inputs: Inputs, more: Mapping[str, str]) -> None:
@@ -113,7 +116,10 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
             _record(file)
     elif isinstance(target, (str, bytes, os.PathLike)):
         path = os.fsdecode(target)
-        if event == "open" and arguments[2] & (os.O_WRONLY | os.O_TRUNC | os.O_APPEND):
+        flags = arguments[2] if event == "open" else 0
+        if flags & (os.O_TRUNC | os.O_EXCL) and _is_model_reading(caller):
+            _created.add(path)
+        if flags & (os.O_WRONLY | os.O_TRUNC | os.O_APPEND) or path in _created:
             return
         if path.endswith((".py", ".pyc")) or path.startswith(("/dev/", "/proc/", "/sys/", ":memory:")):
             return

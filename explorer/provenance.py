@@ -43,7 +43,7 @@ class OutdatedError(Exception):
 
 @define
 class Provenance:
-    """What a search depends on; all but ``revision`` and ``folder`` are digests."""
+    """What a search depends on; the mappings hold digests."""
 
     sources: dict[str, str]
     """The user's source files, by module path."""
@@ -56,6 +56,8 @@ class Provenance:
     """everyway itself, with Python and the libraries that the engine uses."""
     revision: int = 1
     """See ``corrections.py``."""
+    has_user_code: bool = False
+    """False for a model of the library with its own promises."""
 
     @classmethod
     def of(cls, system: System | Shared, properties: Sequence[Property]) -> Provenance:
@@ -66,7 +68,7 @@ class Provenance:
             "the parameters": model,
             "the promises": [*properties, *asked_of(properties)],
         }
-        with recording_inputs(enabled=bool(files)) as inputs:
+        with recording_inputs(enabled=not type(model).__module__.startswith("everyway.")) as inputs:
             if isinstance(system, System):
                 call_declaration(model, "nodes")  # again, to see which files it reads
                 roots |= {"the nodes": system._starts, "the observers": system._memory}
@@ -81,6 +83,7 @@ class Provenance:
         found = cls(
             digests, package_digests(walker.modules - tops, files), {}, constants, folder, _build(), REVISION
         )
+        found.has_user_code = walker.has_user_code or bool(files)
         found.add_inputs(inputs)
         if walker.imports_by_name and folder:  # it may have done so already, unrecorded
             found.add_inputs(_loaded_modules(folder))
@@ -117,7 +120,7 @@ class Provenance:
             if now.sources.get(name) != written and (name in now.sources or _is_users(name))
         ]
         changed += [f"package {name}" for name in _differing(self.packages, now.packages)]
-        if now.sources:  # a check of a library model reads no file that only the folder names
+        if now.has_user_code:  # a check of a library model reads no file that only the folder names
             moved = self.moved_inputs(now)
             changed += [name for name, written in moved.items() if digest_input(name) != written]
         constants = _differing(self.constants, now.constants)

@@ -169,13 +169,13 @@ class Journal:
         ):
             raise OutdatedError("another version of everyway wrote it, for other promises or parameters")
         self._drop_corrected(then.revision, levels)
-        if is_upgraded or now.sources:
+        if is_upgraded or now.has_user_code:
             self._compare_results(is_upgraded=is_upgraded)
         if "provenance" not in written and now.inputs:
             raise OutdatedError(
                 f"an earlier version of everyway wrote it, without a digest of {min(now.inputs)}"
             )
-        if now.sources:
+        if now.has_user_code:
             now.add_inputs(then.moved_inputs(now))
 
     def _is_on_axes(self, levels: Sequence[int]) -> bool:
@@ -204,7 +204,7 @@ class Journal:
     def _compare_results(self, *, is_upgraded: bool) -> None:
         """Run some stored checks again, and raise an error if they end differently."""
         bench = Bench(self.check, tests_purity=False)
-        with recording_inputs(enabled=bool(self._provenance.sources)) as inputs:
+        with recording_inputs(enabled=self._provenance.has_user_code) as inputs:
             for key in self._smallest(RERUN_STATES_AFTER_UPGRADE if is_upgraded else RERUN_STATES):
                 (levels, width, skipped), stored = _parse(key), self._results[key]
                 # A beam may draw other states in another version, so only a complete check must match exactly.

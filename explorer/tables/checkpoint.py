@@ -221,8 +221,7 @@ class Checkpoints:
     def note_sources(self, system: System | Shared, properties: Sequence[Property]) -> None:
         """Note what the model depends on now, and record what it reads from here on, until ``close``."""
         self._provenance = Provenance.of(system, properties)
-        is_users = bool(self._provenance.sources)
-        self._inputs = self._recording.enter_context(recording_inputs(enabled=is_users))
+        self._inputs = self._recording.enter_context(recording_inputs(enabled=self._provenance.has_user_code))
 
     def _provenance_of(self, search: TableSearch) -> Provenance:
         known = self._provenance = self._provenance or Provenance.of(search.system, search.properties)
@@ -382,7 +381,11 @@ class Checkpoints:
         for correction in corrections_since(then.revision, search.system, search.properties):
             if correction.changes_states:
                 raise OutdatedError(f"an earlier version of everyway wrote it, and {correction.reason}")
-        if contents["system"]["alike"] and now.sources and sampled_symmetry(then.revision, search.system):
+        if (
+            contents["system"]["alike"]
+            and now.has_user_code
+            and sampled_symmetry(then.revision, search.system)
+        ):
             raise OutdatedError(
                 "an earlier version of everyway wrote it, and only sampled the model's symmetry"
             )
@@ -397,7 +400,7 @@ class Checkpoints:
                 raise model_changed(
                     self.folder, "its files are the same, but its handlers answer differently"
                 )
-        if now.sources:
+        if now.has_user_code:
             now.add_inputs(then.moved_inputs(now))
 
     def _replay(self, kept: Kept, search: TableSearch) -> bool:
@@ -421,7 +424,7 @@ class Checkpoints:
             # Format 6 does not say what the model read, and is older than the corrected premises and symmetry.
             doubtful = {PropertyKind.EVERY_STEP, *([PropertyKind.NO_DEADLOCK] if search.symmetry else [])}
             is_doubtful = bool(now.inputs) or any(prop.kind in doubtful for prop in search.properties)
-            audit(search, is_exhaustive="answers" not in kept.contents and bool(now.sources) and is_doubtful)
+            audit(search, is_exhaustive="answers" not in kept.contents and now.has_user_code and is_doubtful)
         except (MemoryError, OSError):
             raise
         except Exception as error:  # the questions of another version may make no sense to this one

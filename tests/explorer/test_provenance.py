@@ -4,6 +4,7 @@ import importlib
 import re
 import shutil
 import sys
+import types
 from pathlib import Path
 
 import pytest
@@ -201,6 +202,29 @@ def test_what_the_model_does_not_use_may_change(project, tmp_path):
     search(made.model(), tmp_path / "kept")
     made.write(600)
     search(made.model(), tmp_path / "kept", resumes=True)
+
+
+def test_a_temporary_file_of_the_model_is_not_an_input(project, tmp_path):
+    top = "import tempfile\ndef echo():\n    with tempfile.NamedTemporaryFile('w') as file:\n"
+    top += "        print(1, file=file, flush=True)\n        return len(Path(file.name).read_text())"
+    made = project({"top": top, "nodes": "echo()"})
+    search(made.model(), tmp_path / "kept")
+    search(made.model(), tmp_path / "kept", resumes=True)
+
+
+@pytest.mark.parametrize("run", [search, pytest.param(climb_up, marks=pytest.mark.slow)])
+def test_a_model_without_a_file_counts_by_its_code(tmp_path, monkeypatch, run):
+    def typed(promise):
+        module = types.ModuleType("notebook")
+        monkeypatch.setitem(sys.modules, "notebook", module)
+        source = MODEL.format(top="", handler="True", nodes="0", promise=promise, more="")
+        exec(compile(source.replace("__file__", "''"), "<cell>", "exec"), vars(module))
+        return module.Counting()
+
+    run(typed(99), tmp_path / "kept")
+    run(typed(99), tmp_path / "kept", resumes=True)
+    with pytest.raises(UsageError, match=r"the model has changed .*the code of Counting\.promises"):
+        run(typed(98), tmp_path / "kept", resumes=True)
 
 
 def test_fingerprints_tell_values_apart_but_not_orders_of_sets():

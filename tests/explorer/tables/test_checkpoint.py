@@ -385,6 +385,13 @@ def test_the_checkpoint_of_another_check_is_refused(kept, other):
         commit(kept, resumes=True, **other)
 
 
+def test_the_digest_of_the_answers_does_not_depend_on_how_they_are_stored(tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr("everyway.explorer.tables.model.MOST_ROOM", 16)
+        assert any(part.is_sparse for part in commit(tmp_path / "kept", states=120).model.parts)
+    assert text(commit(tmp_path / "kept", resumes=True)) == uninterrupted()
+
+
 # The folder.
 
 
