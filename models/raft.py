@@ -86,6 +86,12 @@ def leaders(world: World) -> list[Server]:
     return [server for server in world.live(Server) if server.state is State.LEADER]
 
 
+def voters(world: World) -> tuple[Server, ...]:
+    """Return the servers that progress depends on: the live ones if they are a majority, and otherwise all."""
+    live, servers = world.live(Server), world.nodes(Server)
+    return live if 2 * len(live) > len(servers) else servers
+
+
 @always
 def election_safety(world: World) -> Any:
     """At most one server leads in a term."""
@@ -331,19 +337,18 @@ class Raft(Protocol):
         """
         if any(server.term == self.terms for server in world.nodes(Server)):
             return any(one.term == self.terms and self.can_replicate(one, world) for one in leaders(world))
-        live = world.live(Server)
-        newest = max((server.last for server in live), default=None)
+        newest = max(server.last for server in voters(world))
         # A leader does not stand for election, and without refusals it may never learn that its term is over.
         return any(
             one.state is not State.LEADER or self.can_replicate(one, world)
-            for one in live
+            for one in world.live(Server)
             if self.terms in one.candidacies and one.last == newest
         )
 
     def can_replicate(self, leader: Server, world: World) -> bool:
-        """Return whether every live server is still in the leader's term or before it, and can be sent its log."""
+        """Return whether every voter is still in the leader's term or before it, and can be sent its log."""
         can_resend = world.network is Network.SET or leader.beats < self.heartbeats
-        return can_resend and all(server.term <= leader.term for server in world.live(Server))
+        return can_resend and all(server.term <= leader.term for server in voters(world))
 
     def promises(self) -> Iterable[Property]:
         safety = [

@@ -62,3 +62,10 @@ def test_no_reduction_keeps_the_servers_from_recovering(bystanders, turns, terms
 def test_a_leader_without_heartbeats_left_is_no_violation(network):
     model = Raft(servers=2, bystanders=1)
     assert check(model, RECOVERY, faults=Faults(losses=1), network=network).outcome is Outcome.HOLDS
+
+
+@pytest.mark.parametrize(("bystanders", "turns"), [(0, False), (0, True), (1, False)])
+def test_no_reduction_keeps_a_majority_from_recovering_by_a_restart(bystanders, turns):
+    model = Raft(servers=2, terms=3, bystanders=bystanders, turns=turns)
+    assert check(model, RECOVERY, faults=Faults(crashes=1, restarts=1)).outcome is Outcome.HOLDS
+    assert length(model, can_elect, Faults(crashes=1)) == 1
