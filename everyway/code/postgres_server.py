@@ -34,10 +34,20 @@ as they live.
 
 @cache
 def own_server() -> str:
+    """Return the URL of the server that this program and its forks share; the first call starts it."""
+    return start_server()
+
+
+def start_server() -> str:
     """Start a server that only this program and its forks use, and return its URL.
 
     Raises ``UsageError`` if PostgreSQL is not installed, or does not start.
     """
+    if not hasattr(os, "geteuid"):  # nor is there /tmp or sh
+        raise UsageError(
+            "everyway cannot start a PostgreSQL server on Windows. Start one yourself and pass url=, such as "
+            "postgres(..., url='postgresql://postgres:password@localhost/postgres')."
+        )
     programs = _programs()
     # Not where TMPDIR says: a socket's path may have 103 characters, and another user must get there.
     folder = tempfile.mkdtemp(prefix="everyway-", dir="/tmp")
@@ -64,7 +74,8 @@ def own_server() -> str:
         raise UsageError(
             f"PostgreSQL in {programs} does not start{', as the user nobody' if identity else ''}:\n{trouble}"
         )
-    return f"postgresql://postgres@/postgres?host={folder}&port=5432"
+    # The empty hostaddr overrides PGHOSTADDR and service files, which would lead to another server.
+    return f"postgresql://postgres@/postgres?host={folder}&port=5432&hostaddr="
 
 
 def _programs() -> Path:

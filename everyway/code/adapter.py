@@ -1,0 +1,182 @@
+"""Calls a method of a database adapter on a real event loop, and keeps it from opening connections of its own."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import os
+import sys
+from asyncio import events
+from collections.abc import Callable, Coroutine, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cache
+from typing import Any, TypeVar
+
+from everyway.language import ModelError
+
+from .messages import Failure, Request, Result, answer, method_of
+from .snapshot import Snapshot, attributes_of
+
+T = TypeVar("T")
+
+CONNECT_FUNCTIONS = (
+    ("sqlite3", "connect"),
+    ("sqlite3.dbapi2", "connect"),
+    ("psycopg", "connect"),
+    ("psycopg", "Connection.connect"),
+    ("psycopg", "AsyncConnection.connect"),
+    ("psycopg2", "connect"),
+    ("asyncpg", "connect"),
+    ("asyncpg.connection", "connect"),
+)
+"""The functions by which the supported drivers open a connection, each with its module."""
+MAX_CURSOR_DEPTH = 3
+"""Number of attributes to follow from an adapter in search of the cursors that it keeps."""
+
+
+async def call_method(
+    adapter: Any, request: Request, explain: Callable[[Exception], str | None]
+) -> Result | Failure:
+    """Call a method of an adapter and return the answer.
+
+    Args:
+        adapter: the adapter.
+        request: the method and its arguments.
+        explain: returns None for an exception that the caller should get, and else advice, which may be empty.
+
+    Raises ``ModelError`` for an exception that ``explain`` has advice for, such as a syntax error in the SQL.
+    """
+    method = method_of(adapter, request)
+    try:
+        with refusing_connections(request.method):
+            outcome = await resolve(request.on(method, {}))
+    except ModelError:
+        raise
+    except Exception as error:
+        if (advice := explain(error)) is not None:
+            raise ModelError(f"{request.method} raises {type(error).__name__}: {error}.{advice}") from None
+        outcome = error
+    return answer(outcome, request.method)
+
+
+def construct(make: Callable[..., Any], connection: Any) -> Any:
+    """Return the adapter for a connection."""
+    try:
+        with refusing_connections("the constructor"):
+            return make(connection)
+    except ModelError:
+        raise
+    except Exception as error:
+        raise ModelError(
+            f"{getattr(make, '__name__', make)}(connection) raises {type(error).__name__}: {error}."
+        ) from error
+
+
+def require_one_transaction(method: str, first_statements: Sequence[str]) -> None:
+    """Raise ``ModelError`` if a call made several transactions, given the first statement of each."""
+    if len(first_statements) > 1:
+        raise ModelError(
+            f"{method} makes {len(first_statements)} transactions, between which others may come: "
+            f"{'; then '.join(first_statements)}.\nA call is checked as one: put all of it between BEGIN and COMMIT, "
+            f"or into methods of their own."
+        )
+
+
+async def snapshot_adapter(adapter: Any, connections: Sequence[Any]) -> tuple[Any, frozenset[str]]:
+    """Return a snapshot of an adapter's attributes, and the names of the types in it that cannot be compared.
+
+    A cursor counts as the rows that remain to be fetched. This fetches them, so the adapter must not be used again.
+    """
+    known: dict[int, Any] = {id(one): "connection" for one in connections}
+    for number, cursor in enumerate(_cursors(adapter, known, MAX_CURSOR_DEPTH)):
+        rows = []
+        with suppress(Exception):  # closed, or without a result
+            rows = [row if isinstance(row, dict) else tuple(row) for row in await resolve(cursor.fetchall())]
+        known.setdefault(id(cursor), ("cursor", number, repr(rows)))
+    snapshot = Snapshot(known, "unknown")
+    return snapshot.of(adapter), frozenset(getattr(snapshot, "unknown", ()))
+
+
+def _cursors(value: Any, known: dict[int, Any], depth: int) -> Iterator[Any]:
+    if id(value) in known or isinstance(value, type) or inspect.ismodule(value):
+        return
+    modules = {base.__module__.partition(".")[0] for base in type(value).__mro__}
+    if modules & {"sqlite3", "aiosqlite", "psycopg", "psycopg2"} and hasattr(value, "fetchall"):
+        yield value
+    elif depth:
+        for _, attribute in attributes_of(value):
+            yield from _cursors(attribute, known, depth - 1)
+
+
+@contextmanager
+def wrapping(
+    functions: Sequence[tuple[str, str]], wrap: Callable[[Callable[..., Any], str], Callable[..., Any]]
+) -> Iterator[None]:
+    """Replace functions of the modules that are imported by ``wrap(function, module name)``, temporarily."""
+    with ExitStack() as stack:
+        for module, path in functions:
+            owner: Any = sys.modules.get(module)
+            *classes, name = path.split(".")
+            for part in classes:
+                owner = getattr(owner, part, None)
+            original = getattr(owner, "__dict__", {}).get(name)
+            if original is None:
+                continue
+            stack.callback(setattr, owner, name, original)
+            if isinstance(original, classmethod):
+                setattr(owner, name, classmethod(wrap(original.__func__, module)))
+            else:
+                setattr(owner, name, wrap(original, module))
+        yield
+
+
+@contextmanager
+def refusing_connections(who: str) -> Iterator[None]:
+    """Raise ``ModelError`` when a driver is asked for a connection, even if the code catches that error."""
+    errors: list[ModelError] = []
+
+    def wrap(_connect: Callable[..., Any], module: str) -> Callable[..., Any]:
+        def refuse(*_arguments: Any, **_named: Any) -> Any:
+            errors.append(
+                ModelError(
+                    f"{who} opens a connection of its own with {module.partition('.')[0]}, which could reach real "
+                    f"data.\nUse the connection that the adapter's constructor is given."
+                )
+            )
+            raise errors[0]
+
+        return refuse
+
+    try:
+        with wrapping(CONNECT_FUNCTIONS, wrap):
+            yield
+    finally:
+        if errors:
+            raise errors[0] from None
+
+
+async def resolve(value: Any) -> Any:
+    """Return a value, or its result if it is awaitable."""
+    return await value if inspect.isawaitable(value) else value
+
+
+def run_on_event_loop(work: Coroutine[Any, Any, T]) -> T:
+    """Run a coroutine on a real event loop, as drivers need threads and sockets; also where another loop runs."""
+    outer = events._get_running_loop()
+    events._set_running_loop(None)
+    loop = _event_loop(os.getpid())
+    task = loop.create_task(work)
+    try:
+        return loop.run_until_complete(task)
+    finally:
+        try:
+            if task.cancel():  # interrupted by Ctrl-C or a time limit: let it close its connections
+                loop.run_until_complete(asyncio.wait([task]))
+        finally:
+            events._set_running_loop(outer)
+
+
+@cache
+def _event_loop(process: int) -> asyncio.AbstractEventLoop:
+    """Return the event loop of an operating system process: a fork cannot use that of its parent."""
+    return asyncio.new_event_loop()

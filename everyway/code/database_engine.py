@@ -1,0 +1,244 @@
+"""The state of a database node, and how an engine restores it for a call.
+
+Every call runs on a new connection with a new adapter. Usually it is enough to load the saved content first. What
+cannot be loaded (the adapter's attributes, the connection's settings, a changed PostgreSQL catalog) is restored by
+replaying the calls since the last state that could.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import AsyncIterator, Callable, Hashable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from typing import Any, Protocol
+
+from everyway.language import ModelError
+from everyway.language.naming import shown
+
+from .adapter import run_on_event_loop, snapshot_adapter
+from .messages import Failure, Request, Result
+
+STILL = "2000-01-01 00:00:00"
+"""The time, in UTC, that the SQL of adapters, schemas and promises sees."""
+
+Replay = tuple[Request | None, ...]
+"""Calls in their order; None is a crash, after which there is a new connection with a new adapter."""
+
+
+class Content(Protocol):
+    """What a database stores, as a hashable value whose text is that of the rows."""
+
+    @property
+    def is_loadable(self) -> bool:
+        """Whether the engine can load it without replaying the calls that made it."""
+
+
+class Session(Protocol):
+    """A connection to a scratch database, with an adapter."""
+
+    adapter: Any
+    constructor_ran_sql: bool
+
+    @property
+    def connections(self) -> Sequence[Any]:
+        """The connection that the adapter was given, and the driver's objects behind it."""
+
+    async def call(self, request: Request) -> Result | Failure:
+        """Call a method of the adapter."""
+
+    async def reconnect(self) -> None:
+        """Replace the connection and the adapter by new ones, and keep the content."""
+
+    async def content(self) -> Content:
+        """Return what the database stores."""
+
+    async def settings(self) -> Hashable:
+        """Return what the connection remembers between calls."""
+
+
+class Observations:
+    """What the SQL of a node has done so far. It is no part of the state; the node's findings come from it."""
+
+    def __init__(self) -> None:
+        self.reads_clock = False
+        self.generates_ids = False
+        self.changes_adapter = False
+        self.bypasses_row_security = False
+        self.weak_isolation: set[str] = set()
+        """Descriptions of how calls were less isolated than serializable transactions."""
+        self.uncommitted: set[str] = set()
+        """Methods whose writes were rolled back because they did not commit."""
+        self.unknown_types: set[str] = set()
+        """Types in the adapter's attributes that cannot be compared."""
+
+
+class DatabaseState:
+    """A database with its connection and adapter. States are equal if their ``content`` and ``session`` are.
+
+    Args:
+        engine: the engine that made it.
+        content: what the database stores.
+        session: the connection's settings and the adapter's attributes; None if they are those of a new connection.
+        base: the content to load in order to restore this state; None for that of the schema.
+        replay: the calls to make after that.
+    """
+
+    __slots__ = ("_hash", "base", "content", "engine", "replay", "session")
+
+    def __init__(
+        self, engine: Engine, content: Content, session: Hashable, base: Content | None, replay: Replay
+    ) -> None:
+        self.engine, self.content, self.session = engine, content, session
+        self.base, self.replay = base, replay
+        self._hash = hash((content, session))
+
+    def after_crash(self) -> DatabaseState:
+        """Return the state with a new connection and a new adapter."""
+        if self.session is None:
+            return self
+        if self.content.is_loadable:
+            return DatabaseState(self.engine, self.content, None, self.content, ())
+        return DatabaseState(self.engine, self.content, None, self.base, (*self.replay, None))
+
+    def __eq__(self, other: object) -> bool:
+        return self is other or (
+            isinstance(other, DatabaseState)
+            and (self.content, self.session) == (other.content, other.session)
+        )
+
+    def __hash__(self) -> int:
+        return self._hash
+
+    def __reduce__(self) -> Any:
+        if self.session is None:
+            return DatabaseState, (self.engine, self.content, None, self.base, self.replay)
+        return self.engine.state_after, (self.base, self.replay)  # a snapshot cannot be pickled
+
+    def __repr__(self) -> str:
+        return f"<{self}>"
+
+    def __str__(self) -> str:
+        return str(self.content)
+
+
+class Engine(ABC):
+    """Runs an adapter on some kind of database. Engines made from the same arguments are equal.
+
+    Args:
+        adapter: the class, or a function that makes an adapter of a connection.
+        schema: the SQL that creates the tables.
+        connect: what opens a connection.
+        url: the server, if the database has one and the user names it.
+    """
+
+    def __init__(
+        self, adapter: Callable[..., Any], schema: str, connect: Callable[..., Any], url: str = ""
+    ) -> None:
+        self.adapter, self.schema, self.connect, self.url = adapter, schema, connect, url
+        self.observed = Observations()
+        self._new_session: tuple[Hashable, Hashable] | None = None
+        """The settings of a new connection and the attributes of a new adapter; known after the first session."""
+        self._constructor_runs_sql = False
+
+    def __reduce__(self) -> Any:
+        return type(self), (self.adapter, self.schema, self.connect, self.url)
+
+    def __eq__(self, other: object) -> bool:
+        return self is other or (isinstance(other, Engine) and self.__reduce__() == other.__reduce__())
+
+    def __hash__(self) -> int:
+        return hash(self.schema)
+
+    def __repr__(self) -> str:
+        return f"<{getattr(self.adapter, '__name__', 'adapter')} on {type(self).__name__}>"
+
+    @abstractmethod
+    def open(self, content: Content | None) -> AbstractAsyncContextManager[Session]:
+        """Return a session on a database with this content, or else with that of the schema."""
+
+    @abstractmethod
+    def query(self, state: DatabaseState, sql: str, parameters: Sequence[Any]) -> list[tuple[Any, ...]]:
+        """Return the rows that a query finds. Raises ``ModelError`` if it fails or writes."""
+
+    def created(self) -> DatabaseState:
+        """Return the initial state."""
+        return self.state_after(None, ())
+
+    def state_after(self, base: Content | None, replay: Replay) -> DatabaseState:
+        """Return the state after some calls."""
+
+        async def run() -> DatabaseState:
+            async with self._replayed(base, replay) as session:
+                return await self._capture(session, base, replay)
+
+        if base is not None or replay:
+            self._describe_new_session()
+        return run_on_event_loop(run())
+
+    def called(self, state: DatabaseState, request: Request) -> tuple[DatabaseState, Result | Failure]:
+        """Return the state after a call, and the answer."""
+        return self._call(state, request, None)
+
+    def _call(
+        self, state: DatabaseState, request: Request, prepare: Callable[[Any], Any] | None
+    ) -> tuple[DatabaseState, Result | Failure]:
+        """Like ``called``; ``prepare(session)`` is awaited just before the call."""
+
+        async def run() -> tuple[DatabaseState, Result | Failure]:
+            async with self._replayed(state.base, state.replay) as session:
+                if state.replay and await session.content() != state.content:
+                    raise ModelError(
+                        f"stores something else when these calls are made again: "
+                        f"{'; '.join(str(one) for one in state.replay if one)}.\n"
+                        f"An adapter may depend on nothing but its arguments, its attributes and the database.",
+                        code="impure",
+                    )
+                if prepare:
+                    await prepare(session)
+                message = await session.call(request)
+                after = await self._capture(session, state.base, (*state.replay, request))
+                return (state if after == state else after), message
+
+        self._describe_new_session()
+        return run_on_event_loop(run())
+
+    def _describe_new_session(self) -> None:
+        if self._new_session is None:  # this engine was unpickled
+            self.created()
+
+    @asynccontextmanager
+    async def _replayed(self, base: Content | None, replay: Replay) -> AsyncIterator[Session]:
+        async with self.open(base) as session:
+            for request in replay:
+                await (session.reconnect() if request is None else session.call(request))
+            yield session
+
+    async def _capture(self, session: Session, base: Content | None, replay: Replay) -> DatabaseState:
+        content, settings = await session.content(), await session.settings()
+        attributes, unknown = await snapshot_adapter(session.adapter, session.connections)
+        if self._new_session is None:
+            self._new_session, self._constructor_runs_sql = (
+                (settings, attributes),
+                session.constructor_ran_sql,
+            )
+        self.observed.changes_adapter |= attributes != self._new_session[1]
+        key: Hashable = None
+        if unknown and replay:
+            self.observed.unknown_types |= unknown
+            key = base, replay
+        elif (settings, attributes) != self._new_session or self._constructor_runs_sql:
+            # A constructor that runs SQL may do something else on other content, so a new session is not like this one.
+            key = settings, attributes
+        elif content.is_loadable:
+            base, replay = content, ()
+        return DatabaseState(self, content, key, base, replay)
+
+
+def format_tables(tables: Mapping[str, Sequence[Sequence[Any]]]) -> str:
+    """Return the rows of some tables as text."""
+    texts = {
+        name: " | ".join(" ".join(map(shown, row)) for row in rows) for name, rows in tables.items() if rows
+    }
+    if len(texts) > 1:
+        return ", ".join(f"{name}: {text}" for name, text in texts.items())
+    return "".join(texts.values()) or "empty"
