@@ -16,6 +16,7 @@ from typing import Any
 
 from everyway.invariants.fair_runs import asked_of
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.boundary import boundary_of
 from everyway.language.determinism import PURE, SetOrder, rebuilt, set_order_was_used
 from everyway.language.errors import ModelError
 from everyway.language.model_code import ModelCode
@@ -34,6 +35,7 @@ MAX_LISTED = 3
 UNCONFIRMED = Finding(
     "not-asked-again",
     "there was no time to check that the model is pure, so its results may depend on more than the state",
+    is_assumption=True,
 )
 """Reported if time ran out before purity was checked."""
 
@@ -51,10 +53,11 @@ class Purity:
 
     def __init__(self, system: Any, properties: Sequence[Property]) -> None:
         self._system = system
+        self._boundary = boundary_of(system)
         self._properties = asked_of(properties)
         evaluated = [prop.predicate for prop in self._properties] + [prop.when for prop in properties]
         self._code = ModelCode(evaluated)
-        self._system_code = system.code if isinstance(system, System) else ModelCode([type(system)])
+        self._system_code = system.code if isinstance(system, System) else ModelCode([type(system), system])
         watched = (
             [type(observer).observe for observer in system._memory] if isinstance(system, System) else []
         )
@@ -62,6 +65,10 @@ class Purity:
             one in self._system_code.functions for one in watched
         )
         """Whether steps depend on model code besides handlers, whose calls are all repeated anyway."""
+        nodes = system.start if isinstance(system, System) else {}
+        self._verifiers = [
+            make(nodes) for make in dict.fromkeys(type(node)._verifier for node in nodes.values())
+        ]
 
     @property
     def _judges_steps(self) -> bool:
@@ -88,6 +95,9 @@ class Purity:
                     break
         self._code.check_unchanged()
         self._system_code.check_unchanged()
+        while self._verifiers:
+            if verify := self._verifiers.pop():
+                verify()
 
     def findings(self) -> tuple[Finding, ...]:
         """Return a finding if some functions could not be instrumented."""
@@ -99,6 +109,7 @@ class Purity:
             Finding(
                 "source-not-found",
                 f"{enumerated(shown)} could not be checked for dependence on set order, for lack of a source file",
+                is_assumption=True,
             ),
         )
 
@@ -110,18 +121,22 @@ class Purity:
         while waiting and len(found) < min(states, MAX_STATES):
             state, depth = waiting.popleft()
             if state not in found:
-                found[state] = steps = list(self._system.steps(state)) if depth < deepest else []
+                found[state] = steps = self._steps(state) if depth < deepest else []
                 waiting += [(after, depth + 1) for _, after in steps]
         starts = list(found)[:1] if states > MAX_STATES else []
         for state in starts * WALKS:
             dice = random.Random(len(found))
             for _ in range(int(min(deepest, MAX_WALK))):
                 if state not in found:
-                    found[state] = list(self._system.steps(state))
+                    found[state] = self._steps(state)
                 if not found[state]:
                     break
                 state = dice.choice(found[state])[1]
         return list(found.items())
+
+    def _steps(self, state: Any) -> list[Step]:
+        """Return the steps that the search takes from a state: none outside the model's boundary."""
+        return list(self._system.steps(state)) if self._boundary is None or self._boundary(state) else []
 
     def _answers(self, state: Any, steps: Sequence[Step]) -> list[bool]:
         """Evaluate all properties on a state and its steps."""

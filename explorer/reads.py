@@ -12,11 +12,14 @@ from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
 from everyway.language.observer import Observer
+from everyway.language.timers import Clock
 from everyway.language.world import Roster, World
 
-Part = Literal["node", "up", "messages", "cut_off", "left", "start", "observer", "action", "variable"]
+Part = Literal[
+    "node", "up", "messages", "cut_off", "left", "start", "observer", "action", "variable", "clock"
+]
 """A part of a world: a node's state, whether it is up, its mailbox, the partition, the remaining faults, the index of
-the initial state, an observer's state; or the action between two worlds; or a shared variable."""
+the initial state, an observer's state; or the action between two worlds; a shared variable; or the timers."""
 
 
 class Read(NamedTuple):
@@ -46,6 +49,7 @@ class Parts(NamedTuple):
     memory: tuple[Observer, ...]
     start: int
     cells: tuple[Any, ...] = ()
+    clock: Clock | None = None
 
     @classmethod
     def of(cls, world: World) -> Parts:
@@ -60,6 +64,7 @@ class Parts(NamedTuple):
             world.memory,
             world.start,
             world.cells,
+            world.clock,
         )
 
     def world(self) -> World:
@@ -96,6 +101,8 @@ def value_of(read: Read, worlds: Sequence[World]) -> Hashable:
             return world.cut_off
         case "left":
             return world.faults_left(read.field) if read.field else world.left
+        case "clock":
+            return world.clock
         case "start":
             return world.start
         case "observer":

@@ -21,6 +21,7 @@ import attrs
 from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Mailbox, in_flight
 from everyway.language.node import Node
+from everyway.language.timers import Clock
 from everyway.language.world import World
 
 from .reads import Part, Parts, Read
@@ -239,6 +240,10 @@ class _WatchedWorld(World):
     @property
     def cells(self) -> tuple[Any, ...]:
         return self._note("variable", range(len(self._seen[2].cells))).cells
+
+    @property
+    def clock(self) -> Clock | None:
+        return self._note("clock").clock
 
     # What methods read less of.
 

@@ -30,6 +30,7 @@ from .model_code import ModelCode
 from .naming import enumerated, order_key, shown
 from .node import Node, Process, Server
 from .step import LATER, Step
+from .timers import TimerUpdate, Wait
 from .variables import Entry, Layout, Now, Read, Unseen, each_way
 
 KINDS = {
@@ -59,6 +60,13 @@ class Outcome:
     """What a ``Server`` changes of its calls after sending."""
     touched: frozenset[int] = frozenset()
     """For a timeout: the cells of variables that it read or wrote. It is put off while others write them."""
+    timers: TimerUpdate | None = None
+    """What a ``Server`` does to its timers."""
+
+    @property
+    def is_triggered(self) -> bool:
+        """Whether the step waits for a timer, or may come after any time."""
+        return self.timers is not None and self.timers.trigger is not None
 
     def without(self, on_their_way: Collection[Envelope], *, is_timed: bool = False) -> Outcome | None:
         """Return what is left of saying something again when some messages are still on their way; an answer always is.
@@ -161,6 +169,7 @@ class Behaviour:
         self._is_kept = is_kept
         self._processes = processes
         self._known_outcomes: dict[Invocation, Answer | None] = {}
+        self._triggered: dict[tuple[Node, Wait], tuple[Outcome, ...]] = {}
         self._code = code
         self._seen_values = seen_values
         self._unconfirmed: list[tuple[Invocation, Handler, Any, tuple[NodeId, ...]]] = []
@@ -224,6 +233,28 @@ class Behaviour:
             evolve(one, action=too_soon(one.action), interrupted=tuple(map(too_soon, one.interrupted)))
             for one in answer
         )
+
+    def on_untriggered_choice(self, state: Node, seen: Seen = NOTHING) -> Answer:
+        """Return the choices of a ``Server`` that do not wait for time."""
+        answer = self.on_occasion(Occasion.CHOICE, state, seen)
+        return answer if isinstance(answer, Unread) else tuple(one for one in answer if not one.is_triggered)
+
+    def on_trigger(self, state: Node, seen: Seen = NOTHING, *, wait: Wait) -> Answer:
+        """Return the choices and timeouts of a ``Server`` that wait for time, either now or after time has passed."""
+        if (state, wait) not in self._triggered:
+            is_late = wait is Wait.UNTIL_DUE
+            self._triggered[state, wait] = tuple(
+                evolve(
+                    one,
+                    action=evolve(one.action, is_late=is_late),
+                    interrupted=tuple(evolve(cut, is_late=is_late) for cut in one.interrupted),
+                    timers=evolve(one.timers, wait=wait),
+                )
+                for occasion in (Occasion.CHOICE, Occasion.TIMEOUT)
+                for one in cast("tuple[Outcome, ...]", self.on_occasion(occasion, state, seen))
+                if one.timers is not None and one.is_triggered
+            )
+        return self._triggered[state, wait]
 
     def on_suspicion(self, state: Node, about: NodeId, seen: Seen = NOTHING, *, is_false: bool) -> Answer:
         """Return the outcomes of suspecting another node."""
@@ -448,7 +479,9 @@ class Behaviour:
             read = self._reader(invocation.seen)
             says_again = all(read(self._layout.place_of(entry)) == entry.value for entry in writes)
         at_work = invocation.state if invocation.envelope else before
-        return Outcome(action, state, at_work, interrupted, awaited, says_again, step.changes)
+        return Outcome(
+            action, state, at_work, interrupted, awaited, says_again, step.changes, timers=step.timers
+        )
 
     def _envelopes(self, sender: NodeId, place: Callable[[], str], send: Any) -> tuple[list[Envelope], bool]:
         if isinstance(send.message, type):

@@ -13,6 +13,7 @@ from typing import Any, TypeVar, overload
 
 from attrs import frozen
 
+from .declaration import signature_of
 from .errors import ModelError
 from .message import NodeId
 from .naming import spaced
@@ -172,7 +173,7 @@ class Handler:
             return ()
         found: Any = getattr(node, awaiting) if isinstance(awaiting, str) else partial(awaiting, node)
         if callable(found):
-            named: dict[str, Any] = {"now": now} if "now" in inspect.signature(found).parameters else {}
+            named: dict[str, Any] = {"now": now} if "now" in signature_of(found).parameters else {}
             found = found(**named)
         if found is None:
             return ()
@@ -231,7 +232,7 @@ def handlers_of(kind: type[Node]) -> tuple[Handler, ...]:
             kind.__name__,
             trigger,
             _argument_count(kind, name, trigger),
-            "now" in inspect.signature(getattr(kind, name)).parameters,
+            "now" in signature_of(getattr(kind, name)).parameters,
             _ends_calls(kind, trigger),
         )
         for name, trigger in triggers.items()
@@ -276,7 +277,7 @@ def _argument_count(kind: type[Node], name: str, trigger: Trigger) -> int:
     maximum = 1 if _ends_calls(kind, trigger) else _MAX_ARGUMENTS[trigger.occasion]
     parameters = [
         parameter
-        for parameter in list(inspect.signature(getattr(kind, name)).parameters.values())[1:]
+        for parameter in list(signature_of(getattr(kind, name)).parameters.values())[1:]
         if parameter.name != "now"
     ]
     if any(p.kind is inspect.Parameter.VAR_POSITIONAL for p in parameters):

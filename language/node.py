@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
 from typing import Any, ClassVar, TypeVar, cast
 
 import attrs
 from attrs import field, frozen
 
-from .declaration import constructor_fields
+from .declaration import constructor_fields, own_annotations
 from .errors import ModelError, UndeclaredFieldError, did_you_mean
 from .finding import Finding
 from .message import NodeId
@@ -116,6 +116,18 @@ class Node(Watchable):
         """Return the properties that every check of a system with this node decides, even if none lists them."""
         return ()
 
+    @staticmethod
+    def _verifier(nodes: Mapping[NodeId, Node]) -> Callable[[], None] | None:
+        """Return what checks, after a search, that the code of some initial nodes kept no state outside of them.
+
+        It is called before the search, once for all nodes that share this method.
+        """
+        return None
+
+    def _calls_at_least_once(self) -> bool:
+        """Return whether the network may duplicate this node's requests."""
+        return False
+
     def _may_overlap_calls(self, callee: NodeId) -> bool:
         """Return whether this node may have several requests at ``callee`` at once, judging by the search so far."""
         return True
@@ -182,7 +194,7 @@ def _as_declared(kind: type[Node]) -> list[attrs.Attribute[Any]]:
 
     attrs moves a field to the end when a subclass, such as a variant, redeclares it.
     """
-    order = [name for base in reversed(kind.__mro__) for name in vars(base).get("__annotations__", {})]
+    order = [name for base in reversed(kind.__mro__) for name in own_annotations(base)]
     return sorted(attrs.fields(kind), key=lambda declared: order.index(declared.name))
 
 

@@ -16,6 +16,7 @@ from .naming import order_key
 if TYPE_CHECKING:
     from .calls import Change
     from .node import Node
+    from .timers import TimerUpdate
 
 
 @frozen
@@ -54,6 +55,8 @@ class Step:
     """Whether a process closes the calls that were open before."""
     changes: tuple[Change, ...] = ()
     """What a ``Server`` changes of its calls after sending."""
+    timers: TimerUpdate | None = None
+    """What a ``Server`` does to its timers."""
 
     def send(self, to: NodeId | Iterable[NodeId], message: Any) -> Step:
         """Also send ``message`` to one or more nodes.

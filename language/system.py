@@ -28,10 +28,11 @@ from .message import Envelope, NodeId
 from .model_code import ModelCode
 from .naming import hyphenated, order_key
 from .network import Link, Mailbox, Network
-from .node import Node, Process, after_crash, role_of
+from .node import Node, Process, Server, after_crash, role_of
 from .observer import Event, Observer
 from .protocol import TONES, Protocol
 from .rounds import Round, Rounds
+from .timers import Clock, TimerUpdate, Wait, advance
 from .variables import laid_out
 from .world import Roster, World
 
@@ -93,6 +94,9 @@ class System:
         self._first_messages = _in_flight(protocol, names)
         self.interchangeable = _interchangeable(protocol, names)
         """Groups of interchangeable nodes."""
+        servers = frozenset(name for name, node in first.items() if isinstance(node, Server))
+        self.clocked = servers if self.timeouts is Timeouts.LATE else frozenset()
+        """The nodes whose timers have lengths, and fire in the order of one clock (``timers.py``)."""
         self._kinds = tuple({type(node): None for start in self._starts for node in start.values()})
         self._seen_values = SeenValues()
         for value in (node for start in self._starts for node in start.values()):
@@ -234,6 +238,7 @@ class System:
                     memory=self._memory,
                     start=number if can_crash else 0,
                     cells=cells,
+                    clock=Clock() if self.clocked else None,
                 )
                 yield self.with_messages(world, self._first_messages)
 
@@ -250,9 +255,12 @@ class System:
         for outcome in self._timeouts(world, is_quiet):
             yield from self._apply_outcome(world, outcome)
         if not is_quiet:
-            yield from self._premature_timeouts(world)
+            yield from self._premature_timeouts(world, are_clocked=False)
+            for outcome in self._due_now(world):
+                yield from self._apply_outcome(world, outcome)
         if self.timeouts is Timeouts.LATE:
             yield from self._drops(world)
+        yield from self._premature_timeouts(world, are_clocked=True)
         yield from self._repairs(world)
         yield from self._faults(world)
 
@@ -277,8 +285,10 @@ class System:
 
     def _node_steps(self, world: World) -> Iterator[Outcome]:
         """Yield the outcomes of choices, deliveries and true suspicions."""
-        for _, state, is_up in self._nodes_with_status(world):
-            if is_up:
+        for name, state, is_up in self._nodes_with_status(world):
+            if is_up and name in self.clocked:
+                yield from self._given(world, self._behaviour.on_untriggered_choice, state)
+            elif is_up:
                 yield from self._on_occasion(world, Occasion.CHOICE, state)
         for mailbox in world.mailboxes:
             for envelope in mailbox.deliverable():
@@ -342,7 +352,7 @@ class System:
         acting, is_anybody_first = self._expiring[found]
         for outcome in ready:
             waits = is_anybody_first and self._waits(outcome, acting, world)
-            if not waits and not found.is_heard(_actor(outcome), outcome.awaited, outcome.touched):
+            if not waits and not self._hears(found, outcome):
                 yield outcome
 
     def _who_expires(self, found: Round) -> tuple[set[NodeId], bool]:
@@ -351,31 +361,55 @@ class System:
             (there, outcome)
             for there in found.worlds
             for outcome in self._armed(there)
-            if not found.is_heard(_actor(outcome), outcome.awaited, outcome.touched)
-            and self._changes(there, outcome)
+            if not self._hears(found, outcome) and self._changes(there, outcome)
         ]
         acting = {_actor(outcome) for _, outcome in changing}
         return acting, any(not self._waits(outcome, acting, there) for there, outcome in changing)
 
+    def _hears(self, found: Round, outcome: Outcome) -> bool:
+        """Return whether a round keeps resetting a timeout; timers of code run on."""
+        name = _actor(outcome)
+        return name not in self.clocked and found.is_heard(name, outcome.awaited, outcome.touched)
+
+    def awaited(self, outcome: Outcome) -> tuple[NodeId, ...]:
+        """Return the nodes whose timeouts go before this one. Between nodes that run code, the clock decides."""
+        if _actor(outcome) not in self.clocked:
+            return outcome.awaited
+        return tuple(name for name in outcome.awaited if name not in self.clocked)
+
     def _waits(self, outcome: Outcome, acting: Collection[NodeId], world: World) -> bool:
         """Return whether a timeout awaits a node that is about to time out itself."""
-        return any(name in acting and world.can_reach(name, _actor(outcome)) for name in outcome.awaited)
+        return any(
+            name in acting and world.can_reach(name, _actor(outcome)) for name in self.awaited(outcome)
+        )
 
     def _armed(self, world: World) -> Iterator[Outcome]:
         """Yield what nodes would do if their timeouts fired."""
-        for _, state, is_up in self._nodes_with_status(world):
-            if is_up:
+        for name, state, is_up in self._nodes_with_status(world):
+            if is_up and name in self.clocked:
+                yield from self._given(world, partial(self._behaviour.on_trigger, wait=Wait.UNTIL_DUE), state)
+            elif is_up:
                 yield from self._on_occasion(world, Occasion.TIMEOUT, state)
 
-    def _premature_timeouts(self, world: World) -> Iterator[tuple[Action, World]]:
+    def _due_now(self, world: World) -> Iterator[Outcome]:
+        """Yield the steps of code that may come amid other steps: timers that have run out, and starts of clients."""
+        for name, state, is_up in self._nodes_with_status(world):
+            if is_up and name in self.clocked:
+                yield from self._given(world, partial(self._behaviour.on_trigger, wait=Wait.NONE), state)
+
+    def _premature_timeouts(self, world: World, *, are_clocked: bool) -> Iterator[tuple[Action, World]]:
         """Yield the late timeouts that may fire too soon.
 
         They may in a round, too, beside those that are due. So a search that has not found that round yet lacks steps,
-        but has no wrong ones.
+        but has no wrong ones. Timers of code may also fire too soon where only other timers run.
         """
         if self._has_left(world, "premature"):
             for name, state, is_up in self._nodes_with_status(world):
-                if is_up and self._concerns(self.faults.premature, name):
+                if (
+                    is_up
+                    and (name in self.clocked) == are_clocked
+                    and self._concerns(self.faults.premature, name)
+                ):
                     for handlers in asked_together(type(state), Occasion.TIMEOUT):
                         ask = partial(self._behaviour.on_premature_timeout, handlers=handlers)
                         for outcome in self._given(world, ask, state):
@@ -494,9 +528,14 @@ class System:
         """
         name = _actor(outcome)
         base = world
+        if world.clock is not None and outcome.timers is not None:
+            clock = advance(world.clock, name, outcome.timers)
+            if clock is None:
+                return
+            base = evolve(world, clock=clock)
         if outcome.action.kind is Kind.DELIVERY and outcome.action.envelope:
             envelope = outcome.action.envelope
-            base = self._with_link(world, *envelope.ends, self.link(world, *envelope.ends).take(envelope))
+            base = self._with_link(base, *envelope.ends, self.link(world, *envelope.ends).take(envelope))
         if outcome.says_again and not self.says_all:
             on_their_way = {one for one in base.in_flight() if not self.is_kept(one)}
             fresh = outcome.without(on_their_way, is_timed=self.is_timed)
@@ -552,6 +591,8 @@ class System:
 
     def _crashed(self, world: World, name: NodeId) -> World:
         left = after_crash(world[name], self._starts[world.start][name])
+        if world.clock is not None:
+            world = evolve(world, clock=advance(world.clock, name, TimerUpdate()))
         return _spend_fault(_with(world, name, state=left, is_up=False), "crashes")
 
     def _observed(
@@ -656,6 +697,9 @@ class System:
             for sender, to in itertools.product(self.roster.names, repeat=2):
                 if any(a in words[sender] and b in words[to] for a, b in (ends, ends[::-1])):
                     found.setdefault((sender, to), kind)
+        for sender, to in itertools.product(self.roster.names, repeat=2):
+            if self._starts[0][sender]._calls_at_least_once():
+                found[sender, to] = Network.AT_LEAST_ONCE
         return found
 
     def _check_budgets(self) -> None:
@@ -723,6 +767,11 @@ class System:
         """The networks as text, e.g. "bag network (api-db: connection)"."""
         others = [
             f"{'-'.join(ends)}: {_member(Network, kind).value}" for ends, kind in self.protocol.links.items()
+        ]
+        others += [
+            f"calls of {name}: at-least-once"
+            for name, node in self.start.items()
+            if node._calls_at_least_once()
         ]
         return f"{self.network.value} network" + (f" ({'; '.join(others)})" if others else "")
 

@@ -14,6 +14,7 @@ from .naming import shown
 from .network import Mailbox, Network, in_flight
 from .node import Node
 from .observer import Observer
+from .timers import Clock
 from .variables import Layout, variable_of
 
 N = TypeVar("N", bound=Node)
@@ -57,6 +58,8 @@ class World:
     """Index of the run's initial state, which a crash resets volatile fields to; 0 if nodes cannot crash."""
     cells: tuple[Any, ...] = ()
     """The values of the protocol's variables, as ``roster.layout`` says."""
+    clock: Clock | None = field(default=None, repr=False)
+    """The running timers of production code; None without such code, or unless timeouts are late."""
 
     def __getitem__(self, node: NodeId) -> Node:
         return self.states[self._position(node)]
@@ -160,6 +163,8 @@ class World:
         for name, mailbox in zip(self.roster.names, self.mailboxes, strict=True):
             yield f"messages to {name}", mailbox
         yield from zip(self.roster.layout.names, self.cells, strict=True)
+        if self.clock is not None:
+            yield "timers", self.clock
         yield "partition", self.cut_off
         yield "faults left", self.left
         for name, memory in zip(self.roster.observers, self.memory, strict=True):

@@ -3,14 +3,15 @@
 ``process`` runs functions when they are called, ``client`` and ``worker`` run those that begin by themselves, and
 ``service`` is an object with plain methods. They call each other over connections, as every ``Process`` does.
 
-A process runs on an event loop whose clock stands still (``event_loop.py``) until all its tasks wait. It is
-remembered as what has happened to it so far (``execution.py``), and two of them are in the same state if their
-frames and their memory are (``snapshot.py``, ``memory.py``).
+A process runs on an event loop that the checker controls (``event_loop.py``), in a sandbox (``sandbox.py``). It is
+remembered as its history (``execution.py``), and two histories are the same state if their frames and their memory are
+equal (``snapshot.py``, ``memory.py``).
 """
 
+from .choices import pick
 from .database import sqlite
 from .postgres import postgres
 from .process import client, no_mistakes, process, worker
-from .service import pick, service
+from .service import service
 
 __all__ = ["client", "no_mistakes", "pick", "postgres", "process", "service", "sqlite", "worker"]

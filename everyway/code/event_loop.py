@@ -1,78 +1,136 @@
-"""An event loop without time, threads and sockets: it runs until every task waits, and timers ring when told to."""
+"""An event loop without threads, sockets and real time: the checker runs its callbacks and fires its timers."""
 
 from __future__ import annotations
 
 import asyncio
+import contextvars
+import math
 import sys
 from asyncio import events
-from collections import deque
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import contextmanager
-from pathlib import Path
+from collections import Counter, deque
+from collections.abc import AsyncGenerator, Callable, Coroutine, Iterator
+from contextlib import contextmanager, suppress
 from typing import Any, NoReturn
 
 from attrs import frozen
 
 from everyway.language import ModelError
 
-MOST_CALLBACKS = 100_000
-"""So many callbacks between two waits mean that the code runs for ever."""
+from .instants import Deadline, Now
+from .ownership import calling_place
+from .sandbox import Sandbox
+
+MAX_CALLBACKS = 100_000
+"""More callbacks than this without a wait count as an infinite loop."""
 
 
 @frozen(eq=False)
 class Timer:
-    """Something that happens after a while."""
+    """A callback that is scheduled after a delay."""
 
     handle: asyncio.TimerHandle
     delay: float
     """In seconds."""
     moment: int
-    """It was set after all timers of earlier moments; those of one moment were set at the same time."""
+    """The step of the process in which it was set."""
+    deadline: Deadline | None = None
+
+
+class _Numbered:
+    """Gives futures a hash that does not depend on their address, so a replay iterates over sets of them alike."""
+
+    __slots__ = ()
+    number: int
+
+    def __hash__(self) -> int:
+        return self.number
+
+    def _report_set_iteration(self) -> None:
+        """Called by instrumented code (``determinism.py``) that iterates over a set of futures."""
+        self.get_loop().report_set_order()  # type: ignore[attr-defined]
+
+
+class Future(_Numbered, asyncio.Future[Any]):
+    """A future of a ``StillLoop``."""
+
+
+class Task(_Numbered, asyncio.Task[Any]):
+    """A task of a ``StillLoop``."""
+
+    job: Any
+    """The request that it works for, inherited from the task that created it."""
 
 
 class StillLoop:
-    """What asyncio needs of an event loop, and nothing else.
+    """The part of an event loop that asyncio's tasks, futures and locks need.
 
-    The clock stands still. So code that measures time itself would never see it pass, and may not ask for it.
+    Args:
+        sandbox: records what cannot be checked.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, sandbox: Sandbox) -> None:
         self.timers: list[Timer] = []
-        self.tasks: dict[asyncio.Task[Any], asyncio.Task[Any]] = {}
-        """Every task, with the one from which it stems."""
-        self._ready: deque[asyncio.Handle] = deque()
+        self.ready: deque[asyncio.Handle] = deque()
+        self._sandbox = sandbox
+        self._tasks: list[Task] = []
         self._moment = 0
+        self._made = Counter[type]()
+        """The number of futures and of tasks that were made at this moment."""
         self._is_over = False
-        self.error: ModelError | None = None
-        """Why this code cannot be checked; it may have caught the exception."""
 
-    # What everyway does with it.
+    # Used by the checker.
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        """Return a context in which this is the running loop."""
+        outer, hooks = events._get_running_loop(), sys.get_asyncgen_hooks()
+        try:
+            events._set_running_loop(self)  # type: ignore[arg-type]
+            sys.set_asyncgen_hooks(None, self._finalize_generator)
+            yield
+        finally:
+            sys.set_asyncgen_hooks(*hooks)
+            events._set_running_loop(outer)
+
+    def begin_step(self) -> None:
+        """Start a step of the process. Time may have passed since the previous one, unless callbacks are still ready."""
+        if self.is_idle:
+            self._moment += 1
+            self._made.clear()
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether every task waits."""
+        while self.ready and self.ready[0].cancelled():
+            self.ready.popleft()
+        return not self.ready
+
+    def is_fresh(self, timer: Timer) -> bool:
+        """Return whether no time can have passed since a timer was set."""
+        return timer.moment == self._moment and not self.is_idle
+
+    def run_callback(self) -> None:
+        """Run the first ready callback."""
+        self.ready.popleft()._run()
+        for task in [task for task in self._tasks if task.done()]:
+            self._tasks.remove(task)
+            _forget(task)
+            if not task.cancelled() and (error := task.exception()) is not None:
+                self._sandbox.report_exception(error)
+        self._sandbox.check()
 
     def run(self) -> None:
         """Run until every task waits."""
-        self._moment += 1
-        with self._running():
-            for _ in range(MOST_CALLBACKS):
-                if self.error:
-                    raise self.error
-                if not self._ready:
-                    return
-                handle = self._ready.popleft()
-                if not handle.cancelled():
-                    handle._run()
-        raise ModelError(
-            f"the code does not wait after {MOST_CALLBACKS:,} steps of its event loop. Does it loop for ever?"
-        )
-
-    def refuse(self, text: str) -> NoReturn:
-        """Stop the run, as the code does what cannot be checked."""
-        self.error = ModelError(text)
-        raise self.error
+        for _ in range(MAX_CALLBACKS):
+            if self.is_idle:
+                return
+            self.run_callback()
+        raise endless()
 
     def due(self) -> list[Timer]:
-        """Return the timers that may ring next, the shortest first.
+        """Return the timers that may fire next, the shortest first.
 
-        A timer rings after those that were set no later and for no longer. So no two that are due are equally long.
+        A timer fires after those that were set no later and for no longer. So no two that are due are equally long.
         """
         return sorted(
             (
@@ -87,90 +145,140 @@ class StillLoop:
             key=lambda timer: timer.delay,
         )
 
-    def ring(self, timer: Timer) -> None:
-        """Let a timer ring."""
+    def fire(self, timer: Timer, *, at_once: bool) -> None:
+        """Queue a timer's callback, or run it at once."""
         self.timers.remove(timer)
-        self._ready.append(timer.handle)
+        if timer.deadline is not None:
+            timer.deadline.has_passed = True
+        if at_once:
+            timer.handle._run()
+        else:
+            self.ready.append(timer.handle)
 
     def close(self) -> None:
-        """Drop all tasks, as a crash does: what their ``finally`` would still await comes to nothing."""
+        """Drop all tasks, as a crash does. Their ``finally`` clauses run, so call this before memory is restored."""
         self._is_over = True
-        with self._running():
-            for task in self.tasks:
+        with self.running():
+            for task in self._tasks:
                 task._log_destroy_pending = False  # type: ignore[attr-defined]
-                if not task.done():
-                    try:
-                        task.get_coro().close()
-                    except BaseException:  # whatever cleaning up raises, nobody is there to hear it
-                        continue
+                _forget(task)
+                for _ in range(10):  # a ``finally`` clause may yield again
+                    with suppress(BaseException):
+                        task.get_coro().close()  # type: ignore[union-attr,unused-ignore]
+                        break
 
-    @contextmanager
-    def _running(self) -> Iterator[None]:
-        outer = events._get_running_loop()
-        events._set_running_loop(self)  # type: ignore[arg-type]
-        try:
-            yield
-        finally:
-            events._set_running_loop(outer)
+    def report_set_order(self) -> None:
+        """Record that the code iterates over a set of tasks in fewer orders than are possible."""
+        self._sandbox.assume(
+            "task-order-assumed",
+            f"{calling_place(sys._getframe())}, iterates over a set of tasks; not every order was explored",
+        )
 
-    # What asyncio does with it.
+    def refuse_time(self) -> NoReturn:
+        """Stop the run, because the code computes with the loop's time."""
+        self._sandbox.refuse(
+            "asks the event loop for the time, which is different in every run.\n"
+            "To give up after a while, write: async with asyncio.timeout(...)."
+        )
+
+    def _finalize_generator(self, generator: AsyncGenerator[Any, Any]) -> None:
+        if not self._is_over:
+            self.create_task(generator.aclose())
+
+    # Used by asyncio.
 
     def time(self) -> float:
-        """Return the time, which only asyncio itself may ask for."""
-        caller = sys._getframe(1)
-        if not str(caller.f_globals.get("__name__")).startswith("asyncio."):
-            self.refuse(
-                f"{Path(caller.f_code.co_filename).name}, line {caller.f_lineno}, asks the event loop for the time, "
-                f"which is something else each time.\nTo give up after a while, write: async with asyncio.timeout(...)."
-            )
-        return 0.0
+        """Return the current time, from which only asyncio and anyio may compute deadlines."""
+        if not str(sys._getframe(1).f_globals.get("__name__")).startswith(("asyncio.", "anyio.")):
+            self.refuse_time()
+        now = Now()
+        now.moment = self._moment
+        return now
 
-    def call_soon(self, callback: Callable[..., object], *args: Any, context: Any = None) -> asyncio.Handle:
-        """Call a function when the running task waits."""
-        self._check()
+    def call_soon(
+        self, callback: Callable[..., object], *args: Any, context: contextvars.Context | None = None
+    ) -> asyncio.Handle:
+        """Schedule a callback."""
+        self._check_open()
         handle = asyncio.Handle(callback, args, self, context)  # type: ignore[arg-type]
-        self._ready.append(handle)
+        self.ready.append(handle)
         return handle
+
+    call_soon_threadsafe = call_soon
 
     def call_later(
-        self, delay: float, callback: Callable[..., object], *args: Any, context: Any = None
+        self,
+        delay: float,
+        callback: Callable[..., object],
+        *args: Any,
+        context: contextvars.Context | None = None,
     ) -> asyncio.TimerHandle:
-        """Call a function after a while."""
-        self._check()
-        handle = asyncio.TimerHandle(delay, callback, args, self, context)  # type: ignore[arg-type]
-        if delay <= 0:
-            self._ready.append(handle)
-        else:
+        """Schedule a callback after a delay in seconds."""
+        self._check_open()
+        seconds = float(delay)
+        handle = asyncio.TimerHandle(seconds, callback, args, self, context)  # type: ignore[arg-type]
+        if seconds <= 0:
+            self.ready.append(handle)
+        elif seconds < math.inf:
             handle._scheduled = True  # type: ignore[attr-defined]
-            self.timers.append(Timer(handle, delay, self._moment))
+            deadline = delay if isinstance(delay, Deadline) else None
+            self.timers.append(Timer(handle, seconds, self._moment, deadline))
         return handle
 
-    call_at = call_later  # as it is always 0 o'clock
+    def call_at(
+        self,
+        when: float,
+        callback: Callable[..., object],
+        *args: Any,
+        context: contextvars.Context | None = None,
+    ) -> asyncio.TimerHandle:
+        """Schedule a callback at a deadline that was computed in this step."""
+        if not math.isinf(when) and not (isinstance(when, Deadline) and when.moment == self._moment):
+            self.refuse_time()
+        return self.call_later(when, callback, *args, context=context)
 
     def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
         self.timers = [timer for timer in self.timers if timer.handle is not handle]
 
     def create_future(self) -> asyncio.Future[Any]:
         """Return a future of this loop."""
-        self._check()
-        return asyncio.Future(loop=self)  # type: ignore[arg-type]
+        future = self._numbered(Future)
+        future.__init__(loop=self)
+        return future  # type: ignore[no-any-return]
 
     def create_task(
-        self, coroutine: Coroutine[Any, Any, Any], *, name: object = None, context: Any = None
-    ) -> asyncio.Task[Any]:
-        """Run a coroutine."""
-        self._check()
-        made = asyncio.Task(coroutine, loop=self, name="task", context=context)  # type: ignore[arg-type]
-        outer = asyncio.current_task(self)  # type: ignore[arg-type]
-        self.tasks[made] = self.tasks[outer] if outer else made
+        self,
+        coroutine: Coroutine[Any, Any, Any],
+        *,
+        name: str | None = None,
+        context: contextvars.Context | None = None,
+        eager_start: bool | None = None,
+    ) -> Task:
+        """Schedule a coroutine."""
+        if eager_start:
+            self._sandbox.refuse("starts an eager task, which cannot be checked.\nLeave out eager_start.")
+        task = self._numbered(Task)
+        task.job = getattr(asyncio.current_task(self), "job", None)  # type: ignore[arg-type]
+        task.__init__(coroutine, loop=self, name=name or "task", context=context)
+        self._tasks.append(task)
+        return task  # type: ignore[no-any-return]
+
+    def _numbered(self, kind: Any) -> Any:
+        self._check_open()
+        made = kind.__new__(kind)
+        made.number = self._made[kind]
+        self._made[kind] += 1
         return made
 
     def get_debug(self) -> bool:
-        """Return that asyncio shall not check itself."""
+        """Return False: debug mode reads the real clock."""
         return False
 
+    def get_task_factory(self) -> None:
+        """Return None: there is no custom task factory."""
+
     def is_running(self) -> bool:
-        """Return that it runs."""
+        """Return True."""
         return True
 
     def is_closed(self) -> bool:
@@ -178,16 +286,30 @@ class StillLoop:
         return self._is_over
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        """Ignore an exception that nobody has asked for, as production code only logs it."""
+        """Report an exception that a callback raised. A real loop only logs it."""
+        if "handle" in context and (error := context.get("exception")) is not None:
+            self._sandbox.report_exception(error)
 
-    def _check(self) -> None:
+    def _check_open(self) -> None:
         if self._is_over:
             raise GeneratorExit
 
     def __getattr__(self, name: str) -> NoReturn:
-        if name.startswith("__"):
+        if name.startswith("_"):
             raise AttributeError(name)
-        self.refuse(
-            f"the code uses the event loop's {name}, which reaches beyond its process: threads, sockets, files and "
-            f"other programs cannot be checked.\nPut it behind an object that the code is given, which is a node here."
+        self._sandbox.refuse(
+            f"uses the event loop's {name}, which reaches beyond its process: threads, sockets, files and other "
+            f"programs cannot be checked.\nPut it behind an object that the code is given, which is a node here."
         )
+
+
+def endless() -> ModelError:
+    """Return the error for code that never waits."""
+    return ModelError(
+        f"the code does not wait after {MAX_CALLBACKS:,} callbacks of its event loop. Does it loop for ever?"
+    )
+
+
+def _forget(task: Task) -> None:
+    """Remove a task from asyncio's weak set of all tasks, where equal hashes would pile up."""
+    asyncio.tasks._unregister_task(task)

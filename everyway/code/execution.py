@@ -1,120 +1,40 @@
 """Running production code: one process, from its start through all that has happened to it.
 
-A coroutine cannot be copied, but it can be run again from the start, with the same requests and answers, as workflow
-engines do. So a process in a state is its history; and many histories end in the same state (``snapshot.py``).
+A coroutine cannot be copied, but it can be run again from the start with the same requests and answers, as workflow
+engines do. So the state of a process is its history, and many histories end in the same state (``snapshot.py``).
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import copy
 import inspect
-import logging
 import re
-import sys
-import threading
-import time
 from bisect import bisect_right
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
-from contextlib import contextmanager
-from functools import lru_cache, wraps
+from contextlib import nullcontext
+from functools import lru_cache
 from typing import Any, TypeVar
 
-from attrs import define, field, frozen
+from attrs import define, evolve, frozen
 
 from everyway.language import ModelError, NodeId
 from everyway.language.calls import Change, Ending, Filing
 from everyway.language.message import Call
-from everyway.language.model_code import ModelCode
 from everyway.language.naming import enumerated, order_key, spaced
 from everyway.language.step import Send
 
-from .event_loop import StillLoop
-from .memory import Memory, undone
-from .messages import Failure, Request, Result, answer, origin_of, received, sent
+from .choices import Choices
+from .event_loop import MAX_CALLBACKS, StillLoop, Task, Timer, endless
+from .messages import Failure, Request, Result, answer, received, sent
+from .mistakes import describe_error, origin_of
+from .ownership import Owner, owner_of
+from .program import Answered, Asked, Begun, Event, Fired, History, Other, Program, Turn, parameters_of
+from .sandbox import Sandbox
 from .snapshot import Snapshot
 
 T = TypeVar("T")
-
-# What may happen to a process.
-
-
-@frozen
-class Begun:
-    """It begins one of its functions by itself."""
-
-    name: str
-
-
-@frozen
-class Asked:
-    """A request arrives."""
-
-    caller: NodeId
-    request: Request
-
-
-@frozen
-class Answered:
-    """A call is answered."""
-
-    callee: NodeId
-    number: int
-    """Which of the calls to the callee."""
-    answer: Any
-
-
-@frozen
-class Rang:
-    """A timer rings."""
-
-    number: int
-    """Which of those that are due."""
-
-
-Happening = Begun | Asked | Answered | Rang
-
-
-@frozen
-class Other:
-    """Stands for another node in what a program is given."""
-
-    id: NodeId
-
-
-@frozen
-class Program:
-    """What a process runs."""
-
-    functions: Mapping[str, Callable[..., Any]]
-    """The functions by name, or those of the class ``make``."""
-    make: type | None = None
-    """A class of which each process has one instance."""
-    given: Mapping[str, Any] = field(factory=dict)
-    """What functions and the class get by name: other nodes, and objects that all requests of a process share."""
-
-    memory: Memory = field(init=False, eq=False, repr=False)
-    """What functions share beside that."""
-
-    @memory.default
-    def _memory(self) -> Memory:
-        return Memory(ModelCode(self.code))
-
-    def __reduce__(self) -> Any:
-        return Program, (self.functions, self.make, self.given)
-
-    @property
-    def parameters(self) -> frozenset[str]:
-        """The names of all parameters; what else is given replaces global variables."""
-        takers = [self.make] if self.make else self.functions.values()
-        return frozenset().union(*map(_parameters, takers))
-
-    @property
-    def code(self) -> tuple[Any, ...]:
-        """All functions and classes that it names, but for those of Python itself."""
-        shared = [value if callable(value) else type(value) for value in self.given.values()]
-        own = [one for one in shared if _package(one) not in sys.stdlib_module_names]
-        return (*self.functions.values(), *([self.make] if self.make else []), *own)
 
 
 @define(eq=False)
@@ -124,7 +44,7 @@ class _Job:
     name: str
     caller: NodeId | None
     request: Request
-    task: asyncio.Task[None] | None = None
+    task: Task | None = None
 
 
 @define(eq=False)
@@ -135,24 +55,34 @@ class _Question:
     request: Request
     future: asyncio.Future[Any]
     job: _Job | None
-    """What it is asked for; None if that has ended."""
+    """The job for which it was made."""
     is_over: bool = False
     """Whether the code no longer waits."""
 
 
 @frozen
 class Effects:
-    """What a process did when something happened to it."""
+    """What a process did in one step."""
 
     sends: tuple[Send, ...]
     changes: tuple[Change, ...]
     ended: tuple[tuple[str, Result | Failure], ...]
-    """The functions that it had begun by itself and that have ended, each with its result."""
+    """The functions that it had started itself and that have ended, each with its result."""
+    timers: tuple[int | float, ...]
+    """The timers that run afterwards: the index of one that ran before, or the seconds of a new one."""
+    mistakes: tuple[tuple[type, str], ...]
+    """The programming errors, each with its class and traceback."""
+    is_paused: bool
+    """Whether callbacks are still ready, so that the next event comes between them."""
+
+    def matches(self, other: Effects) -> bool:
+        """Return whether another run did the same. Programming errors are left out: only a traced run sees them all."""
+        return evolve(self, mistakes=()) == evolve(other, mistakes=())
 
     def __str__(self) -> str:
         deeds = [f"{'answer' if send.call is Call.ANSWER else 'call'} {send.message}" for send in self.sends]
         deeds += [f"end {spaced(name)}" for name, _ in self.ended]
-        return enumerated(deeds) or "wait"
+        return enumerated([*deeds, "switch tasks"] if self.is_paused else deeds) or "wait"
 
 
 class Remote:
@@ -169,160 +99,247 @@ class Remote:
             place = f"a call of {self._id}.{method} passes"
             values = tuple([sent(value, place) for value in args])
             others = tuple([(name, sent(value, place)) for name, value in sorted(named.items())])
-            return self._run.ask(self._id, Request(method, values, others))
+            coroutine = self._run.ask(self._id, Request(method, values, others))
+            coroutine.__qualname__ = f"{self._id}.{method}"  # type: ignore[attr-defined,unused-ignore]
+            return coroutine
 
         return call
 
 
 class Run:
-    """A process that runs, in a context of ``program.memory.fresh()``.
+    """A process that runs in a sandbox. ``close`` must be called before the sandbox is left.
 
     Args:
         program: what it runs.
         id: the name of its node.
-        history: what has happened to it.
+        sandbox: the sandbox, which has been entered.
     """
 
-    def __init__(self, program: Program, id: NodeId, history: tuple[Happening, ...] = ()) -> None:
-        self.program, self.id, self.history = program, id, history
+    def __init__(self, program: Program, id: NodeId, sandbox: Sandbox) -> None:
+        self.program, self.id, self._sandbox = program, id, sandbox
+        self.history: History = ()
+        self.outcomes: list[tuple[str, Result | Failure]] = []
+        """How each function has ended."""
         self._jobs: list[_Job] = []
         self._calls: list[_Question] = []
-        self._loop = StillLoop()
+        self._loop = StillLoop(sandbox)
+        self._inherited = contextvars.copy_context()
+        self._context = self._inherited.copy()
+        self._functions = program.functions
+        self._given: dict[str, Any] = {}
+        self._reset()
+
+    def _reset(self) -> None:
+        """Forget the effects of the previous step."""
         self._sends: list[Send] = []
         self._ended: list[tuple[str, Result | Failure]] = []
         self._latest: _Job | None = None
-        """What has just begun."""
-        memo: dict[int, Any] = {}
-        parameters = program.parameters
-        self._given: dict[str, Any] = {
-            name: Remote(self, value.id) if isinstance(value, Other) else copy.deepcopy(value, memo)
+        """The job that this step has started."""
+        self._timers_before = self.timers
+        self._sandbox.mistakes.clear()
+
+    def replay(self, history: History) -> None:
+        """Start the process, and run it through a history."""
+        program = self.program
+        with nullcontext() if history in program.traced else self._sandbox.traced():
+            self._start()
+            for turn in history:
+                self.take(turn)
+                self.commit(turn)
+
+    def _start(self) -> None:
+        program = self.program
+        copies = (
+            copy.deepcopy({name: program.given[name] for name in program.copied}) if program.copied else {}
+        )
+        given = {
+            name: Remote(self, value.id) if isinstance(value, Other) else copies.get(name, value)
             for name, value in program.given.items()
         }
-        for name in self._given.keys() - parameters:
-            program.memory.replace(name, self._given.pop(name))
-        self._functions = program.functions
-        try:
-            with _quiet():
-                if program.make is not None:
-                    made = program.make(**_accepted(program.make, self._given))
-                    self._functions = {name: getattr(made, name) for name in program.functions}
-                    self._given = {"self": made}
-                for happening in history:
-                    self._happen(happening)
-        except BaseException:  # an interrupt, too
-            self.close()
-            raise
+        for variables in program.namespaces:
+            program.memory.add_module(variables)
+            variables.update({name: given[name] for name in program.replaced if name in variables})
+        self._given = {name: value for name, value in given.items() if name in program.parameters}
+        if program.make is not None:
+            made = self._context.run(program.make, **_accepted(program.make, self._given))
+            self._sandbox.check()
+            self._functions = {name: getattr(made, name) for name in program.functions}
+            self._given = {"self": made}
 
     def close(self) -> None:
-        """End it, as a crash does."""
-        with _quiet():
-            self._loop.close()
+        """End the process, as a crash does."""
+        self._sandbox.is_closing = True
+        self._loop.close()
 
-    def play(self, happening: Happening) -> Effects:
-        """Let something happen, and return what the process does until all its tasks wait again."""
-        with _quiet():
-            changes = self._happen(happening)
-        self.history = (*self.history, happening)
-        return Effects(tuple(self._sends), changes, tuple(self._ended))
+    # One step.
 
-    def _happen(self, happening: Happening) -> tuple[Change, ...]:
-        self._sends, self._ended, self._latest, begun = [], [], None, None
-        match happening:
+    def play(self, event: Event, choices: Choices) -> Iterator[int]:
+        """Let an event happen, and run until every task waits.
+
+        Before each callback, where a real loop could queue another event, this yields the number that have run.
+        """
+        self._reset()
+        loop = self._loop
+        loop.begin_step()
+        with loop.running(), choices.active():
+            self._deliver(event)
+        for count in range(MAX_CALLBACKS):
+            if loop.is_idle:
+                return
+            yield count
+            with loop.running(), choices.active():
+                loop.run_callback()
+            self._sandbox.check_awaited()
+        raise endless()
+
+    def take(self, turn: Turn) -> None:
+        """Take a step that was taken before."""
+        for callbacks in self.play(turn.event, Choices(turn.choices)):
+            if callbacks == turn.callbacks:
+                return
+
+    def _deliver(self, event: Event) -> None:
+        """Queue the event's callback behind those that are ready, as a real loop does."""
+        match event:
             case Begun(name):
-                begun = self._begin(_Job(name, None, Request(name)))
+                self._begin(_Job(name, None, Request(name)))
             case Asked(caller, request):
-                begun = self._begin(_Job(request.method, caller, request))
+                self._begin(_Job(request.method, caller, request))
             case Answered(callee, number, message):
                 question = self._calls_of(callee)[number]
                 self._calls.remove(question)
-                question.future.set_result(message)
-            case Rang(number):
-                self._loop.ring(self._loop.due()[number])
-        self._loop.run()
-        for job in self._jobs:
-            if job.task and job.task.done():
-                job.task.result()  # raises what is none of the code's mistakes
-        changes: tuple[Change, ...] = tuple(self._hang_up())
-        if begun in self._jobs and begun.caller is not None:
-            number = self._jobs_of(begun.caller).index(begun)
-            changes += (Filing(begun.caller, self.id, number),)
-        return changes
+                if not question.future.done():  # its task was cancelled, and has not run since
+                    question.future.set_result(message)
+            case Fired(number):
+                timer = self.timers[number]
+                self._loop.fire(timer, at_once=self._only_wakes_a_task(timer))
 
-    # What a state tells of it.
+    def _only_wakes_a_task(self, timer: Timer) -> bool:
+        """Return whether no other code can see that a timer has fired until its task runs, so the two are one step."""
+        callback: Any = timer.handle._callback  # type: ignore[attr-defined]
+        if callback is asyncio.futures._set_result_unless_cancelled:  # type: ignore[attr-defined]
+            return True  # asyncio.sleep
+        timeout: Any = getattr(callback, "__self__", None)
+        if not isinstance(timeout, asyncio.Timeout) or len(self._loop.timers) > 1:
+            return False
+        awaited = timeout._task._fut_waiter  # type: ignore[attr-defined]
+        return any(question.future is awaited for question in self._calls)
+
+    def effects(self) -> Effects:
+        """Return what the process has done since the event."""
+        changes: list[Change] = []
+        for question in reversed(self._calls):  # from the end, so that the numbers of the others stay
+            if question.is_over:
+                number = self._calls_of(question.callee).index(question)
+                changes.append(Ending(self.id, question.callee, by_caller=True, number=number))
+        if self._latest in self._jobs and self._latest.caller is not None:
+            caller = self._latest.caller
+            changes.append(Filing(caller, self.id, self._jobs_of(caller).index(self._latest)))
+        before = self._timers_before
+        return Effects(
+            tuple(self._sends),
+            tuple(changes),
+            tuple(self._ended),
+            tuple(before.index(timer) if timer in before else timer.delay for timer in self.timers),
+            tuple((type(error), describe_error(error)) for error in self._sandbox.mistakes),
+            not self._loop.is_idle,
+        )
+
+    def commit(self, turn: Turn) -> None:
+        """End a step."""
+        self._calls = self._open_calls
+        self.history = (*self.history, turn)
+
+    # The state between two steps.
 
     @property
-    def timers(self) -> int:
-        """Number of timers that may ring next."""
-        return len(self._loop.due())
+    def timers(self) -> list[Timer]:
+        """The running timers, the shortest first."""
+        return sorted(self._loop.timers, key=lambda timer: timer.delay)
+
+    @property
+    def due(self) -> tuple[int, ...]:
+        """The indices of the timers that may fire next."""
+        return tuple(map(self.timers.index, self._loop.due()))
+
+    @property
+    def is_paused(self) -> bool:
+        """Whether callbacks are ready."""
+        return not self._loop.is_idle
 
     @property
     def callers(self) -> frozenset[NodeId]:
-        """Whose requests it works on."""
+        """The nodes whose requests it works on."""
         return frozenset(job.caller for job in self._jobs if job.caller is not None)
 
     @property
-    def callees(self) -> frozenset[NodeId]:
-        """Whose answers it waits for."""
-        return frozenset(question.callee for question in self._calls)
+    def callees(self) -> tuple[NodeId, ...]:
+        """For each open call the node that was called."""
+        return tuple(question.callee for question in self._open_calls)
+
+    @property
+    def _open_calls(self) -> list[_Question]:
+        return [question for question in self._calls if not question.is_over]
 
     @property
     def lines(self) -> tuple[tuple[str, int], ...]:
         """The functions that run, each with the line at which it waits."""
         return tuple(map(_where, self._jobs))
 
-    def snapshot(self) -> Any:
-        """Return a value that is equal for all runs that go on in the same way."""
-        timers = sorted(self._loop.timers, key=lambda timer: timer.delay)
-        known = self.program.memory.known() | {id(self): "process", id(self._loop): "event loop"}
+    def snapshot(self) -> tuple[Any, frozenset[str]]:
+        """Return a value that is equal for all runs that go on in the same way, and the types that it cannot compare."""
+        timers, calls = self.timers, self._open_calls
+        known: dict[int, Any] = {id(self): "process", id(self._loop): "event loop"}
         for name, objects in (
             ("job", self._jobs),
-            ("call", self._calls),
-            ("timer", [timer.handle for timer in timers]),
+            ("call", calls),
+            ("timer", [one.handle for one in timers]),
         ):
             known |= {id(one): (name, number) for number, one in enumerate(objects)}
-        snapshot = Snapshot(known, self.history)
-        return (
-            snapshot.of(self._given),
-            self.program.memory.changes(snapshot),
-            tuple([snapshot.of((job.name, job.caller, job.request, job.task)) for job in self._jobs]),
-            tuple(
-                [
-                    snapshot.of((question.callee, question.request, question.future))
-                    for question in self._calls
-                ]
-            ),
-            tuple(
-                [
-                    # Which of the shorter ones are set no later says all that matters of the time.
-                    snapshot.of(
-                        (
-                            timer.delay,
-                            tuple(other.moment <= timer.moment for other in timers[:place]),
-                            timer.handle._callback,  # type: ignore[attr-defined]
-                            timer.handle._args,
-                        )
-                    )
-                    for place, timer in enumerate(timers)
-                ]
-            ),
+        snapshot = Snapshot(self.program.memory.known, "unknown")
+        snapshot.name(known)
+        snapshot.inherited = self._inherited
+        snapshot.stands_for = {_Job: "ended job", _Question: "closed call"}
+        handles: list[Any] = [timer.handle for timer in timers]
+        content = snapshot.of(
+            (
+                tuple(self._given.items()),
+                tuple((job.name, job.caller, job.request, job.task) for job in self._jobs),
+                tuple((one.callee, one.request, one.future, one.job) for one in calls),
+                tuple((one._callback, one._args, one._context) for one in handles),
+                tuple(one for one in self._loop.ready if not one.cancelled()),
+                self._context,
+            )
         )
+        # Of the times at which timers were set, only this matters for ``StillLoop.due``.
+        order = tuple(
+            (
+                timer.delay,
+                self._loop.is_fresh(timer),
+                *(other.moment <= timer.moment for other in timers[:place]),
+            )
+            for place, timer in enumerate(timers)
+        )
+        return (content, order, self.program.memory.changes(snapshot)), frozenset(snapshot.unknown)
 
     # Requests.
 
-    def _begin(self, job: _Job) -> _Job:
-        """Begin a function. Jobs are in the order of callers and requests, whichever came first."""
+    def _begin(self, job: _Job) -> None:
+        """Start a function. Jobs are sorted by caller and request, whichever came first."""
         _insert(self._jobs, job, lambda one: (order_key(one.caller), _key(one.request)))
-        self._latest, job.task = job, self._loop.create_task(self._work(job))
-        return job
+        self._latest, job.task = job, self._loop.create_task(self._work(job), context=self._context.copy())
+        job.task.job = job
 
     async def _work(self, job: _Job) -> None:
         # Frames that differ only in variables of ours would count as different states, so there are none.
         try:
             self._end(job, await self._outcome(job))
-        except ModelError as error:
-            self._loop.error = error
-        except (Exception, asyncio.CancelledError) as error:
-            self._end(job, _heeded(error))
+        except ModelError:
+            raise
+        except (Exception, BaseExceptionGroup, asyncio.CancelledError) as error:
+            _refuse_misuse(error)
+            self._sandbox.report_exception(error)
+            self._end(job, error)
 
     def _outcome(self, job: _Job) -> Awaitable[Any]:
         function = self._functions[job.name]
@@ -332,14 +349,21 @@ class Run:
             if inspect.iscoroutinefunction(function):  # none of its lines has run yet
                 raise ModelError(f"{job.caller or 'it'} calls it with wrong arguments: {error}.") from None
             raise
+        if inspect.isgenerator(found) or inspect.isasyncgen(found):
+            code = getattr(found, "gi_code", None) or found.ag_code  # type: ignore[union-attr]
+            raise ModelError(
+                f"{code.co_name} (line {code.co_firstlineno}) is a generator, so calling it runs none of its code.\n"
+                f"Give the process an async def function that iterates over it."
+            )
         return found if inspect.isawaitable(found) else _at_once(found)
 
     def _end(self, job: _Job, outcome: Any) -> None:
         message = answer(outcome, job.name)
+        self.outcomes.append((job.name, message))
         if job.caller is None:
             self._ended.append((job.name, message))
         else:
-            # On the link between the two, what has just begun is still the last.
+            # On the link between the two, the request of this step is still the last.
             known = [one for one in self._jobs_of(job.caller) if one is not self._latest]
             number = len(known) if job is self._latest else known.index(job)
             self._sends.append(Send((job.caller,), message, is_ordered=True, call=Call.ANSWER, number=number))
@@ -358,13 +382,17 @@ class Run:
         except asyncio.CancelledError:
             question.is_over = True
             raise
-        return _heard(question.future.result())
+        return self._result(question.future.result())
+
+    def _result(self, message: Any) -> Any:
+        if isinstance(message, Failure):
+            self._sandbox.received.append(message.error)
+            raise self._sandbox.received[-1]
+        return received(message.value) if isinstance(message, Result) else message
 
     def _open(self, callee: NodeId, request: Request) -> _Question:
-        """Open a call. Calls are in the order of callees and requests, and then of the jobs that they are for."""
-        current = asyncio.current_task()
-        origin = self._loop.tasks[current] if current else None
-        job = next((job for job in self._jobs if job.task is origin), None)
+        """Open a call. Calls are sorted by callee and request, and then by the job that they are for."""
+        job = getattr(asyncio.current_task(), "job", None)
         question = _Question(callee, request, self._loop.create_future(), job)
         places = {id(job): place for place, job in enumerate(self._jobs)}
         _insert(
@@ -379,46 +407,32 @@ class Run:
     def _calls_of(self, callee: NodeId) -> list[_Question]:
         return [question for question in self._calls if question.callee == callee]
 
-    def _hang_up(self) -> Iterator[Ending]:
-        """Close the calls that the code has given up."""
-        for question in [one for one in reversed(self._calls) if one.is_over]:
-            number = self._calls_of(question.callee).index(question)
-            self._calls.remove(question)
-            yield Ending(self.id, question.callee, by_caller=True, number=number)
 
-
-def _heeded(error: BaseException) -> BaseException:
-    """Return an exception of the code. Raises ``ModelError`` if a call was opened rather than awaited."""
+def _refuse_misuse(error: BaseException) -> None:
+    """Raise ``ModelError`` if an exception says that the code uses nodes or the event loop in an unsupported way."""
     if isinstance(error, TypeError) and _OPENED.search(str(error)):
         raise ModelError(
             f"opens something at another node that lasts over several calls, such as a transaction "
             f"({origin_of(error)}).\n"
             f"A call has one answer, and happens at once there: put the transaction into one method of an adapter."
         )
-    return error
+    if isinstance(error, RuntimeError) and "cannot be called from a running event loop" in str(error):
+        raise ModelError(
+            f"{origin_of(error)}, starts an event loop of its own.\nGive the process the async def function itself."
+        )
 
 
-_OPENED = re.compile("coroutine.*asynchronous context manager|__aiter__.*coroutine")
-"""What Python says of ``async with`` and ``async for`` over a coroutine."""
+_OPENED = re.compile("coroutine.*context manager|__aiter__.*coroutine")
+"""What Python says of ``with``, ``async with`` and ``async for`` over a coroutine."""
 
 
 async def _at_once(value: Any) -> Any:
     return value
 
 
-def _heard(message: Any) -> Any:
-    if isinstance(message, Failure):
-        raise message.error
-    return received(message.value) if isinstance(message, Result) else message
-
-
 def _insert(items: list[T], item: T, key: Callable[[T], Any]) -> None:
-    """Insert an item into a list that is in order, after equal ones."""
+    """Insert an item into a sorted list, after equal ones."""
     items.insert(bisect_right(items, key(item), key=key), item)
-
-
-def _package(code: Any) -> str:
-    return (getattr(code, "__module__", None) or "builtins").partition(".")[0]
 
 
 @lru_cache(maxsize=1 << 12)
@@ -427,13 +441,11 @@ def _key(request: Request) -> Any:
 
 
 def _accepted(function: Callable[..., Any], given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what a function accepts of all that there is."""
-    return {name: value for name, value in given.items() if name in _parameters(function)}
-
-
-@lru_cache(maxsize=1 << 10)
-def _parameters(function: Callable[..., Any]) -> frozenset[str]:
-    return frozenset(inspect.signature(function).parameters)
+    """Return those of the given values for which a function has a parameter."""
+    names = (
+        parameters_of(function.__func__) - {"self"} if inspect.ismethod(function) else parameters_of(function)
+    )
+    return {name: value for name, value in given.items() if name in names}
 
 
 def _where(job: _Job) -> tuple[str, int]:
@@ -443,37 +455,8 @@ def _where(job: _Job) -> tuple[str, int]:
     while (frame := getattr(running, "cr_frame", None)) is not None:
         frames.append(frame)
         running = running.cr_await
-    own = [frame for frame in frames if frame.f_code.co_filename != __file__]
+    own = [frame for frame in frames if owner_of(frame.f_globals) is not Owner.RUNTIME]
     return spaced(job.name), next(
         (frame.f_lineno for frame in reversed(own) if frame.f_code.co_filename == own[0].f_code.co_filename),
         0,
     )
-
-
-@contextmanager
-def _quiet() -> Iterator[None]:
-    """Keep the code from logging, as it runs thousands of times, and stop the clocks that its libraries look at."""
-    before, thread = logging.root.manager.disable, threading.get_ident()
-
-    def undo() -> None:
-        vars(time).update(_CLOCKS)
-        logging.disable(before)
-
-    with undone(undo):
-        logging.disable(logging.CRITICAL)
-        vars(time).update({name: _stopped(clock, thread) for name, clock in _CLOCKS.items()})
-        yield
-
-
-_CLOCKS = {name: getattr(time, name) for name in ("time", "monotonic", "perf_counter")}
-
-
-@lru_cache
-def _stopped(clock: Callable[[], float], thread: int) -> Callable[[], float]:
-    """Return a clock that stands still in a thread, and goes on in others."""
-
-    @wraps(clock)
-    def read() -> float:
-        return 0.0 if threading.get_ident() == thread else clock()
-
-    return read

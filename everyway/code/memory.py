@@ -1,157 +1,270 @@
-"""The memory of a process beside what its functions are given: global variables, closures, attributes of classes.
+"""The memory of a process: everything that exists before it starts and that its code can change.
 
-Each process has its own, which is at first as it was when the model was made.
+That is the objects it is given, closures, default arguments, attributes of classes, and the global variables of the
+user's modules and of installed packages. Each process has its own, which starts as it was when the model was made.
+
+Memory is found as the code runs: before a function runs for the first time, the variables that it names are added,
+with all objects that can be reached from them. ``clean_replay.py`` looks for state that this misses.
 """
 
 from __future__ import annotations
 
+import asyncio
+import contextvars
+import gc
+import logging
+import socket
+import sys
+import threading
 from collections import deque
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Collection, Iterable, Iterator
+from enum import Enum
+from pathlib import Path
+from types import CodeType, FrameType, FunctionType, ModuleType, TracebackType
 from typing import Any
 
-from everyway.language.model_code import ModelCode
+from attrs import frozen
 
-from .snapshot import Snapshot, attributes_of
+from everyway.language import ModelError
+from everyway.language.finding import Finding
+
+from .layout import ATOMS, UNSET, is_immutable, native_base
+from .locations import Cache, Location, Locations, Namespace, locations_of
+from .ownership import Owner, owner_of, owner_of_class
+from .snapshot import Snapshot, is_defined_once, is_known_type
+
+_IGNORED = (
+    logging.Logger,
+    logging.Handler,
+    asyncio.AbstractEventLoop,
+    threading.Thread,
+    TracebackType,
+    FrameType,
+    type(vars(FunctionType)["__code__"]),
+    type(vars(FunctionType)["__globals__"]),
+)
+"""Parts of the runtime, which no process owns."""
+_IGNORED_MODULES = ("everyway.", "_pytest.", "pluggy.", "typing", "_abc", "attr.", "dataclasses")
+
+
+@frozen
+class _Path:
+    """How an object was reached."""
+
+    where: str
+    is_users: bool
+    name: int | None = None
+    """For what is reached from a program's own arguments, which each ``nodes()`` makes anew: a hash of the path."""
+
+    def child(self, position: int, *, is_users: bool = True) -> _Path:
+        name = None if self.name is None else hash((self.name, position))
+        return _Path(self.where, self.is_users and is_users, name)
 
 
 class Memory:
-    """The variables that some functions share, and all objects in them that can change.
-
-    Objects are never replaced by copies, as code may compare them by identity. What was in them is put back.
+    """The locations that some code can change, with their initial content.
 
     Args:
-        code: the functions.
+        replaced: names of global variables whose initial values the code never sees.
     """
 
-    def __init__(self, code: ModelCode) -> None:
-        self._code = code
-        self._variables = [(one, one.get()) for one in code.variables.values() if one.put]
-        self._replaced: list[tuple[dict[str, Any], str, Any]] = []
-        self._objects: dict[int, tuple[Any, Content]] = {}
-        for variable in code.variables.values():
-            self._note(variable.get())
-        for function in code.functions:
-            self._note(vars(function))
+    def __init__(self, replaced: Collection[str] = ()) -> None:
+        self.known: dict[int, Any] = {}
+        """What stands for each object of the initial memory in a snapshot, by its id."""
+        self.watched: dict[int, bool] = {}
+        """By the id of each code object that has run, whether it belongs to the code under test."""
+        self.findings: dict[Finding, None] = {}
+        self._replaced = replaced
+        self._seen: dict[int, Any] = {}
+        self._modules: dict[int, Namespace] = {}
+        self._names: set[str] = set()
+        """All names that the code has used. Any of them may be an attribute of any module that it can reach."""
+        self._roots = 0
+        self._locations = Locations()
 
-    def replace(self, name: str, value: Any) -> bool:
-        """Give all global variables of this name another value for now; return whether there are any."""
-        spaces = {id(function.__globals__): function.__globals__ for function in self._code.functions}
-        found = [space for space in spaces.values() if name in space]
-        for space in found:
-            self._replaced.append((space, name, space[name]))
-            space[name] = value
-        return bool(found)
+    # Finding memory.
 
-    @contextmanager
-    def fresh(self) -> Iterator[None]:
-        """Return a context in which the variables belong to one process; then they are as they were."""
-        with undone(self._restore):
-            yield
+    def add(self, value: Any, where: str) -> bool:
+        """Add an object that the code is given; return whether all that is new in it can be restored."""
+        self._roots += 1
+        return all(one.can_restore for one in self._add(value, _Path(where, True, self._roots)))
 
-    def check_restored(self) -> None:
-        """Raise ``ModelError`` if a variable has changed that cannot be put back, and name it."""
-        self._code.check_unchanged()
+    def watch(self, code: CodeType, variables: dict[str, Any]) -> bool:
+        """Add the variables that a function names, before it runs; return whether it is code under test."""
+        self._seen[id(code)] = code
+        self.watched[id(code)] = is_watched = owner_of(variables) is not Owner.RUNTIME
+        if is_watched:
+            # Strings count, too: getattr(settings, "CACHE").
+            names = {*code.co_names, *(one for one in code.co_consts if type(one) is str)}
+            new, self._names = names - self._names, self._names | names
+            for namespace in list(self._modules.values()):
+                self._add_variables(namespace, new)
+            self.add_module(variables)
+            package = variables.get("__package__") or ""
+            for name in code.co_names:  # an import inside the function
+                for module in _imported(name, package):
+                    self.add_module(vars(module))
+        return is_watched
 
-    def known(self) -> dict[int, Any]:
-        """Return what stands for each object in a snapshot, by its id."""
-        return {key: ("shared", number) for number, key in enumerate(self._objects)}
+    def add_module(self, variables: dict[str, Any]) -> None:
+        """Add a module's variables, and the objects in those that the code names."""
+        if id(variables) not in self._modules and owner_of(variables) is not Owner.RUNTIME:
+            self._modules[id(variables)] = namespace = Namespace(variables)
+            is_users = owner_of(variables) is Owner.USER
+            self._register(
+                namespace, _Path(f"the module {variables.get('__name__')}", is_users), id(variables)
+            )
+            self._add_variables(namespace, self._names)
+
+    def _add_variables(self, namespace: Namespace, names: Collection[str]) -> None:
+        for name, value in namespace.initial_entries().items() if names else ():
+            if (
+                name in names
+                and not name.startswith("__")
+                and not (namespace.is_users and name in self._replaced)
+            ):
+                self._add(value, _Path(_describe_variable(namespace, name), namespace.is_users))
+
+    def _add(self, root: Any, path: _Path) -> list[Location]:
+        """Add an object and all that can be reached from it; return the new locations."""
+        added: list[Location] = []
+        waiting = deque([(root, path)])
+        while waiting:
+            value, path = waiting.popleft()
+            kind = type(value)
+            if kind in ATOMS or id(value) in self._seen or value is UNSET:
+                continue
+            self._seen[id(value)] = value
+            if issubclass(kind, ModuleType):
+                self.add_module(vars(value))
+                continue
+            is_class = issubclass(kind, type)
+            if is_class and owner_of_class(value) is Owner.RUNTIME:
+                continue
+            name = id(value) if path.name is None else ("given", path.name)
+            if not is_defined_once(value) and (is_class or not is_immutable(value)) and kind is not tuple:
+                self.known[id(value)] = name
+            if not is_class and (
+                issubclass(kind, _IGNORED) or str(kind.__module__).startswith(_IGNORED_MODULES)
+            ):
+                continue
+            owner = (
+                owner_of(value.__globals__)
+                if kind is FunctionType
+                else owner_of_class(value if is_class else kind)
+            )
+            path = path.child(0, is_users=owner is not Owner.LIBRARY)
+            locations, children = self._parts(value, path)
+            for number, location in enumerate(locations):
+                self._register(location, path, (name, number))
+                children += location.children()
+            added += locations
+            waiting += [(one, path.child(n)) for n, one in enumerate(children) if type(one) not in ATOMS]
+        return added
+
+    def _parts(self, value: Any, path: _Path) -> tuple[list[Location], list[Any]]:
+        """Return an object's locations, and the objects that it refers to for good."""
+        kind = type(value)
+        if issubclass(kind, type):
+            return [Namespace(value)], list(value.__bases__)
+        if issubclass(kind, socket.socket) and value.fileno() >= 0:
+            raise ModelError(
+                f"{path.where} holds an open socket, through which the code would reach outside the check.\n"
+                f"Give the code a node in its place, such as process(pay, cache='redis')."
+            )
+        locations = list(locations_of(value, is_users=path.is_users))
+        fixed: list[Any] = [kind]
+        if kind is FunctionType:
+            fixed += [value.__defaults__, value.__kwdefaults__, value.__closure__]
+        elif kind is contextvars.ContextVar:
+            fixed += [*gc.get_referents(value), value.get(None)]
+        elif issubclass(kind, dict):
+            fixed.append(
+                getattr(value, "default_factory", None) if hasattr(kind, "default_factory") else None
+            )
+        elif is_known_type(kind):
+            if native_base(kind) is not object and not any(one.owner is value for one in locations):
+                fixed += gc.get_referents(value)
+        elif path.is_users and not locations and not issubclass(kind, Enum) and not callable(value):
+            text = f"{path.where} holds a {kind.__qualname__}, which cannot be inspected; it was taken to be constant"
+            self.findings[Finding("memory-assumed-constant", text, is_assumption=True)] = None
+        return locations, fixed
+
+    def _register(self, location: Location, path: _Path, name: Any) -> None:
+        location.where, location.is_users, location.name = path.where, path.is_users, name
+        if id(location.owner) not in self._seen and type(location.owner) is dict:  # an instance's attributes
+            self._seen[id(location.owner)] = location.owner
+            self.known[id(location.owner)] = name
+        self._locations.append(location)
+
+    # Comparing and restoring it.
+
+    def changed(self) -> list[Location]:
+        """Return the locations whose content is not the initial one."""
+        return self._locations.changed()
 
     def changes(self, snapshot: Snapshot) -> tuple[Any, ...]:
-        """Return what has changed since the process began."""
-        bound = [
-            (number, snapshot.of(variable.get()))
-            for number, (variable, value) in enumerate(self._variables)
-            if variable.get() is not value
-        ]
-        held = [
-            (number, snapshot.of(tuple(map(tuple, _content(one)))))
-            for number, (one, content) in enumerate(self._objects.values())
-            if not _is_same(_content(one), content)
-        ]
-        return tuple(bound), tuple(held)
+        """Return what has changed since the process started.
 
-    def _note(self, value: Any) -> None:
-        """Remember the content of an object, and of all objects in it."""
-        waiting = [value]
-        while waiting:
-            one = waiting.pop()
-            if isinstance(one, (tuple, frozenset)):
-                waiting += one
-            elif id(one) not in self._objects and self._can_change(one):
-                content = _content(one)
-                self._objects[id(one)] = one, content
-                waiting += [*content[0], *content[2]]
+        Raises ``ModelError`` if that cannot be undone.
+        """
+        changed = sorted(self.changed(), key=lambda one: repr(one.name))
+        for one in changed:
+            if not one.can_restore:
+                raise ModelError(_cannot_restore(one), code="impure")
+        return tuple((one.name, snapshot.of(one.change())) for one in changed)
 
-    def _can_change(self, one: Any) -> bool:
-        kind = type(one)
-        if isinstance(one, (list, dict, set, deque)):
-            return True
-        is_object = not isinstance(one, type) and (hasattr(one, "__dict__") or bool(attributes_of(one)))
-        return is_object and (kind.__module__.startswith("asyncio.") or self._code.is_model_type(kind))
+    def begin_run(self) -> None:
+        """Accept what was changed outside of any process as part of the initial memory."""
+        for one in self.changed():
+            self._locations.forget_unchanged()
+            if isinstance(one, Cache):
+                Cache.__init__(one, one.owner, is_users=one.is_users)
+            one.initial = one.read()
+            for child in one.children():
+                self._add(child, _Path(one.where, one.is_users))
+            if isinstance(one, Namespace) and not isinstance(one.owner, type):
+                self._add_variables(one, self._names)
 
-    def _restore(self) -> None:
-        while self._replaced:
-            space, name, value = self._replaced[-1]
-            space[name] = value
-            self._replaced.pop()
-        for variable, value in self._variables:
-            if variable.put and variable.get() is not value:
-                variable.put(value)
-        for one, content in self._objects.values():
-            if not _is_same(_content(one), content):
-                _refill(one, content)
+    def restore(self) -> None:
+        """Put the initial content back."""
+        for one in self.changed():
+            if one.can_restore:
+                one.write()
 
 
-@contextmanager
-def undone(undo: Callable[[], None]) -> Iterator[None]:
-    """Call a function in the end, twice: a time limit may interrupt us anywhere, but only once."""
-    try:
-        try:
-            yield
-        finally:
-            undo()
-    finally:
-        undo()
+def describe_change(location: Location) -> str:
+    """Return which variable a changed location belongs to."""
+    if isinstance(location, Namespace):
+        return _describe_variable(location, next(iter(location.differences())))
+    return location.where
 
 
-Content = tuple[list[Any], list[str], list[Any]]
-"""What an object holds: its items, for a dict first the keys; and the names and values of its attributes."""
+def _describe_variable(namespace: Namespace, name: str) -> str:
+    if isinstance(namespace.owner, type):
+        return f"the attribute '{name}' of the class {namespace.owner.__name__}"
+    module = namespace.owner.get("__name__")
+    file = Path(namespace.owner.get("__file__") or str(module)).name
+    return f"the global variable '{name}' of {file if namespace.is_users else module}"
 
 
-def _content(one: Any) -> Content:
-    items = (
-        [*one, *one.values()] if isinstance(one, dict) else list(one) if isinstance(one, _COLLECTIONS) else []
-    )
-    attributes = attributes_of(one)
-    return items, [name for name, _ in attributes], [value for _, value in attributes]
-
-
-_COLLECTIONS = (list, set, deque)
-
-
-def _is_same(now: Content, then: Content) -> bool:
-    return now[1] == then[1] and all(
-        len(some) == len(others) and all(map(_is, some, others))
-        for some, others in ((now[0], then[0]), (now[2], then[2]))
+def _cannot_restore(location: Location) -> str:
+    if isinstance(location, Cache):
+        return (
+            f"{location.where} changed: it is a cache that was filled before the check, so it cannot be restored for "
+            f"other runs.\nCall {location.owner.__name__}.cache_clear() before the check."
+        )
+    return (
+        f"{location.where} changed, but a {type(location.owner).__qualname__} in it cannot be restored for other "
+        f"runs.\nCreate it in the __init__ of a process's class, keep the state in plain values, or make it a node."
     )
 
 
-def _is(one: Any, other: Any) -> bool:
-    return one is other
-
-
-def _refill(one: Any, content: Content) -> None:
-    items, names, values = content
-    if isinstance(one, dict):
-        half = len(items) // 2
-        one.clear()
-        one.update(zip(items[:half], items[half:], strict=True))
-    elif isinstance(one, _COLLECTIONS):
-        one.clear()
-        (one.update if isinstance(one, set) else one.extend)(items)
-    for name, _ in attributes_of(one):
-        if name not in names:
-            object.__delattr__(one, name)
-    for name, value in zip(names, values, strict=True):
-        object.__setattr__(one, name, value)
+def _imported(name: str, package: str) -> Iterator[ModuleType]:
+    """Yield the loaded modules that an import of a name may refer to."""
+    parents: Iterable[str] = (
+        [package.rsplit(".", up)[0] for up in range(package.count(".") + 1)] if package else []
+    )
+    for full in (name, name.partition(".")[0], *(f"{parent}.{name}".rstrip(".") for parent in parents)):
+        if isinstance(module := sys.modules.get(full), ModuleType):
+            yield module

@@ -5,17 +5,18 @@ from __future__ import annotations
 import inspect
 import io
 import pickle
-import traceback
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 
 from everyway.language import Message, ModelError, NodeId, did_you_mean
 from everyway.language.errors import PlacedError
-from everyway.language.naming import enumerated, shown
+from everyway.language.naming import enumerated, order_key, shown
+
+from .layout import attributes_of, is_frozen, is_immutable
+from .mistakes import PROGRAMMING_ERRORS, describe_error, origin_of
 
 
 @frozen
@@ -30,24 +31,62 @@ class Copied:
 
 def sent(value: Any, place: str) -> Any:
     """Return a value as it is in a message. Raises ``ModelError`` if it cannot be sent; ``place`` says who sends it."""
-    try:
-        hash(value)
-        is_compared_by_identity = vars(object)["__eq__"] is type(value).__eq__
-        if value is None or isinstance(value, type) or not is_compared_by_identity:
-            return value
-    except TypeError:
-        pass
+    if is_immutable(value):
+        return value
+    if inspect.iscoroutine(value):
+        value.close()
+        raise ModelError(
+            f"{place} the coroutine of {value.__qualname__}(), which is never awaited.\nWrite await before it."
+        )
     stream = io.BytesIO()
-    pickler = pickle.Pickler(stream)
+    pickler = _Pickler(stream)
     pickler.fast = True  # so that equal values are equal bytes, whatever they share
     try:
         pickler.dump(value)
     except Exception as error:
+        if type(value).__eq__ is not object.__eq__ and _can_hash(value):
+            return value  # of a local class that compares by value
         raise ModelError(
             f"{place} {value!r}, which cannot be sent: {error}.\n"
             f"Use strings, numbers, tuples, lists, dicts, or classes that can be pickled."
         ) from None
     return Copied(stream.getvalue())
+
+
+class _Pickler(pickle.Pickler):
+    def reducer_override(self, value: Any) -> Any:
+        """Leave out an exception's empty ``__dict__``, which exists only if something has looked at it."""
+        if isinstance(value, BaseException) and (parts := value.__reduce_ex__(pickle.DEFAULT_PROTOCOL))[
+            2:
+        ] == ({},):
+            return parts[:2]
+        return NotImplemented
+
+
+def _can_hash(value: Any) -> bool:
+    try:
+        hash(value)
+    except TypeError:
+        return False
+    return True
+
+
+def exact(value: Any) -> str:
+    """Return what tells a value from others that are equal in Python, such as ``True`` from ``1``.
+
+    >>> exact((1, "a")), exact((True, "a")), exact(-0.0)
+    ('(,)', '(True,)', '-0.0')
+    """
+    kind = type(value)
+    if kind in (str, int, bytes, type(None), Copied) or isinstance(value, type):
+        return ""
+    name = "" if kind in (tuple, frozenset) else kind.__qualname__
+    if isinstance(value, (tuple, frozenset)):
+        items = value if isinstance(value, tuple) else sorted(value, key=order_key)
+        return f"{name}({','.join(map(exact, items))})"
+    if is_frozen(kind):
+        return f"{name}({','.join(exact(one) for _, one in attributes_of(value))})"
+    return repr(value) if is_immutable(value) else name
 
 
 def received(value: Any) -> Any:
@@ -56,13 +95,25 @@ def received(value: Any) -> Any:
 
 
 @frozen
-class Request(Message):
+class _Exact(Message):
+    """A message with a field ``_exact``, so that messages with ``True`` and with ``1`` are different."""
+
+    _is_compared_exactly = True
+
+
+@frozen
+class Request(_Exact):
     """A method is called."""
 
     method: str
     args: tuple[Any, ...] = ()
     named: tuple[tuple[str, Any], ...] = ()
     """Arguments given by name."""
+    _exact: str = field(init=False, repr=False)
+
+    @_exact.default
+    def _exact_arguments(self) -> str:
+        return exact((self.args, self.named))
 
     def __str__(self) -> str:
         named = [f"{name}={shown(value)}" for name, value in self.named]
@@ -75,17 +126,22 @@ class Request(Message):
 
 
 @frozen
-class Result(Message):
+class Result(_Exact):
     """The method returned."""
 
     value: Any = None
+    _exact: str = field(init=False, repr=False)
+
+    @_exact.default
+    def _exact_value(self) -> str:
+        return exact(self.value)
 
     def __str__(self) -> str:
         return shown(self.value)
 
 
 @frozen
-class Failure(Message):
+class Failure(_Exact):
     """The method raised an exception. Whoever awaits the call gets one of the same class, with the same content."""
 
     kind: type[BaseException]
@@ -94,6 +150,13 @@ class Failure(Message):
     """The exception with all that it holds, if it can be copied."""
     origin: str = ""
     """The file and line that raised it."""
+    traceback: str = ""
+    """For a programming error: its message and traceback."""
+    _exact: str = field(init=False, repr=False)
+
+    @_exact.default
+    def _exact_arguments(self) -> str:
+        return exact(self.args)
 
     def __str__(self) -> str:
         return self.kind.__name__
@@ -120,17 +183,10 @@ def answer(outcome: Any, place: str) -> Result | Failure:
         received(whole)
     except Exception:  # its class is defined within a function, or wants other arguments
         whole = None
-    return Failure(type(outcome), args, whole, origin_of(outcome))
-
-
-def origin_of(error: BaseException) -> str:
-    """Return the last file and line of the code itself on the way to where an exception was raised."""
-    own = [
-        f"{Path(frame.f_code.co_filename).name}, line {line}"
-        for frame, line in traceback.walk_tb(error.__traceback__)
-        if not str(frame.f_globals.get("__name__")).startswith(("everyway.", "asyncio."))
-    ]
-    return own[-1] if own else ""
+    is_mistake = isinstance(outcome, PROGRAMMING_ERRORS) and outcome.__traceback__ is not None
+    return Failure(
+        type(outcome), args, whole, origin_of(outcome), describe_error(outcome) if is_mistake else ""
+    )
 
 
 def method_of(target: Any, request: Request) -> Callable[..., Any]:
@@ -153,6 +209,8 @@ def at_node(id: NodeId, code: Any) -> Iterator[None]:
     """Say of mistakes in which code and at which node they are."""
     try:
         yield
+    except PlacedError:
+        raise
     except ModelError as error:
         raise PlacedError(
             f"{getattr(code, '__name__', code)} (at node {id}): {error}", code=error.code

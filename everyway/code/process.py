@@ -3,22 +3,20 @@
 from __future__ import annotations
 
 import inspect
+import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import closing
 from functools import partial
 from typing import Any, Self
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
-from everyway.invariants.property import Broken, Property, broken, every_step
 from everyway.language import (
-    Action,
     Map,
     Message,
     ModelError,
+    Node,
     NodeId,
     UsageError,
-    World,
     choice,
     did_you_mean,
     durable,
@@ -26,144 +24,94 @@ from everyway.language import (
     timeout,
     volatile,
 )
-from everyway.language.determinism import is_repeating
+from everyway.language.finding import Finding
 from everyway.language.message import Call, Envelope
 from everyway.language.naming import enumerated, shown, spaced
 from everyway.language.node import Server
 from everyway.language.step import Step
+from everyway.language.timers import ANY_TIME, TimerUpdate
 
-from .execution import Answered, Asked, Begun, Effects, Happening, Other, Program, Rang, Run
-from .messages import Failure, Request, Result, at_node, received
-
-
-class Progress:
-    """How far a process has come. Histories that end in the same situation are the same progress."""
-
-    __slots__ = ("_content", "_hash", "_run_of", "callees", "callers", "history", "lines", "timers")
-
-    def __init__(self, run: Run) -> None:
-        self._run_of = run.program, run.id
-        self.history, self.lines, self.timers = run.history, run.lines, run.timers
-        self.callers, self.callees = run.callers, run.callees
-        self._content = run.snapshot()
-        self._hash = hash(self._content)
-
-    def __eq__(self, other: object) -> bool:
-        return self is other or (isinstance(other, Progress) and self._content == other._content)
-
-    def __hash__(self) -> int:
-        return self._hash
-
-    def __reduce__(self) -> Any:
-        return progress_after, (*self._run_of, self.history)
-
-    def __repr__(self) -> str:
-        return f"<{self}>"
-
-    def __str__(self) -> str:
-        if len(self.lines) == 1:
-            return "{} at line {}".format(*self.lines[0])
-        lines: dict[str, list[str]] = {}
-        for name, line in self.lines:
-            lines.setdefault(name, []).append(f"{line}")
-        return ", ".join(f"{name} {' + '.join(some)}" for name, some in lines.items()) or "-"
-
-
-def progress_after(program: Program, id: NodeId = "", history: tuple[Happening, ...] = ()) -> Progress:
-    """Return how far a process has come after a history."""
-    with program.memory.fresh(), closing(Run(program, id, history)) as run:
-        return Progress(run)
-
-
-class Runner:
-    """Runs a program, and remembers what came of it."""
-
-    __slots__ = ("_known", "program")
-
-    def __init__(self, program: Program) -> None:
-        self.program = program
-        self._known: dict[tuple[NodeId, Progress, Happening], tuple[Effects, Progress]] = {}
-
-    def __eq__(self, other: object) -> bool:
-        return self is other or (isinstance(other, Runner) and self.program == other.program)
-
-    def __hash__(self) -> int:
-        return hash(tuple(self.program.functions))
-
-    def __reduce__(self) -> Any:
-        return Runner, (self.program,)
-
-    def __repr__(self) -> str:
-        return f"<{self}>"
-
-    def __str__(self) -> str:
-        return enumerated(list(self.program.functions))
-
-    def after(self, id: NodeId, progress: Progress, happening: Happening) -> tuple[Effects, Progress]:
-        """Return what a process does when something happens to it, and how far it has come then."""
-        key = id, progress, happening
-        known = self._known.get(key)
-        if known is not None and not is_repeating():
-            return known
-        program = self.program
-        with at_node(id, self), program.memory.fresh(), closing(Run(program, id, progress.history)) as run:
-            effects = run.play(happening)
-            if known is None:
-                known = self._known[key] = effects, Progress(run)
-        if effects != known[0]:
-            program.memory.check_restored()  # if there is any, that is why
-            with at_node(id, self):
-                raise ModelError(
-                    f"does something else when it is run again with the same answers: first it would {known[0]}, then "
-                    f"{effects}.{_GIVEN}",
-                    code="impure",
-                )
-        return known
-
-
-_GIVEN = (
-    "\nWhat code does may depend on nothing but its arguments and the answers that it gets. Pass everything else in, "
-    "such as process(pay, now=...)."
-)
+from .clean_replay import CleanReplay
+from .messages import Failure, Request, Result, exact, received
+from .program import Answered, Asked, Begun, Event, Fired, Other, Program, Resumed
+from .promise import ReportsMistakes
+from .promise import no_mistakes as no_mistakes
+from .runner import Progress, Runner, progress_after
 
 
 @frozen
-class Code(Server):
+class Code(ReportsMistakes, Server):
     """A process that runs production code."""
 
     role = "process"
     _is_under_test = True
     runner: Runner
     progress: Progress = volatile()
+    mistakes: tuple[tuple[type, str], ...] = volatile(())
+    """The programming errors of its last step, each with its class and traceback."""
+    _expected: tuple[type, ...] = field(default=(), repr=False)
+    _is_at_least_once: bool = field(default=False, repr=False)
+
+    def at_least_once(self) -> Self:
+        """Return this node with at-least-once delivery of its calls, as webhooks have: ``duplicates`` strikes them."""
+        return evolve(self, is_at_least_once=True)
+
+    def _calls_at_least_once(self) -> bool:
+        return self._is_at_least_once
 
     @on(Message)
-    def handle(self, envelope: Envelope) -> Step:
-        """Begin what is asked for, or go on with an answer."""
+    def handle(self, envelope: Envelope) -> Iterator[Step]:
+        """Start the function that is called, or continue with an answer."""
         sender, message = envelope.sender, envelope.message
         if envelope.call is Call.ANSWER:
-            return self._after(Answered(sender, envelope.number or 0, message))
-        functions = self.runner.program.functions
+            return self._steps(Answered(sender, envelope.number or 0, message))
+        program = self.runner.program
         if not isinstance(message, Request):
             raise ModelError(
                 f"gets {message} from {sender}, but production code is called by the names of functions."
             )
-        if message.method not in functions:
+        if message.method not in program.functions:
+            method = getattr(program.make, message.method, None) if program.make else None
+            if inspect.isfunction(method) and not message.method.startswith("_"):
+                raise ModelError(
+                    f"{sender} calls {self.id}.{message.method}, which is a plain def ({_place(method)}).\n"
+                    f"Make it async def, or check the class as a service(...)."
+                )
             raise ModelError(
                 f"{sender} calls {self.id}.{message.method}, but there is no such function."
-                f"{did_you_mean(message.method, functions)} Known: {', '.join(functions)}."
+                f"{did_you_mean(message.method, program.functions)} Known: {', '.join(program.functions)}."
             )
-        return self._after(Asked(sender, message))
+        return self._steps(Asked(sender, message))
+
+    @choice
+    def resume(self) -> Iterator[Step]:
+        """Run the tasks that are ready."""
+        if self.progress.is_paused:
+            yield from self._steps(Resumed())
 
     @timeout(awaiting=lambda node: node.calls)
     def wake_up(self) -> Iterator[Step]:
-        """Let a timer ring."""
-        for number in range(self.progress.timers):
-            yield self._after(Rang(number))
+        """Let a timer fire."""
+        for number in self.progress.due:
+            yield from self._steps(Fired(number), trigger=number)
 
-    def _after(self, happening: Happening, **changes: Any) -> Step:
-        effects, progress = self.runner.after(self.id, self.progress, happening)
-        state = evolve(self, progress=progress, callers=progress.callers, calls=progress.callees, **changes)
-        return Step(state._with_results(effects.ended), effects.sends, str(effects), changes=effects.changes)
+    def _steps(self, event: Event, trigger: int | None = None, **changes: Any) -> Iterator[Step]:
+        for effects, progress in self.runner.after(self.id, self.progress, event):
+            state = evolve(
+                self,
+                progress=progress,
+                callers=progress.callers,
+                calls=frozenset(progress.callees),
+                mistakes=tuple(one for one in effects.mistakes if not issubclass(one[0], self._expected)),
+                **changes,
+            )
+            yield Step(
+                state._with_results(effects.ended),
+                effects.sends,
+                str(effects),
+                changes=effects.changes,
+                timers=TimerUpdate(effects.timers, trigger),
+            )
 
     def _with_results(self, ended: Iterable[tuple[str, Result | Failure]]) -> Self:
         return self
@@ -171,8 +119,16 @@ class Code(Server):
     def _runs(self) -> tuple[Any, ...]:
         return self.runner.program.code
 
-    def _implicit_promises(self) -> tuple[Property]:
-        return (no_mistakes,)
+    def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterable[Finding]:
+        return self.runner.findings(self.id)
+
+    def _may_overlap_calls(self, callee: NodeId) -> bool:
+        return callee in self.runner.overlapping or self._is_at_least_once
+
+    @staticmethod
+    def _verifier(nodes: Mapping[NodeId, Node]) -> Callable[[], None] | None:
+        runners = [(name, node.runner) for name, node in nodes.items() if isinstance(node, Code)]
+        return CleanReplay(runners).verify if hasattr(os, "fork") else None
 
     def _knows(self) -> Iterator[NodeId]:
         return (value.id for value in self.runner.program.given.values() if isinstance(value, Other))
@@ -196,6 +152,8 @@ class Results(Map[str, Any]):
         return Results({**dict(self.entries), **other}, default=...)
 
     def __eq__(self, other: object) -> bool:
+        if isinstance(other, Results):
+            return super().__eq__(other) and exact(tuple(self.entries)) == exact(tuple(other.entries))
         return super().__eq__(other) if isinstance(other, Map) else dict(self) == other
 
     __hash__ = Map.__hash__
@@ -212,10 +170,13 @@ class Client(Code):
 
     @choice
     def begin(self) -> Iterator[Step]:
-        """Begin a function."""
+        """Start a function."""
         for name in self.runner.program.functions:
             if name not in self.begun:
-                yield self._after(Begun(name), begun=self.begun | {name})
+                yield from self._start(name)
+
+    def _start(self, name: str) -> Iterator[Step]:
+        return self._steps(Begun(name), trigger=ANY_TIME, begun=self.begun | {name})
 
     def _with_results(self, ended: Iterable[tuple[str, Result | Failure]]) -> Self:
         results = {name: one.kind if isinstance(one, Failure) else one.value for name, one in ended}
@@ -234,28 +195,23 @@ class Worker(Client):
     role = "worker"
     _is_under_test = True
     begun: frozenset[str] = volatile(frozenset())
+    ever_begun: frozenset[str] = durable(frozenset())
 
+    def _start(self, name: str) -> Iterator[Step]:
+        trigger = ANY_TIME if name in self.ever_begun else None  # a restart takes any time
+        return self._steps(
+            Begun(name), trigger, begun=self.begun | {name}, ever_begun=self.ever_begun | {name}
+        )
 
-_MISTAKES = (
-    TypeError,
-    AttributeError,
-    NameError,
-    AssertionError,
-    IndexError,
-    ZeroDivisionError,
-    RecursionError,
-)
-
-
-@every_step
-def no_mistakes(_before: World, action: Action, _after: World) -> bool | Broken:
-    """No function answers with an exception that only a mistake in it raises, such as an ``AttributeError``."""
-    for envelope in action.sent:
-        failure = envelope.message
-        if isinstance(failure, Failure) and issubclass(failure.kind, _MISTAKES):
-            text = " ".join(map(str, failure.args))
-            return broken(f"{failure} in {failure.origin}: {text}", action.node)
-    return True
+    def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterator[Finding]:
+        yield from self.runner.findings(self.id)
+        timed = [name for name, node in nodes.items() if isinstance(node, Worker) and node.runner.has_timers]
+        if len(timed) > 1:
+            yield Finding(
+                "workers-start-together",
+                f"the workers {enumerated(timed)} start at the same instant; as clients they would start at any time",
+                is_assumption=True,
+            )
 
 
 def process(*functions: Callable[..., Any], **given: Any) -> Code:
@@ -317,20 +273,35 @@ def _program(functions: tuple[Callable[..., Any], ...], given: dict[str, Any]) -
             for name, value in inspect.getmembers(make, inspect.iscoroutinefunction)
             if not name.startswith("_")
         }
+        if not named:
+            raise UsageError(
+                f"{make.__name__} has no public async def method, so a process would run none of its code. "
+                f"Check a class with plain methods as a service({make.__name__})."
+            )
     else:
+        for function in functions:
+            if not callable(function):
+                getattr(function, "close", str)()
+                raise UsageError(
+                    f"a process runs functions, not {function!r}. Pass the function without calling it."
+                )
         named = {_name(function): function for function in functions}
     program = Program(
         named,
         make,
         {name: Other(value) if isinstance(value, str) else value for name, value in given.items()},
     )
-    for name in given.keys() - program.parameters:
-        with program.memory.fresh():
-            if not program.memory.replace(name, None):
-                raise UsageError(
-                    f"{enumerated([_name(function) for function in functions])} takes no '{name}', and knows no global "
-                    f"variable of this name.{did_you_mean(name, program.parameters)}"
-                )
+    if len(named) < len(functions):
+        raise UsageError(
+            f"{enumerated([_name(function) for function in functions])} do not all have different names, by which "
+            f"they are called and reported. Define one function for each."
+        )
+    for name in program.replaced:
+        if all(name not in variables for variables in program.namespaces):
+            raise UsageError(
+                f"{enumerated([_name(function) for function in functions])} takes no '{name}', and knows no global "
+                f"variable of this name.{did_you_mean(name, program.parameters)}"
+            )
     return program
 
 
@@ -338,3 +309,7 @@ def _name(function: Any) -> str:
     while isinstance(function, partial):
         function = function.func
     return str(function.__name__)
+
+
+def _place(function: Any) -> str:
+    return f"{os.path.basename(function.__code__.co_filename)}, line {function.__code__.co_firstlineno}"

@@ -4,32 +4,42 @@ from __future__ import annotations
 
 import copy
 import inspect
-import random
-from collections.abc import Callable, Iterator, Mapping
-from contextvars import ContextVar
-from typing import Any, TypeVar
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from functools import partial
+from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 
-from everyway.language import Message, ModelError, Process, UsageError, durable, on
+from everyway.language import Message, ModelError, Node, NodeId, Process, UsageError, durable, on
+from everyway.language.finding import Finding
 from everyway.language.naming import shown, spaced
 from everyway.language.step import Step
 
+from .choices import Choices, each_execution
+from .choices import pick as pick
 from .event_loop import StillLoop
+from .layout import is_immutable
+from .locations import Cache
+from .memory import Memory, describe_change
 from .messages import Request, answer, at_node, method_of
+from .promise import ReportsMistakes
+from .sandbox import Sandbox, run_sandboxed
 from .snapshot import Snapshot
-
-T = TypeVar("T")
 
 
 class Content:
-    """What an object holds. It is never changed; whoever wants to takes a copy."""
+    """The state of an object. It never changes; a call works on a copy.
 
-    __slots__ = ("_hash", "_snapshot", "_value")
+    Args:
+        value: the object.
+        history: the calls that led to it, which tell states apart if the object holds values of unknown types.
+    """
 
-    def __init__(self, value: Any) -> None:
-        self._value = value
-        self._snapshot = Snapshot({}, None).of(value)
+    __slots__ = ("_hash", "_snapshot", "_value", "history")
+
+    def __init__(self, value: Any, history: tuple[Hashable, ...] = ()) -> None:
+        self._value, self.history = value, history
+        self._snapshot = Snapshot({}, history).of(value)
         self._hash = hash(self._snapshot)
 
     def copy(self) -> Any:
@@ -43,7 +53,7 @@ class Content:
         return self._hash
 
     def __reduce__(self) -> Any:
-        return Content, (self._value,)
+        return Content, (self._value, self.history)
 
     def __repr__(self) -> str:
         return f"<{self}>"
@@ -61,73 +71,81 @@ def _written(held: Mapping[Any, Any]) -> str:
     return ", ".join(f"{shown(key)} {value}" for key, value in pairs if value)
 
 
-class _Choosing(BaseException):
-    """A method must pick, and has not been told which way yet; not an ``Exception``, because it might catch that."""
+class _Surroundings:
+    """The memory outside of services, which they may read but not change. All services of a system share one."""
 
-    def __init__(self, count: int) -> None:
-        self.count = count
+    __slots__ = ("memory",)
 
+    def __init__(self) -> None:
+        self.memory = Memory()
 
-_way: ContextVar[Iterator[int] | None] = ContextVar("way", default=None)
-"""Which way each pick goes, while a service is checked."""
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Surroundings)
 
+    def __hash__(self) -> int:
+        return 0
 
-def pick(*options: T) -> T:
-    """Return one of some options: in a check every one is tried, and anywhere else one is drawn at random.
+    def __reduce__(self) -> Any:
+        return _Surroundings, ()
 
-    >>> pick("accepted")
-    'accepted'
-    """
-    way = _way.get()
-    if way is None:
-        return random.choice(options)
-    number = next(way, None)
-    if number is None:
-        raise _Choosing(len(options))
-    return options[number]
-
-
-def each_way(act: Callable[[], T]) -> Iterator[T]:
-    """Yield what a function returns, once for each way to ``pick``."""
-    waiting: list[tuple[int, ...]] = [()]
-    while waiting:
-        way = waiting.pop()
-        token = _way.set(iter(way))
-        try:
-            result = act()
-        except _Choosing as choosing:
-            waiting += [(*way, number) for number in reversed(range(choosing.count))]
-            continue
-        finally:
-            _way.reset(token)
-        yield result
+    def __repr__(self) -> str:
+        return "<surroundings>"
 
 
 @frozen
-class Service(Process):
+class Service(ReportsMistakes, Process):
     """A node that answers each request at once, and remembers what it has done."""
 
     state: Content = durable()
+    _surroundings: _Surroundings = field(factory=_Surroundings, repr=False)
+    _expected: tuple[type, ...] = field(default=(), repr=False)
 
     @on(Request)
     def serve(self, request: Request) -> Iterator[Step]:
         """Call the method, once for each way that it may ``pick``."""
-        with at_node(self.id, *self._runs()):
-            ways = list(each_way(lambda: self._served(request)))
-        for target, message in ways:
-            yield self.become(state=Content(target)).answer(message).named(f"answer {message}")
+        memory, [kind] = self._surroundings.memory, self._runs()
+        with at_node(self.id, kind):
+            memory.add(kind, f"an attribute of the class {kind.__name__}")
+            ways = list(each_execution(lambda way: run_sandboxed(memory, partial(self._call, request, way))))
+        for state, message in ways:
+            yield self.become(state=state).answer(message).named(f"answer {message}")
 
-    def _served(self, request: Request) -> tuple[Any, Message]:
-        """Return the object after the call, and the answer."""
+    def _call(self, request: Request, choices: Choices, sandbox: Sandbox) -> tuple[Content, Message]:
+        """Return the state after a call, and the answer."""
         target = self.state.copy()
         method = method_of(target, request)
+        choices.restart()
         try:
-            outcome = finished(request.on(method, {}))
+            with sandbox.traced(), choices.active():
+                outcome = _finished(request.on(method, {}), sandbox)
         except ModelError:
             raise
         except Exception as error:
             outcome = error
-        return target, answer(outcome, request.method)
+        sandbox.check()
+        sandbox.check_awaited()
+        self._refuse_outside_state(sandbox)
+        message = answer(outcome, request.method)
+        return Content(target, (*self.state.history, (request, choices.made))), message
+
+    def _refuse_outside_state(self, sandbox: Sandbox) -> None:
+        """Raise ``ModelError`` if the call has changed a variable of the user's; of a library's, state the assumption."""
+        for location in self._surroundings.memory.changed():
+            if isinstance(location, Cache) and all(map(is_immutable, location.read()[1::2])):
+                continue
+            where = describe_change(location)
+            if location.is_users:
+                raise ModelError(
+                    f"{where} changed, but the state of a service is only what its object holds.\n"
+                    f"Keep the value in an attribute that __init__ sets.",
+                    code="impure",
+                )
+            sandbox.assume(
+                "library-state-reset", f"{self.id} changes {where}, which was reset after each call"
+            )
+
+    def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterable[Finding]:
+        return self._surroundings.memory.findings
 
     def _runs(self) -> tuple[type]:
         return (type(self.state.copy()),)
@@ -165,18 +183,22 @@ def service(fake: Any) -> Service:
     return Service(state=state)
 
 
-def finished(outcome: Any) -> Any:
-    """Return what a method returned, or what it returns at last if it is ``async``. Whoever sleeps is woken at once."""
+def _finished(outcome: Any, sandbox: Sandbox) -> Any:
+    """Return what a method returned, or what it returns at last if it is ``async``. Timers fire at once."""
     if not inspect.iscoroutine(outcome):
         return outcome
-    loop = StillLoop()
-    task = loop.create_task(outcome)
-    loop.run()
-    while not task.done() and loop.timers:
-        loop.ring(loop.due()[0])
-        loop.run()
-    if not task.done():
+    loop = StillLoop(sandbox)
+    try:
+        with loop.running():
+            task = loop.create_task(outcome)
+            loop.run()
+            while not task.done() and loop.timers:
+                loop.begin_step()
+                loop.fire(loop.due()[0], at_once=False)
+                loop.run()
+    finally:
         loop.close()
+    if not task.done():
         raise ModelError(
             "waits for something other than time, but a service answers at once.\n"
             "What calls other nodes is a process: write process(...)."

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 from itertools import repeat
 from typing import TYPE_CHECKING, Any
 
@@ -29,6 +29,7 @@ from everyway.language.naming import order_key
 from everyway.language.network import Mailbox, Network
 from everyway.language.node import Node, Process, after_crash
 from everyway.language.system import System
+from everyway.language.timers import TimerUpdate, Wait, advance
 from everyway.language.world import World
 
 from .kernel import Mask, Rows
@@ -101,6 +102,7 @@ class ProtocolTables:
             model.part(name, value)
             for name, value in zip(system.roster.layout.names, first.cells, strict=True)
         ]
+        self.clock = None if first.clock is None else model.part("timers", first.clock, matters=False)
         self.channels: dict[tuple[int, int], int] = {}
         """The part for what is in flight from one node to another."""
         self.awaited: list[tuple[frozenset[int], frozenset[int], frozenset[int]]] = [(frozenset(),) * 3]
@@ -109,7 +111,7 @@ class ProtocolTables:
         self.ordinary: list[Source] = []
         self.late: list[Source] = []
         self.premature: list[Source] = []
-        """Late timeouts that fire too soon."""
+        """Late timeouts that fire too soon, and steps of code that are due amid other steps."""
         self.others: list[Source] = []
         """Repairs and faults; with late timeouts also drops."""
         self._arrange()
@@ -153,9 +155,11 @@ class ProtocolTables:
             ordinary += [source for i in timeouts for source in self._own(i, Occasion.TIMEOUT)]
         elif self.system.timeouts is Timeouts.LATE:
             self.late = [Source(look, i) for i in timeouts for look in self._timeouts(i)]
-            if faults.premature:
-                struck = [i for i in timeouts if self._strikes("premature", i)]
-                self.premature = [Source(look) for i in struck for look in self._too_soon(i)]
+            clocked = [i for i in timeouts if self._is_clocked(i)]
+            struck = [i for i in timeouts if faults.premature and self._strikes("premature", i)]
+            self.premature = [Source(look) for i in struck if i not in clocked for look in self._too_soon(i)]
+            self.premature += [Source(self._triggered(i, Wait.NONE, None)) for i in clocked]
+            others += [look for i in struck if i in clocked for look in self._too_soon(i)]
         self.ordinary = ordinary
 
         if faults.restarts:
@@ -191,7 +195,13 @@ class ProtocolTables:
         name = self.names[struck] if isinstance(struck, int) else struck
         return self.system._concerns(getattr(self.system.faults, kind), name)
 
+    def _is_clocked(self, i: int) -> bool:
+        return self.names[i] in self.system.clocked
+
     def _own(self, i: int, occasion: Occasion) -> Iterator[Source]:
+        if self._is_clocked(i):  # timeouts are late, so these are choices
+            yield Source(self._at_node(i, occasion, self._behaviour.on_untriggered_choice), NOBODY)
+            return
         for handlers in self._asked_together(i, occasion):
             answer = partial(self._behaviour.on_occasion, occasion, handlers=handlers)
             yield Source(self._at_node(i, (occasion, handlers), answer), self._sleeper(i))
@@ -265,8 +275,33 @@ class ProtocolTables:
             yield self._look(("late", i, handlers), self.partition, ask)
 
     def _late(self, i: int, handlers: tuple[Handler, ...], side: Reach) -> int:
+        if self._is_clocked(i):
+            return self._triggered(i, Wait.UNTIL_DUE, side)
         answer = partial(self._behaviour.on_occasion, Occasion.TIMEOUT, handlers=handlers)
         return self._at_node(i, (Occasion.TIMEOUT, handlers), answer, side=side)
+
+    def _triggered(self, i: int, wait: Wait, side: Reach) -> int:
+        """Look at the steps of code that wait for time."""
+        return self._at_node(i, wait, partial(self._behaviour.on_trigger, wait=wait), side=side)
+
+    def _timers(self, i: int, update: TimerUpdate | None) -> list[int]:
+        """Return what applies a step of a node to the clock."""
+        if self.clock is None or update is None:
+            return []
+        part, values = self.clock, self.model.parts[self.clock].values
+
+        def ask(value: int) -> int:
+            return self.model.number(part, advance(values[value], self.names[i], update))
+
+        return [self._look(("timers", i, update), part, ask)]
+
+    def _if_due(self, i: int, update: TimerUpdate, then: Callable[[], int]) -> int:
+        """Look whether the clock allows a step; ``then`` offers it."""
+        assert self.clock is not None
+        values, offer = self.model.parts[self.clock].values, cache(then)
+        return self.model.look(
+            self.clock, lambda value: 0 if advance(values[value], self.names[i], update) is None else offer()
+        )
 
     def _too_soon(self, i: int) -> Iterator[int]:
         """Look whether timeouts may fire although something else can still happen."""
@@ -304,7 +339,11 @@ class ProtocolTables:
             ended = self._changed(endings(held.state, self._state(i, down)))
             action = Action(Kind.CRASH, node=self.names[i])
             return self.model.offer(
-                Move(action, [(self.nodes[i], value, down)], [*ended, self._spend("crashes")])
+                Move(
+                    action,
+                    [(self.nodes[i], value, down)],
+                    [*ended, *self._timers(i, TimerUpdate()), self._spend("crashes")],
+                )
             )
 
         return self._if_left("crashes", self._look(("crash", i), self.nodes[i], ask))
@@ -459,13 +498,24 @@ class ProtocolTables:
         return look_further(self.model.look(part, ask))
 
     def _moves(
-        self, i: int, value: int, outcomes: Iterable[Outcome], spends: Sequence[int], side: Reach
+        self,
+        i: int,
+        value: int,
+        outcomes: Iterable[Outcome],
+        spends: Sequence[int],
+        side: Reach,
+        *,
+        is_due: bool = False,
     ) -> int:
         """Return the steps that a node offers, each followed by what a crash in the middle may leave of it."""
         part = self.nodes[i]
         held: NodeValue = self.model.parts[part].values[value]
         made = []
         for outcome in outcomes:
+            if outcome.timers is not None and outcome.timers.can_be_early and not is_due:
+                offer = partial(self._moves, i, value, [outcome], spends, side, is_due=True)
+                made.append(Move(then=self._if_due(i, outcome.timers, offer)))
+                continue
             if outcome.says_again:
                 said = partial(self._said_again, i, value, outcome, spends, side)
                 may_be_there = [
@@ -478,6 +528,7 @@ class ProtocolTables:
             puts = [
                 *self._written(outcome.action),
                 *self._sent(outcome, outcome.action, outcome.state),
+                *self._timers(i, outcome.timers),
                 *spends,
             ]
             made.append(Move(outcome.action, [(part, value, after)], puts, awaits=awaits))
@@ -523,7 +574,8 @@ class ProtocolTables:
         for cut in outcome.interrupted:
             down = self._down(i, outcome.state if cut.wrote else held.state, held)
             sent = self._sent(outcome, cut, self._state(i, down))
-            puts = [*self._written(cut), *sent, *spends, self._spend("crashes")]
+            timers = [*self._timers(i, outcome.timers), *self._timers(i, TimerUpdate())]
+            puts = [*self._written(cut), *sent, *timers, *spends, self._spend("crashes")]
             made.append(Move(cut, [(self.nodes[i], value, down)], puts, awaits=awaits, is_cut=True))
         return self.model.offer(*made)
 
@@ -539,10 +591,11 @@ class ProtocolTables:
 
     def _awaits(self, i: int, outcome: Outcome, side: Reach) -> int:
         """Return the number of what a timeout waits for: which nodes, of those that it can reach, and so on."""
-        me, names = self.names[i], outcome.awaited
+        me, names = self.names[i], self.system.awaited(outcome)
         reached = [name for name in names if side is None or (name in side) == (me in side)]
         nodes, listened = (frozenset(map(self._position.__getitem__, some)) for some in (reached, names))
-        awaited = nodes, listened or frozenset(range(len(self.names))), outcome.touched
+        listened = frozenset() if self._is_clocked(i) else listened or frozenset(range(len(self.names)))
+        awaited = nodes, listened, outcome.touched
         if awaited not in self.awaited:
             self.awaited.append(awaited)
         return self.awaited.index(awaited)
@@ -603,6 +656,8 @@ class ProtocolTables:
             model.number(part, memory) for part, memory in zip(self.observers, world.memory, strict=True)
         ]
         numbers += [model.number(part, value) for part, value in zip(self.cells, world.cells, strict=True)]
+        if self.clock is not None:
+            numbers.append(model.number(self.clock, world.clock))
         contents = {}
         for to, mailbox in enumerate(world.mailboxes):
             for sender, link in mailbox.links:
@@ -637,6 +692,7 @@ class ProtocolTables:
             side_by_side([values(part) for part in self.observers]),
             values(self.start),
             side_by_side([values(part) for part in self.cells]),
+            repeat(None) if self.clock is None else values(self.clock),
         )
         return list(made)
 
@@ -690,6 +746,8 @@ class ProtocolTables:
                 yield self.left, field
             case "cut_off":
                 yield self.partition, field
+            case "clock" if self.clock is not None:
+                yield self.clock, field
             case "start":
                 yield self.start, field
             case "observer":

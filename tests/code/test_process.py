@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 from attrs import define, frozen
+from shop import Shop, Trade, ends
 
 from everyway import (
     Faults,
@@ -26,51 +27,6 @@ from everyway import (
 )
 from everyway.code import client, no_mistakes, process, service, worker
 from everyway.explorer import Exploration
-
-
-@define
-class Shop:
-    """What the functions of these tests call."""
-
-    sold: int = 0
-    log: tuple[str, ...] = ()
-
-    def sell(self) -> int:
-        self.sold += 1
-        return self.sold
-
-    def note(self, what: str) -> None:
-        self.log += (what,)
-
-    def fail(self) -> None:
-        raise LookupError("sold out")
-
-
-@frozen
-class Trade(Protocol):
-    """A customer's functions run by themselves, and call an agent, which calls a shop."""
-
-    buy: tuple
-    sell: tuple = ()
-    shared: tuple = ()
-
-    def nodes(self):
-        return {
-            "customer": client(*self.buy, **({"agent": "agent"} if self.sell else {"shop": "shop"})),
-            **({"agent": process(*self.sell, shop="shop", **dict(self.shared))} if self.sell else {}),
-            "shop": service(Shop()),
-        }
-
-
-def ends(buy, *sell, shared=(), **faults):
-    """Return all ways in which it can end: what the customer has heard, and what the shop has noted or sold."""
-    protocol = Trade((buy,) if callable(buy) else tuple(buy), sell, tuple(shared))
-    worlds = Exploration(System(protocol, Faults(**faults))).run().states
-    return {
-        (*world["customer"].results.values(), world["shop"].log or world["shop"].sold)
-        for world in worlds
-        if len(world["customer"].results) == len(protocol.buy)
-    }
 
 
 async def order(agent):
@@ -144,7 +100,7 @@ def test_a_lost_answer_makes_the_caller_try_again_and_buy_twice():
     assert ends(patient, sell_one, losses=1) == {(1, 1), (2, 2)}
     assert ends(patient, sell_one, premature=1) >= {(1, 1), (1, 2), (2, 2)}
     crashed = ends(patient, sell_one, crashes=at_most(1, "agent"), restarts=1)
-    assert crashed == {(1, 1), (2, 2), (None, 0), (None, 1)}  # it may stay down
+    assert crashed == {(1, 1), (1, 2), (2, 2), (None, 0), (None, 1), (None, 2)}  # it may be down for long
 
 
 @pytest.mark.parametrize(

@@ -101,7 +101,7 @@ faults = st.sampled_from(
 @tried(1, 6, scripts=st.tuples(scripts, scripts), faults=faults)
 def test_merged_histories_lead_nowhere_else(scripts, faults):
     plainly = outcomes(Played(scripts), faults)
-    with patch.object(Run, "snapshot", lambda run: run.history):
+    with patch.object(Run, "snapshot", lambda run: ((), frozenset({"anything"}))):
         apart = outcomes(Played(scripts), faults)
     if plainly is None or apart is None:
         return

@@ -1,0 +1,160 @@
+"""A safety net for state that ``memory.py`` does not find.
+
+State that survives a run leaks into other histories and other processes. So the interpreter is forked before a check
+runs any code. Afterwards a sample of the histories is replayed, each in a fresh copy of that fork, and must have the
+same effects as in the search. Without ``os.fork``, as on Windows, there is no such replay.
+"""
+
+from __future__ import annotations
+
+import io
+import os
+import pickle
+import signal
+import warnings
+import weakref
+from collections.abc import Sequence
+from contextlib import suppress
+from multiprocessing import Pipe
+from typing import Any, NoReturn
+
+from everyway.language import ModelError, NodeId
+
+from .execution import Effects, Run
+from .messages import at_node
+from .program import History
+from .runner import Runner, effects_of, with_run
+
+MAX_REPLAYS = 6
+"""The number of histories that are replayed for each node."""
+MAX_SECONDS = 30
+"""A replay that takes longer is abandoned: the fork may have copied a lock that another thread held."""
+
+
+class CleanReplay:
+    """A copy of the interpreter in which no code under test has run yet.
+
+    Args:
+        runners: the runner of each node that runs code.
+    """
+
+    def __init__(self, runners: Sequence[tuple[NodeId, Runner]]) -> None:
+        self._runners = runners
+        self._connection, theirs = Pipe()
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", DeprecationWarning)  # for other threads, see MAX_SECONDS
+            child = os.fork()
+        if not child:
+            self._connection.close()
+            self._serve(theirs)
+        theirs.close()
+        self._close = weakref.finalize(self, _stop, os.getpid(), child, self._connection)
+
+    def verify(self) -> None:
+        """Replay a sample of the histories. Raises ``ModelError`` if one has other effects than in the search."""
+        try:
+            for number, (id, runner) in enumerate(self._runners):
+                for history in _sample(id, runner):
+                    expected = [runner.effects.get((id, history[: end + 1])) for end in range(len(history))]
+                    if difference := self._ask((number, history, expected)):
+                        with at_node(id, runner):
+                            raise ModelError(_LEAK.format(difference), code="impure")
+        finally:
+            self._close()
+
+    def _ask(self, question: Any) -> str:
+        stream = io.BytesIO()
+        try:
+            _Pickler(stream).dump(question)
+            self._connection.send_bytes(stream.getvalue())
+            return self._connection.recv_bytes().decode()
+        except (pickle.PicklingError, AttributeError, TypeError, EOFError, OSError):
+            return ""
+
+    # In the fork.
+
+    def _serve(self, connection: Any) -> NoReturn:
+        """Answer each question in a fork of its own, until the connection is closed."""
+        try:
+            signal.signal(signal.SIGINT, signal.SIG_IGN)
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            while True:
+                question = connection.recv_bytes()
+                if not (child := os.fork()):
+                    signal.signal(signal.SIGALRM, signal.SIG_DFL)
+                    signal.alarm(MAX_SECONDS)
+                    connection.send_bytes(self._difference(*_Unpickler(io.BytesIO(question)).load()).encode())
+                    os._exit(0)
+                if os.waitpid(child, 0)[1]:
+                    connection.send_bytes(b"")
+        finally:
+            os._exit(1)
+
+    def _difference(self, number: int, history: History, expected: list[Effects | None]) -> str:
+        """Return how a replay differs from the search; empty if it does not."""
+        id, runner = self._runners[number]
+
+        def compare(run: Run, sandbox: Any) -> str:
+            with sandbox.traced():
+                for turn, before in zip(history, expected, strict=True):
+                    effects = effects_of(run, turn)
+                    if before is not None and not effects.matches(before):
+                        return f"in the search it would {_describe(before)}, in a new process {_describe(effects)}"
+            return ""
+
+        try:
+            return with_run(runner.program, id, (), compare)
+        except (ModelError, IndexError) as error:  # IndexError: a call or timer of the history does not exist
+            return f"in a new process its history fails ({str(error).splitlines()[0]})"
+
+
+_LEAK = (
+    "remembers something from other runs or other processes: {}.\n"
+    "It keeps state where everyway cannot find it, such as in a C extension or in a module of the standard library, or "
+    "it depends on time or chance. Keep that state in a global variable, or put it behind a node."
+)
+
+
+def _describe(effects: Effects) -> str:
+    return "".join([str(effects), *(f" ({name}: {outcome})" for name, outcome in effects.ended)])
+
+
+def _sample(id: NodeId, runner: Runner) -> list[History]:
+    """Return histories that together cover as many different pairs of an event and its effects as possible."""
+    covered = {
+        history: {
+            (turn.event, runner.effects.get((id, history[: end + 1]))) for end, turn in enumerate(history)
+        }
+        for history in [history for node, history in runner.effects if node == id][:2000]
+    }
+    sample: list[History] = []
+    while covered and len(sample) < MAX_REPLAYS:
+        sample.append(max(covered, key=lambda history: len(covered[history])))
+        done = covered[sample[-1]]
+        covered = {history: rest for history, steps in covered.items() if (rest := steps - done)}
+    return sample
+
+
+def _stop(parent: int, child: int, connection: Any) -> None:
+    if os.getpid() == parent:  # not in a worker that was forked later
+        connection.close()
+        with suppress(ProcessLookupError, ChildProcessError):
+            os.kill(child, signal.SIGKILL)
+            os.waitpid(child, 0)
+
+
+class _Pickler(pickle.Pickler):
+    """Sends classes by their addresses, which a fork shares; so local classes can be sent, too."""
+
+    def persistent_id(self, value: Any) -> int | None:
+        return id(value) if isinstance(value, type) and "<locals>" in value.__qualname__ else None
+
+
+class _Unpickler(pickle.Unpickler):
+    def persistent_load(self, address: int) -> type:
+        waiting: list[type] = [object]
+        for kind in waiting:
+            if id(kind) == address:
+                return kind
+            waiting += type.__subclasses__(kind)
+        raise pickle.UnpicklingError("the class was defined after the fork")

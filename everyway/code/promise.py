@@ -1,0 +1,49 @@
+"""The promise that production code raises no programming errors, which every check decides."""
+
+from __future__ import annotations
+
+from typing import Any, Self
+
+from attrs import evolve
+
+from everyway.invariants.property import Broken, Property, broken, every_step
+from everyway.language import Action, UsageError, World
+
+from .messages import Failure
+
+
+class ReportsMistakes:
+    """A node that runs code. It has a field ``_expected``: the programming errors that it raises on purpose."""
+
+    __slots__ = ()
+
+    def may_raise(self, *errors: type[BaseException]) -> Self:
+        """Return this node with exceptions that it raises on purpose, so that ``no_mistakes`` accepts them.
+
+        ``process(parse).may_raise(TypeError)`` rejects bad input with a ``TypeError``.
+        """
+        for error in errors:
+            if not (isinstance(error, type) and issubclass(error, BaseException)):
+                raise UsageError(f"may_raise takes classes of exceptions, such as TypeError, not {error!r}.")
+        node: Any = self
+        changed: Self = evolve(node, expected=(*node._expected, *errors))
+        return changed
+
+    def _implicit_promises(self) -> tuple[Property]:
+        return (no_mistakes,)
+
+
+@every_step
+def no_mistakes(_before: World, action: Action, after: World) -> bool | Broken:
+    """No code raises a programming error, such as an ``AttributeError``, unless it handles that error by name."""
+    if action.node is None:
+        return True
+    node = after[action.node]
+    mistakes = getattr(node, "mistakes", None) if isinstance(node, ReportsMistakes) else None
+    if mistakes is None:  # a service or a database
+        failures = [one.message for one in action.sent if isinstance(one.message, Failure)]
+        mistakes = [(failure.kind, failure.traceback) for failure in failures if failure.traceback]
+    for kind, text in mistakes:
+        if not issubclass(kind, node._expected if isinstance(node, ReportsMistakes) else ()):  # type: ignore[attr-defined]
+            return broken(text, action.node)
+    return True

@@ -1,0 +1,263 @@
+"""The transition function of a process: all that may come of an event, with each state identified by its snapshot."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any, TypeVar
+
+from everyway.language import ModelError, NodeId
+from everyway.language.determinism import is_repeating
+from everyway.language.finding import Finding
+from everyway.language.naming import enumerated
+
+from .choices import Choices, each_execution
+from .execution import Effects, Run
+from .messages import Failure, at_node
+from .program import Asked, Begun, Event, History, Program, Resumed, Turn
+from .sandbox import Sandbox, run_sandboxed
+
+T = TypeVar("T")
+
+MAX_PAUSES = 32
+"""The number of points at which one step offers to switch tasks; later ones are reached from the last of these."""
+
+
+class Progress:
+    """The state of a process. Histories that end in equal snapshots are the same progress."""
+
+    __slots__ = (
+        *(
+            "_content",
+            "_hash",
+            "_id",
+            "_program",
+            "callees",
+            "callers",
+            "due",
+            "history",
+            "is_paused",
+            "lines",
+        ),
+        *("snapshot", "unknown"),
+    )
+
+    def __init__(self, run: Run, history: History) -> None:
+        self._program, self._id, self.history = run.program, run.id, history
+        self.lines, self.due, self.is_paused = run.lines, run.due, run.is_paused
+        self.callers, self.callees = run.callers, run.callees
+        self.snapshot, self.unknown = run.snapshot()
+        self._content = self.snapshot, history if self.unknown else None
+        self._hash = hash(self._content)
+
+    def __eq__(self, other: object) -> bool:
+        return self is other or (
+            isinstance(other, Progress)
+            and self._content == other._content
+            and self._program == other._program
+        )
+
+    def __hash__(self) -> int:
+        return self._hash
+
+    def __reduce__(self) -> Any:
+        return progress_after, (self._program, self._id, self.history)
+
+    def __repr__(self) -> str:
+        return f"<{self}>"
+
+    def __str__(self) -> str:
+        if len(self.lines) == 1:
+            return "{} at line {}".format(*self.lines[0])
+        lines: dict[str, list[str]] = {}
+        for name, line in self.lines:
+            lines.setdefault(name, []).append(f"{line}")
+        return ", ".join(f"{name} {' + '.join(some)}" for name, some in lines.items()) or "-"
+
+
+Successors = tuple[tuple[Effects, Progress], ...]
+
+
+def with_run(program: Program, id: NodeId, history: History, work: Callable[[Run, Sandbox], T]) -> T:
+    """Run a process through a history, and return the result of some work on it."""
+
+    def sandboxed(sandbox: Sandbox) -> T:
+        run = Run(program, id, sandbox)
+        try:
+            run.replay(history)
+            program.traced.add(history)
+            return work(run, sandbox)
+        finally:
+            run.close()
+
+    return run_sandboxed(program.memory, sandboxed)
+
+
+def progress_after(program: Program, id: NodeId = "", history: History = ()) -> Progress:
+    """Return the state of a process after a history."""
+    return with_run(program, id, history, lambda run, _: Progress(run, history))
+
+
+def effects_of(run: Run, turn: Turn) -> Effects:
+    """Take one step again, and return its effects."""
+    run.take(turn)
+    effects = run.effects()
+    run.commit(turn)
+    return effects
+
+
+def _queued(event: Event, run: Run, sandbox: Sandbox) -> tuple[Effects, Progress]:
+    """Return the step in which an event is queued and nothing runs yet."""
+    effects = effects_of(run, Turn(event, callbacks=0))
+    return effects, Progress(run, run.history)
+
+
+class Runner:
+    """Runs a program, and caches the results."""
+
+    __slots__ = (
+        *("_confirmed", "_failures", "_known", "_unknown_types", "_unmerged"),
+        *("effects", "has_timers", "overlapping", "program"),
+    )
+
+    def __init__(self, program: Program) -> None:
+        self.program = program
+        self._known: dict[tuple[NodeId, Progress, Event], Successors] = {}
+        self.effects: dict[tuple[NodeId, History], Effects] = {}
+        """The effects of the last step of each history that was run."""
+        self._failures: dict[tuple[NodeId, str], dict[str, None]] = {}
+        """For each function that has started, the exceptions in which it has ended; "" if it has returned."""
+        self._confirmed: dict[Any, Progress] = {}
+        self._unmerged: dict[Any, History] = {}
+        self._unknown_types: set[str] = set()
+        self.overlapping: set[NodeId] = set()
+        """The nodes at which the program has had several requests at once."""
+        self.has_timers = False
+
+    def __eq__(self, other: object) -> bool:
+        return self is other or (isinstance(other, Runner) and self.program == other.program)
+
+    def __hash__(self) -> int:
+        return hash(self.program)
+
+    def __reduce__(self) -> Any:
+        return Runner, (self.program,)
+
+    def __repr__(self) -> str:
+        return f"<{self}>"
+
+    def __str__(self) -> str:
+        return enumerated(list(self.program.functions))
+
+    def after(self, id: NodeId, progress: Progress, event: Event) -> Successors:
+        """Return each step that a process may take on an event, with its next state; first those that run to the end."""
+        key = id, progress, event
+        with at_node(id, self):
+            if key not in self._known:
+                self._known[key] = self._successors(id, progress, event)
+            elif is_repeating():
+                self._confirm(id, progress, self._known[key])
+        return self._known[key]
+
+    def _successors(self, id: NodeId, progress: Progress, event: Event) -> Successors:
+        def execute(choices: Choices) -> list[tuple[Effects, Progress]]:
+            run = partial(with_run, self.program, id, progress.history)
+            # The step that paused has offered the later pauses, too, unless there are very many.
+            ended = isinstance(event, Resumed) and run(partial(self._steps, event, choices, pauses=False))
+            return ended or run(partial(self._steps, event, choices, pauses=True))
+
+        if isinstance(event, (Begun, Asked)):
+            name = event.name if isinstance(event, Begun) else event.request.method
+            self._failures.setdefault((id, name), {})
+        found = dict.fromkeys(step for steps in each_execution(execute) for step in steps)
+        if not isinstance(event, Resumed) and any(effects.is_paused for effects, _ in found):
+            # Another event may be queued before this one has run. After a single callback that makes no difference.
+            found[with_run(self.program, id, progress.history, partial(_queued, event))] = None
+        for effects, after in found:
+            self._record(id, effects, after)
+        return tuple(sorted(found, key=lambda step: step[0].is_paused))
+
+    def _steps(
+        self, event: Event, choices: Choices, run: Run, sandbox: Sandbox, *, pauses: bool
+    ) -> list[tuple[Effects, Progress]]:
+        """Return the step that runs until every task waits, and those that stop where tasks may switch.
+
+        Without ``pauses`` only the first is returned, and none if it has ``MAX_PAUSES`` callbacks or more.
+        """
+        history = run.history
+        steps: list[tuple[Effects, Progress]] = []
+
+        def step(callbacks: int | None) -> tuple[Effects, Progress]:
+            with sandbox.untraced():
+                return run.effects(), Progress(run, (*history, Turn(event, choices.made, callbacks)))
+
+        choices.restart()  # an import may have aborted the first attempt
+        with sandbox.traced():
+            snapshots = set()
+            for callbacks in run.play(event, choices):
+                if not pauses:
+                    if callbacks == MAX_PAUSES - 1:
+                        return []
+                    continue
+                # Later snapshots are only taken to notice a task that spins until another event comes.
+                if 0 < callbacks <= MAX_PAUSES or callbacks % 10_000 >= 10_000 - MAX_PAUSES:
+                    paused = step(callbacks)
+                    if callbacks <= MAX_PAUSES:
+                        steps.append(paused)
+                    if paused[1].snapshot in snapshots and not paused[1].unknown:
+                        break
+                    snapshots.add(paused[1].snapshot)
+            else:
+                steps.append(step(None))
+        for name, outcome in run.outcomes:
+            failure = (
+                f"{outcome} ({outcome.origin})".removesuffix(" ()") if isinstance(outcome, Failure) else ""
+            )
+            self._failures.setdefault((run.id, name), {})[failure] = None
+        return steps
+
+    def _record(self, id: NodeId, effects: Effects, after: Progress) -> None:
+        self.program.traced.add(after.history)
+        self.effects[id, after.history] = effects
+        self.has_timers |= bool(effects.timers)
+        self.overlapping.update(one for one in after.callees if after.callees.count(one) > 1)
+        self.overlapping.update(one.callee for one in effects.changes if getattr(one, "by_caller", False))
+        if after.unknown and self._unmerged.setdefault(after.snapshot, after.history) != after.history:
+            self._unknown_types |= after.unknown
+
+    def _confirm(self, id: NodeId, progress: Progress, known: Successors) -> None:
+        """Take the first step again, with instrumented code; raise ``ModelError`` if it does something else."""
+        effects, after = known[0]
+        key = after.history[-1].event, effects, progress.lines, after.lines
+        if progress.is_paused and self._confirmed.setdefault(key, progress) is not progress:
+            return  # other interleavings of the same code
+        again = with_run(
+            self.program, id, progress.history, lambda run, _: effects_of(run, after.history[-1])
+        )
+        if not again.matches(effects):
+            raise ModelError(
+                f"does something else when it is run again with the same answers: first it would {effects}, then "
+                f"{again}.\nWhat code does may depend on nothing but its arguments and the answers that it gets. Pass "
+                f"everything else in, such as process(pay, now=...).",
+                code="impure",
+            )
+
+    def findings(self, id: NodeId) -> Iterator[Finding]:
+        """Yield what the search has not covered of the process at a node."""
+        yield from self.program.memory.findings
+        for name in self.program.functions:
+            failures = self._failures.get((id, name))
+            if failures and "" not in failures:
+                yield Finding(
+                    "function-always-raises",
+                    f"{id}: {name} never returned; it raised {' or '.join(failures)}",
+                )
+        unused = [name for name in self.program.functions if (id, name) not in self._failures]
+        if unused and (self.program.make is None or len(unused) == len(self.program.functions)):
+            yield Finding("function-never-ran", f"{id}: {enumerated(unused)} never ran")
+        if self._unknown_types:
+            yield Finding(
+                "states-not-merged",
+                f"{id} holds a {enumerated(sorted(self._unknown_types))} across an await; such values cannot be "
+                f"compared, so equal states were searched again",
+            )

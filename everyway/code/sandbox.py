@@ -1,0 +1,339 @@
+"""The conditions under which production code runs in a check.
+
+It runs thousands of times, so it may not reach anything outside its process. Whatever it does that a check cannot
+cover is refused by name, or recorded as an assumption of the verdict.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import logging
+import os
+import random
+import sys
+import threading
+import time
+import warnings
+from collections.abc import Callable, Iterator, MutableMapping
+from contextlib import contextmanager
+from functools import cache, wraps
+from pathlib import Path
+from types import FrameType
+from typing import Any, NoReturn, TypeVar
+
+from everyway.language import ModelError
+from everyway.language.finding import Finding
+
+from . import task_sets
+from .memory import Memory
+from .mistakes import PROGRAMMING_ERRORS, is_caught_blindly
+from .ownership import Owner, calling_place, owner_of, place_of
+
+T = TypeVar("T")
+
+_USE_A_NODE = (
+    "The code runs thousands of times, and a check cannot undo that. Put it behind an object that the code is given, "
+    "and make that a node: service(Fake), sqlite(...) or postgres(...)."
+)
+_OUTSIDE = {
+    **dict.fromkeys(("socket.__new__", "socket.connect", "socket.bind", "socket.sendto"), "opens a socket"),
+    **dict.fromkeys(("socket.getaddrinfo", "socket.gethostbyname"), "looks up a host for a socket"),
+    **dict.fromkeys(
+        ("subprocess.Popen", "os.system", "os.fork", "os.posix_spawn", "os.exec"), "starts another program"
+    ),
+    **dict.fromkeys(("_thread.start_new_thread", "_thread.start_joinable_thread"), "starts a thread"),
+    **dict.fromkeys(
+        ("os.remove", "os.rename", "os.mkdir", "os.rmdir", "os.truncate", "os.link", "os.symlink"),
+        "changes a file",
+    ),
+    **dict.fromkeys(("os.putenv", "os.unsetenv"), "changes os.environ"),
+    "os.chdir": "changes the working directory",
+    "sqlite3.connect": "opens an SQLite database",
+    "open": "writes to a file",
+}
+"""Audit events (PEP 578) that reach outside the process."""
+_NATIVE_DRIVERS = frozenset({"psycopg", "psycopg2", "MySQLdb"})
+"""Packages whose ``connect`` opens a socket in C, which raises no audit event."""
+_CLOCKS = {
+    name + unit: getattr(time, name + unit)
+    for name in ("time", "monotonic", "perf_counter")
+    for unit in ("", "_ns")
+}
+_ABSENT = object()
+_state = threading.local()
+
+
+class _ImportNeeded(BaseException):
+    """Aborts a run that imports a module for the first time; not an ``Exception``, which the code might catch."""
+
+
+class Sandbox:
+    """Watches one execution of production code.
+
+    Args:
+        memory: the memory of the process, which also keeps the assumptions.
+    """
+
+    def __init__(self, memory: Memory) -> None:
+        self._memory = memory
+        self._error: BaseException | None = None
+        self._unawaited = ""
+        self._from_user: list[BaseException] = []
+        self.mistakes: list[BaseException] = []
+        """The programming errors that were raised and not handled by name."""
+        self.received: list[BaseException] = []
+        """Exceptions of other nodes, which those report themselves."""
+        self.is_closing = False
+
+    def refuse(self, text: str, *, code: str = "") -> NoReturn:
+        """Stop the run, even if the code catches the exception. ``text`` follows the place in the code."""
+        error = ModelError(f"{calling_place(sys._getframe())}, {text}", code=code)
+        self._error = self._error or error
+        raise error
+
+    def assume(self, code: str, text: str) -> None:
+        """Record an assumption of the verdict."""
+        self._memory.findings[Finding(code, text, is_assumption=True)] = None
+
+    def report_exception(self, error: BaseException) -> None:
+        """Record an exception that ended a function, a task or a callback."""
+        if isinstance(error, BaseExceptionGroup):
+            for inner in error.exceptions:
+                self.report_exception(inner)
+            return
+        is_ours = isinstance(error, ModelError) or not isinstance(error, (Exception, asyncio.CancelledError))
+        if is_ours:  # such as Ctrl-C, or the end of the time limit
+            self._error = self._error or error
+        elif isinstance(error, PROGRAMMING_ERRORS) and not _is_among(error, [*self.mistakes, *self.received]):
+            self.mistakes.append(error)
+
+    def check(self) -> None:
+        """Raise the error that stopped the run, if any."""
+        if self._error is not None:
+            raise self._error
+
+    def check_awaited(self) -> None:
+        """Raise ``ModelError`` if a coroutine was dropped, unless a programming error explains that."""
+        unawaited, self._unawaited = self._unawaited, ""
+        if unawaited and not self.mistakes:
+            raise ModelError(
+                f"{unawaited} but never awaits it, so the call does not happen.\n"
+                f"Write await before it, in an async def function. Synchronous code cannot call other nodes."
+            )
+
+    @contextmanager
+    def entered(self) -> Iterator[None]:
+        """Return a context for running the code: no logging, no real clock, nothing outside the process."""
+        _install_audit_hook()
+        outer, logged, collects = _current(), logging.root.manager.disable, gc.isenabled()
+        depth = sys.get_coroutine_origin_tracking_depth()
+        patches: list[tuple[MutableMapping[str, Any], str, Any]] = [
+            *((vars(time), name, clock) for name, clock in _stopped_clocks().items()),
+            (vars(warnings), "_warn_unawaited_coroutine", self._report_unawaited),
+            *(
+                (vars(sys.modules[name]), "set", task_sets.AnyOrderSet)
+                for name in task_sets.MODULES
+                if name in sys.modules
+            ),
+        ]
+        originals = [(space, name, space.get(name, _ABSENT)) for space, name, _ in patches]
+
+        def leave() -> None:
+            _state.sandbox = outer
+            for space, name, value in originals:
+                if value is _ABSENT:
+                    space.pop(name, None)
+                else:
+                    space[name] = value
+            sys.set_coroutine_origin_tracking_depth(depth)
+            logging.disable(logged)
+            if collects:
+                gc.enable()
+
+        with _undone(self._memory.restore), _undone(leave):
+            self._memory.begin_run()
+            gc.disable()  # finalizers of earlier runs must not run inside this one
+            logging.disable(logging.CRITICAL)
+            sys.set_coroutine_origin_tracking_depth(3)
+            for space, name, value in patches:
+                space[name] = value
+            _state.sandbox = self
+            yield
+
+    @contextmanager
+    def traced(self) -> Iterator[None]:
+        """Return a context for a step that has not run before, which finds the memory that it uses and its errors."""
+        outer, seed = sys.gettrace(), random.getstate()
+        with _undone(lambda: sys.settrace(outer)):
+            sys.settrace(self._on_call)
+            yield
+        if random.getstate() != seed:
+            self.assume("randomness-assumed", "the code draws random numbers, and only one draw was explored")
+
+    @contextmanager
+    def untraced(self) -> Iterator[None]:
+        """Return a context for the checker's own work within ``traced``."""
+        outer = sys.gettrace()
+        try:
+            sys.settrace(None)
+            yield
+        finally:
+            sys.settrace(outer)
+
+    def _on_call(self, frame: FrameType, event: str, argument: Any) -> Any:
+        code = frame.f_code
+        is_watched = self._memory.watched.get(id(code))
+        if is_watched is None:
+            if code.co_name == "_find_and_load":
+                return self._on_import(frame.f_locals["name"])
+            package = str(frame.f_globals.get("__name__")).partition(".")[0]
+            if package == "random":  # never marked as watched, so that every call is seen
+                if frame.f_locals.get("self") is vars(random)["_inst"]:
+                    self._refuse_impure(f"random.{code.co_name}")
+                return None
+            if (package, code.co_qualname) == ("threading", "Thread.start"):  # Python 3.11 has no audit event
+                self.refuse(f"starts a thread.\n{_USE_A_NODE}")
+            if code.co_name == "connect" and package in _NATIVE_DRIVERS:
+                self.refuse(f"opens a socket to a database with {package}.\n{_USE_A_NODE}")
+            try:
+                is_watched = self._memory.watch(code, frame.f_globals)
+            except ModelError as error:
+                self._error = self._error or error
+                raise
+        if not is_watched:
+            return None
+        frame.f_trace_lines = False
+        return self._on_event
+
+    def _on_import(self, name: str) -> None:
+        if name not in sys.modules and name not in _failed_imports:
+            self._error = _ImportNeeded(name)
+            raise self._error
+
+    def _on_event(self, frame: FrameType, event: str, argument: Any) -> Any:
+        if event == "exception" and not self.is_closing:
+            error = argument[1]
+            if isinstance(error, ModelError):
+                self.report_exception(error)
+            elif isinstance(error, PROGRAMMING_ERRORS):
+                if owner_of(frame.f_globals) is Owner.USER:
+                    self._from_user.append(error)
+                if _is_among(error, self._from_user) and is_caught_blindly(error, frame):
+                    self.report_exception(error.with_traceback(argument[2]))
+        return self._on_event
+
+    def _report_unawaited(self, coroutine: Any) -> None:
+        if not self.is_closing and not self._unawaited:
+            runtime = (os.path.dirname(os.path.dirname(__file__)), os.path.dirname(os.__file__))
+            origins = coroutine.cr_origin or ()
+            places = [
+                f"{Path(file).name}, line {line}" for file, line, _ in origins if not file.startswith(runtime)
+            ]
+            place = places[0] if places else calling_place(sys._getframe())
+            self._unawaited = f"{place}, calls {coroutine.__qualname__.rpartition('<locals>.')[2]}()"
+
+    def _refuse_impure(self, function: str) -> NoReturn:
+        self.refuse(
+            f"calls {function}(), which returns something else each time.\n"
+            f"Pass time and chance in, such as process(pay, now=...), or use asyncio.timeout(...) and pick(...).",
+            code="impure",
+        )
+
+    def _read_clock(self, name: str, caller: FrameType) -> None:
+        owner = owner_of(caller.f_globals)
+        if owner is Owner.USER:
+            self._refuse_impure(f"time.{name}")
+        if owner is Owner.LIBRARY:
+            package = str(caller.f_globals.get("__name__")).partition(".")[0]
+            self.assume(
+                "library-clock-stood-still",
+                f"{package} reads the clock ({place_of(caller)}), which stood still, so nothing in it expired",
+            )
+
+
+_failed_imports: set[str] = set()
+
+
+def run_sandboxed(memory: Memory, work: Callable[[Sandbox], T]) -> T:
+    """Return the result of some work in a sandbox.
+
+    A module that the code imports is loaded outside of it, and the work starts again: a module stays loaded, so what
+    its import does is part of every process's initial memory.
+    """
+    while True:
+        sandbox = Sandbox(memory)
+        try:
+            with sandbox.entered():
+                return work(sandbox)
+        except _ImportNeeded as needed:
+            try:
+                __import__(needed.args[0])
+            except Exception:  # the code sees the same error when it tries again
+                _failed_imports.add(needed.args[0])
+
+
+def _is_among(error: BaseException, errors: list[BaseException]) -> bool:
+    return any(error is one for one in errors)
+
+
+def _current() -> Sandbox | None:
+    return getattr(_state, "sandbox", None)
+
+
+@cache
+def _install_audit_hook() -> None:
+    def audit(event: str, arguments: tuple[Any, ...]) -> None:
+        if event in _OUTSIDE and (sandbox := _current()) is not None:
+            is_read = event == "open" and not arguments[2] & (os.O_WRONLY | os.O_RDWR)
+            if not is_read and not (arguments and "__pycache__" in str(arguments[0])):
+                sandbox.refuse(f"{_OUTSIDE[event]}.\n{_USE_A_NODE}")
+
+    sys.addaudithook(audit)
+
+
+@cache
+def _stopped_clocks() -> dict[str, Callable[..., Any]]:
+    """Return replacements for functions of ``time``; outside of a sandbox, as in other threads, they are the real ones."""
+
+    def stopped(name: str, clock: Callable[[], Any]) -> Callable[[], Any]:
+        @wraps(clock)
+        def read() -> Any:
+            if (sandbox := _current()) is None:
+                return clock()
+            sandbox._read_clock(name, _caller())
+            return 0 if name.endswith("_ns") else 0.0
+
+        return read
+
+    real_sleep = time.sleep
+
+    @wraps(real_sleep)
+    def sleep(seconds: float) -> None:
+        if (sandbox := _current()) is not None and seconds > 0:
+            sandbox.refuse(
+                "calls time.sleep(), which blocks the event loop.\nWrite: await asyncio.sleep(...)."
+            )
+        real_sleep(seconds)
+
+    return {**{name: stopped(name, clock) for name, clock in _CLOCKS.items()}, "sleep": sleep}
+
+
+def _caller() -> FrameType:
+    """Return the frame that called a clock, past the wrapper of instrumented code."""
+    frame = sys._getframe(2)
+    is_wrapper = frame.f_globals.get("__name__") == "everyway.language.determinism"
+    return frame.f_back if is_wrapper and frame.f_back else frame
+
+
+@contextmanager
+def _undone(undo: Callable[[], None]) -> Iterator[None]:
+    """Call a function at the end, and again if that is interrupted: the time limit may strike anywhere, but only once."""
+    try:
+        yield
+    finally:
+        try:
+            undo()
+        except BaseException:
+            undo()
+            raise

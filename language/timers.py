@@ -1,0 +1,157 @@
+"""The running timers of production code, on one clock for all nodes.
+
+Steps and messages take no time. Time passes only while nothing else can happen, and never beyond a deadline. A client
+may start at any time in between, so remaining times are not single numbers: they form a *zone*, a set of bounds on their
+differences (Dill, "Timing assumptions and verification of finite-state concurrent systems", 1989).
+"""
+
+from __future__ import annotations
+
+import math
+from enum import Enum
+from fractions import Fraction
+from functools import lru_cache
+from itertools import permutations, product
+
+from attrs import evolve, frozen
+
+from .message import NodeId
+
+TICKS_PER_SECOND = 63_000_000
+"""A multiple of 3, 7 and 9, so that three sleeps of a third of a second tie with one of a second."""
+MAX_OUTLIVED = 100
+"""When a timer has outlived this many others, it may fire at any time from then on, though in order with other long
+timers. Otherwise a loop that polls every millisecond under a timeout of an hour would take millions of steps."""
+MIN_OUTLIVED = 8
+"""The timers that have outlived at least this many others at that point count as long, too."""
+ANY_TIME = -1
+"""The trigger of a step that needs no timer and may come at any time, such as the start of a client."""
+
+
+class Wait(Enum):
+    """What a triggered step does about time."""
+
+    NONE = "none"
+    """It happens now, so its timer must have run out."""
+    UNTIL_DUE = "until due"
+    """Time passes first. No other timer may run out before."""
+    IGNORED = "ignored"
+    """It happens whatever the time: a premature timeout."""
+
+
+@frozen(eq=False)
+class TimerUpdate:
+    """What a step does to the timers of its node."""
+
+    running: tuple[int | float, ...] = ()
+    """The timers afterwards: the index of one that ran before, or the seconds of a new one, as a float."""
+    trigger: int | None = None
+    """The index of the timer that fires, or ``ANY_TIME``; None for a step that does not wait for time."""
+    wait: Wait = Wait.IGNORED
+
+    @property
+    def can_be_early(self) -> bool:
+        """Whether the clock may forbid the step."""
+        return self.trigger not in (None, ANY_TIME) and self.wait is not Wait.IGNORED
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, TimerUpdate) and repr(self) == repr(other)  # index 1 is not 1.0 seconds
+
+    def __hash__(self) -> int:
+        return hash((self.running, self.trigger, self.wait))
+
+
+@frozen
+class Timer:
+    """A running timer."""
+
+    node: NodeId
+    index: int
+    ticks: int
+    """Its whole length."""
+    outlived: int = 0
+    """The number of other timers that have fired since it was set, up to ``MAX_OUTLIVED``."""
+
+
+Bounds = list[list[float]]
+
+
+@frozen(cache_hash=True)
+class Clock:
+    """The running timers, and the times that they may have left."""
+
+    bounds: frozenset[tuple[Timer | None, Timer | None, int]] = frozenset()
+    """For each pair the most ticks by which the time left to the first exceeds that left to the second. None stands for
+    the present. It is a set so that renaming interchangeable nodes gives an equal clock."""
+
+    def matrix(self) -> tuple[list[Timer], Bounds]:
+        """Return the timers, and their bounds as a matrix whose row and column 0 are the present."""
+        timers = sorted({one for one, _, _ in self.bounds if one}, key=lambda one: (one.node, one.index))
+        places = {timer: place for place, timer in enumerate([None, *timers])}
+        bounds: Bounds = [[0] * len(places) for _ in places]
+        for one, other, most in self.bounds:
+            bounds[places[one]][places[other]] = most
+        return timers, bounds
+
+    def __str__(self) -> str:
+        timers, bounds = self.matrix()
+        ranges = [sorted({-bounds[0][i], bounds[i][0]}) for i in range(1, len(bounds))]
+        return ", ".join(
+            f"{timer.node} {' to '.join(f'{ticks / TICKS_PER_SECOND:g}' for ticks in left)} s"
+            for timer, left in zip(timers, ranges, strict=True)
+        )
+
+
+@lru_cache(maxsize=1 << 14)
+def advance(clock: Clock, node: NodeId, update: TimerUpdate) -> Clock | None:
+    """Return the clock after a step of a node; None if the step cannot happen at this time."""
+    timers, bounds = clock.matrix()
+    position = {timer.index: place for place, timer in enumerate(timers, 1) if timer.node == node}
+    if update.trigger is not None and update.wait is not Wait.IGNORED:
+        if update.wait is Wait.UNTIL_DUE:
+            bounds[0] = [0] * len(bounds)
+            _tighten(bounds)
+        if update.trigger != ANY_TIME:
+            fired = position[update.trigger]
+            if bounds[0][fired] < 0:
+                return None
+            bounds[fired][0] = 0
+            _tighten(bounds)
+            timers = _age(timers, bounds, fired)
+    # Each timer afterwards is an earlier one, or the present plus a length.
+    kept = [(timer, place, 0) for place, timer in enumerate(timers, 1) if timer.node != node]
+    for index, timer in enumerate(update.running):
+        if isinstance(timer, float):
+            ticks = max(1, round(Fraction(timer) * TICKS_PER_SECOND))
+            kept.append((Timer(node, index, ticks), 0, ticks))
+        else:
+            kept.append((evolve(timers[position[timer] - 1], index=index), position[timer], 0))
+    pairs = permutations([(None, 0, 0), *kept], 2)
+    return Clock(
+        frozenset(
+            (one, other, int(bounds[i][j]) + ahead - behind) for (one, i, ahead), (other, j, behind) in pairs
+        )
+    )
+
+
+def _age(timers: list[Timer], bounds: Bounds, fired: int) -> list[Timer]:
+    """Count a timer's firing for all others, and loosen the bounds between long and short timers."""
+    if timers[fired - 1].outlived == MAX_OUTLIVED:  # the times of the other long ones are known again
+        return [evolve(timer, outlived=0) for timer in timers]
+    counts = [min(timer.outlived + 1, MAX_OUTLIVED) for timer in timers]
+    counts[fired - 1] = 0
+    if MAX_OUTLIVED in counts:
+        counts = [MAX_OUTLIVED if count >= MIN_OUTLIVED else count for count in counts]
+        long = [place for place, count in enumerate(counts, 1) if count == MAX_OUTLIVED]
+        for one, other in product(long, set(range(len(bounds))) - set(long)):
+            bounds[one][other] = bounds[other][one] = math.inf
+        for one in long:
+            bounds[one][0], bounds[0][one] = timers[one - 1].ticks, 0
+        _tighten(bounds)
+    return [evolve(timer, outlived=count) for timer, count in zip(timers, counts, strict=True)]
+
+
+def _tighten(bounds: Bounds) -> None:
+    """Replace each bound by the tightest that the others imply (Floyd and Warshall), so equal zones are equal."""
+    for via, i, j in product(range(len(bounds)), repeat=3):
+        bounds[i][j] = min(bounds[i][j], bounds[i][via] + bounds[via][j])

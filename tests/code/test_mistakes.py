@@ -1,0 +1,250 @@
+"""Code that did not run is not green: programming errors are violations, and what cannot be checked is refused."""
+
+import asyncio
+import os
+import re
+import socket
+import subprocess
+import threading
+import time
+from contextlib import suppress
+
+import pytest
+from shop import Nodes, Shop, Trade, ends
+
+from everyway import ModelError, Outcome, UsageError, always, check
+from everyway.code import client, process, service, worker
+
+anything = always(lambda world: True, name="anything")
+
+
+def lower(name):
+    return name.lowr()
+
+
+async def directly(shop):
+    await shop.note(lower("A"))
+
+
+async def in_a_forgotten_task(shop):
+    asyncio.create_task(directly(shop))  # noqa: RUF006
+
+
+async def in_a_callback(shop):
+    asyncio.get_running_loop().call_later(1, lower, "A")
+
+
+async def in_a_task_group(shop):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(directly(shop))
+
+
+async def returned_by_gather(shop):
+    await asyncio.gather(directly(shop), return_exceptions=True)
+
+
+async def logged_and_ignored(shop):
+    try:
+        await directly(shop)
+    except Exception:
+        return "sorry"
+
+
+async def suppressed(shop):
+    with suppress(Exception):
+        await directly(shop)
+
+
+@pytest.mark.parametrize(
+    "function",
+    [
+        *(directly, in_a_forgotten_task, in_a_callback, in_a_task_group),
+        *(returned_by_gather, logged_and_ignored, suppressed),
+    ],
+)
+@pytest.mark.parametrize("node", [client, worker])
+def test_a_programming_error_is_a_violation_by_default(function, node):
+    report = check(Nodes(lambda: {"a": node(function, shop="shop"), "shop": service(Shop)}), anything)
+    assert report.outcome is Outcome.VIOLATED
+    broken = report["no mistakes"].broken
+    assert broken.nodes == ("a",)
+    assert broken.reason.startswith(
+        f"AttributeError in test_mistakes.py, line {lower.__code__.co_firstlineno + 1}: 'str' object has no attribute"
+    )
+    assert report.trace(report["no mistakes"]).steps
+
+
+def test_the_violation_has_the_traceback():
+    reason = check(Trade((directly,)), anything)["no mistakes"].broken.reason
+    assert re.search(
+        r"Traceback: directly \(test_mistakes.py:\d+\) > lower \(test_mistakes.py:\d+\)$", reason
+    )
+
+
+def test_a_programming_error_in_a_fake_is_a_violation():
+    class Typo:
+        def sell(self):
+            return self.sodl
+
+    async def buy(shop):
+        with suppress(Exception):
+            await shop.sell()
+
+    report = check(Nodes(lambda: {"a": client(buy, shop="shop"), "shop": service(Typo)}), anything)
+    assert report["no mistakes"].broken.nodes == ("shop",)
+
+
+def test_errors_that_are_handled_by_name_or_declared_are_no_mistakes():
+    async def handled(shop):
+        try:
+            try:
+                lower("A")
+            except Exception:
+                await shop.note("rolled back")
+                raise
+        except (KeyError, AttributeError):
+            return hasattr("A", "lowr")
+
+    assert check(Trade((handled,)), anything).outcome is Outcome.HOLDS
+    declared = Nodes(
+        lambda: {"a": client(directly, shop="shop").may_raise(AttributeError), "shop": service(Shop)}
+    )
+    assert check(declared, anything).outcome is Outcome.HOLDS
+    with pytest.raises(UsageError, match="may_raise takes classes of exceptions"):
+        client(directly).may_raise("AttributeError")
+
+
+def test_functions_that_never_return_or_never_run_get_notices():
+    async def careless(shop):
+        await shop.fail()
+
+    async def unused(shop): ...
+
+    async def ask(agent):
+        with suppress(LookupError):
+            await agent.careless()
+
+    findings = check(Trade((ask,), (careless, unused)), anything).findings
+    assert [(one.code, re.sub(r"\d+", "N", one.text)) for one in findings] == [
+        (
+            "function-always-raises",
+            "agent: careless never returned; it raised LookupError (test_mistakes.py, line N)",
+        ),
+        ("function-never-ran", "agent: unused never ran"),
+    ]
+
+
+def synchronous(shop):
+    if shop.sell():
+        shop.note("sold")
+
+
+async def forgets_await(shop):
+    shop.sell()
+
+
+async def forgets_local_await(shop):
+    directly(shop)
+
+
+async def returns_coroutine(shop):
+    return shop.sell()
+
+
+def runs_a_loop(shop):
+    asyncio.run(shop.sell())
+
+
+async def generates(shop):
+    yield await shop.sell()
+
+
+async def opens_a_socket(shop):
+    with suppress(Exception):
+        socket.socket().close()
+
+
+async def starts_a_program(shop):
+    subprocess.run(["true"], check=False)
+
+
+async def starts_a_thread(shop):
+    threading.Thread(target=print).start()
+
+
+async def writes_a_file(shop):
+    with open(os.devnull, "w"):
+        pass
+
+
+async def changes_the_environment(shop):
+    os.environ["EVERYWAY_TEST"] = "1"
+
+
+async def blocks(shop):
+    time.sleep(1)
+
+
+@pytest.mark.parametrize(
+    ("function", "line", "says"),
+    [
+        (synchronous, 1, r"calls shop.sell\(\) but never awaits it"),
+        (forgets_await, 1, r"calls shop.sell\(\) but never awaits it"),
+        (forgets_local_await, 1, r"calls directly\(\) but never awaits it"),
+        (returns_coroutine, None, r"returns the coroutine of shop.sell\(\), which is never awaited"),
+        (runs_a_loop, 1, "starts an event loop of its own"),
+        (generates, None, r"generates \(line \d+\) is a generator"),
+        (opens_a_socket, 2, "opens a socket"),
+        (starts_a_program, 1, "starts another program"),
+        (starts_a_thread, 1, "starts a thread"),
+        (writes_a_file, 1, "writes to a file"),
+        (changes_the_environment, 1, "changes os.environ"),
+        (blocks, 1, r"calls time.sleep\(\)"),
+    ],
+)
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_what_cannot_be_checked_is_an_error_that_names_the_line(function, line, says):
+    place = "" if line is None else f"test_mistakes.py, line {function.__code__.co_firstlineno + line}, "
+    with pytest.raises(ModelError, match=place + says):
+        check(Trade((function,)), anything)
+    assert "EVERYWAY_TEST" not in os.environ
+
+
+def test_plain_methods_of_a_process_are_named():
+    class Agent:
+        async def other(self): ...
+
+        def sell_one(self): ...
+
+    async def order(agent):
+        await agent.sell_one()
+
+    with pytest.raises(
+        ModelError, match=r"calls agent.sell_one, which is a plain def \(test_mistakes.py, line"
+    ):
+        check(Nodes(lambda: {"user": client(order, agent="agent"), "agent": process(Agent)}), anything)
+    with pytest.raises(UsageError, match="Shop has no public async def method"):
+        process(Shop)
+
+
+def test_equal_results_of_different_types_stay_apart():
+    class Answers:
+        def get(self, value):
+            return value
+
+    async def ask(shop):
+        return repr([await shop.get(value) for value in (1, True, 1.0, (0,), (False,))])
+
+    async def true_or_one(shop):
+        from everyway.code import pick
+
+        return pick(1, True)
+
+    protocol = Nodes(lambda: {"a": client(ask, shop="shop"), "shop": service(Answers)})
+    exact = always(
+        lambda world: world["a"].results["ask"] in (..., "[1, True, 1.0, (0,), (False,)]"), name="exact"
+    )
+    assert check(protocol, exact).outcome is Outcome.HOLDS
+    assert len(ends(true_or_one)) == 1
+    no_bool = always(lambda world: world["customer"].results["true_or_one"] is not True, name="no bool")
+    assert check(Trade((true_or_one,)), no_bool).outcome is Outcome.VIOLATED
