@@ -23,7 +23,8 @@ function drawHead() {
 
 /** What the verdicts take for granted, and what never happened in the search. */
 function drawCaveats() {
-  const lists = [['Assumed by every verdict', data.assumptions], [data.noticesHeading, data.notices]].filter(([, lines]) => lines?.length)
+  const notices = promise().outcome === 'violated' ? [] : data.notices  // they do not weaken a counterexample
+  const lists = [['Assumed by every verdict', data.assumptions], [data.noticesHeading, notices]].filter(([, lines]) => lines?.length)
   $('caveats').replaceChildren(...lists.map(([heading, lines]) => el('div', { class: 'card' }, el('h2', {}, heading), lines.map((line) => el('p', {}, line)))))
   $('caveats').hidden = !lists.length
 }

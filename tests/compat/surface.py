@@ -38,9 +38,15 @@ MODULES = [
 ]
 COMMANDS = {
     "check": "check 2pc --participants 2 --crashes 1 --json",
-    "plain check": "check gray-lamport --json --within 2s --on 1",
+    "plain check": "check gray-lamport --json --on 1 --within {seconds}s",
     "simulate": "simulate 2pc --participants 2 --walks 5 --seed 1 --json",
 }
+LATE_KEYS = (
+    ".promises[].broken_by[].faults.restarts",
+    ".promises[].survives[].faults.partitions",
+    ".strength.noticed",
+)
+"""Keys that the automatic search has only once it has come far enough, which takes longer on a loaded machine."""
 KEYED_BY_MODEL = (
     *("taken", "spent", "sent", "values", "parameters", "premises"),
     *("changes", "before", "after", "grown", "state", "fields"),
@@ -166,9 +172,12 @@ def surface():
     os.environ.update(COLUMNS="250", TERMINAL_WIDTH="250", NO_COLOR="1")
     found = dict([*api(), *flags(), *library_models()])
     for name, line in COMMANDS.items():
-        text, code = run(line.split())
-        add_json_keys(found, f"json {name}: ", json.loads(text))
-        found[f"exit {name}"] = {"code": code}
+        for seconds in (2, 6, 20, 60):
+            text, code = run(line.format(seconds=seconds).split())
+            add_json_keys(found, f"json {name}: ", json.loads(text))
+            found[f"exit {name}"] = {"code": code}
+            if "{seconds}" not in line or all(f"json {name}: {key}" in found for key in LATE_KEYS):
+                break
     return dict(sorted(found.items()))
 
 

@@ -1,6 +1,7 @@
 """A program written against a release keeps working."""
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -28,6 +29,50 @@ def current(tmp_path_factory):
 
 def test_everything_that_ed677c3_offered_still_works(current):
     assert list(breaks(released("ed677c3"), current)) == []
+
+
+def conflict(change, old, newer):
+    """Return the subject of a break with an ``old`` release if a ``newer`` one requires it, and else None."""
+    found = re.fullmatch(r"changed (.+): (position|default|value) (.+) -> (.+)", change)
+    if not found:
+        return None
+    key, fact, _, now = found.groups()
+    function = key.partition("(")[0]
+    if key in newer:
+        is_required = str(newer[key].get(fact)) == now
+    else:  # an old parameter cannot have its position back if the newer release has other ones up to there
+        before, after = (positional(function, surface) for surface in (old, newer))
+        is_required = (
+            fact == "position"
+            and before[: len(after)] != after
+            and before.index(key)
+            >= next(at for at, (one, other) in enumerate(zip(before, after, strict=False)) if one != other)
+        )
+    return function if is_required else None
+
+
+def positional(function, surface):
+    keys = [key for key, facts in surface.items() if key.startswith(f"{function}(") and "position" in facts]
+    return sorted(keys, key=lambda key: surface[key]["position"])
+
+
+def documented_name(subject):
+    """Return the name under which docs/upgrading.md lists a conflict; variants stand with their protocol."""
+    if subject.startswith("json "):
+        return "schema"
+    if found := re.match(r"(?:api everyway\.models\.|model )(\w+)", subject):
+        return found[1].title().replace("_", "")
+    return subject.rpartition(".")[2]
+
+
+def test_everything_that_0c5600c_offered_still_works_unless_ed677c3_contradicts_it(current):
+    old, newer = released("0c5600c"), released("ed677c3")
+    conflicts = {change: conflict(change, old, newer) for change in breaks(old, current)}
+    assert [change for change, subject in conflicts.items() if subject is None] == []
+    page = (HERE.parents[1] / "docs" / "upgrading.md").read_text(encoding="utf-8")
+    section = page.partition("## Where the releases conflict")[2].partition("\n## ")[0]
+    names = {documented_name(subject) for subject in conflicts.values()}
+    assert names - set(re.findall(r"`(\w+)`", section)) == set()
 
 
 def test_removals_changes_and_new_required_parameters_are_breaks_and_other_additions_are_not():
