@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from pathlib import Path
@@ -27,7 +29,7 @@ from everyway.explorer.implicit import is_implicit, reported
 from everyway.explorer.memory import peak
 from everyway.explorer.purity import UNCONFIRMED, Purity
 from everyway.explorer.searching import RAN_OUT
-from everyway.explorer.time_limit import GRACE, TimeLimit
+from everyway.explorer.time_limit import TimeLimit
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.language import UsageError
 from everyway.language.errors import exits_refused
@@ -44,6 +46,11 @@ if TYPE_CHECKING:
     from everyway.explorer.danger import Dangers
     from everyway.explorer.large.ranks import Ranks
     from everyway.explorer.probability import Probability
+
+MIN_STAGE_SHARE, MIN_STAGE_SECONDS = 0.015, 0.15
+"""After a time limit is used up, each stage of an explanation still gets this share of it plus these seconds."""
+DRAWING_SHARE = 0.1
+"""Drawing is aborted when a time limit is exceeded by this share of it."""
 
 
 @frozen
@@ -68,6 +75,9 @@ class Report(OldReportAttributes):
     """If a limit on states or time stopped the search: the part of the state that kept growing."""
     search: Explored | None = field(default=None, eq=False, repr=False)
     """The search itself, which knows what else could have happened; see ``everyway.explaining``."""
+    began: float = field(factory=time.monotonic, eq=False, repr=False, kw_only=True)
+    """When the check began, by ``time.monotonic()``."""
+    _created: float = field(factory=time.monotonic, init=False, eq=False, repr=False)
     _explained: dict[str, Explanation] = field(factory=dict, init=False, eq=False, repr=False)
 
     @property
@@ -185,12 +195,21 @@ class Report(OldReportAttributes):
         """How many seconds each stage of explaining the report may take: as long as its check, but from 2 to 20.
 
         There are up to three: searching on after a violation, the dangers, and further checks. Under a limit on time
-        they share what the check has left of it, but each has half a second.
+        they share what the check has left of it, but each has a little time.
         """
         spent, limit = self.statistics.seconds, self.check.limits.max_seconds
         # Whoever pressed Ctrl-C waits for the program to end.
         usual = 2.0 if self.stopped_by == "interrupt" else min(max(spent, 2.0), 20.0)
-        return usual if limit is None else min(usual, max((limit - spent) / 3, GRACE))
+        if limit is None:
+            return usual
+        left = limit - max(spent, self._created - self.began)  # deciding properties takes time too
+        return min(usual, max(left / 3, MIN_STAGE_SHARE * limit + MIN_STAGE_SECONDS))
+
+    @property
+    def drawing_deadline(self) -> float:
+        """When a command gives up drawing the report, by ``time.monotonic()``."""
+        limit = self.check.limits.max_seconds
+        return math.inf if limit is None else self.began + (1 + DRAWING_SHARE) * limit
 
     def explanation(self, verdict: Verdict, trace: Trace | None = None) -> Explanation:
         """Return why a run broke its promise: the faults that it took, and which other steps would have saved it.
@@ -271,6 +290,7 @@ def run(
     ranks: Ranks | None = None,
 ) -> Report:
     """Run a check; ``request`` and ``ranks`` are as for ``explorer.explore``, and the rest is as for ``check``."""
+    began = time.monotonic()
     searched = check.with_implicit_promises()
     purity = Purity(check.system, searched.properties)
     exploration = explore(
@@ -303,6 +323,7 @@ def run(
         (*found, *_undecided(verdicts)),
         growth,
         exploration,
+        began=began,
     )
 
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import html
+import time
 from collections.abc import Sequence
 from typing import Any
 
@@ -17,7 +18,8 @@ from everyway.counterexamples.page import Space, as_html
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Outcome, Verdict
-from everyway.explorer.danger import NEVER, UNKNOWN
+from everyway.explorer.danger import ABORT_AFTER_SECONDS, NEVER, UNKNOWN
+from everyway.explorer.deadline import try_until
 from everyway.invariants.property import Property, PropertyKind, always
 from everyway.language import EverywayError, Model, System, UsageError
 from everyway.language.duration import fitting_unit, format_time
@@ -65,7 +67,10 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
             for state in run.trace.states:
                 space.add(state)
     if report.check.timing is None:
-        space.explore(MOST_EXPANDED, 0.25 * report.patience)
+        seconds = 0.25 * report.patience
+        try_until(
+            time.monotonic() + seconds + ABORT_AFTER_SECONDS, lambda: space.explore(MOST_EXPANDED, seconds)
+        )
     spare = margins(report, 0.15 * report.patience)
     tabs = [run.tab(report, space, start, spare.get(run.verdict.property.name, ())) for run in runs]
     shown = report.shown()

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import shlex
+from collections.abc import Callable
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -11,6 +13,7 @@ import typer
 
 from everyway.checking import Report, run
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.explorer.deadline import AbortedError, overtime, run_until
 from everyway.explorer.searching import RAN_OUT
 from everyway.json_report import exit_code
 from everyway.language import UsageError
@@ -183,17 +186,32 @@ def check(
         if found.stopped_by == "decided":
             found = attrs.evolve(found, findings=found.assumptions)  # what never happened still might
         print_report(found, report, words_of(context, model))
-        save_pictures(found, pictures, silent=report.json or report.quiet)
-        save_test(found, as_test, silent=report.json or report.quiet)
-        save_page(found, page, context.meta.get(WORDS, []), silent=report.json or report.quiet)
+        silent, is_over = report.json or report.quiet, overtime(found.drawing_deadline)
+        if pictures.diagram or pictures.graph:
+            _draw_in_time(is_over, "pictures", lambda: save_pictures(found, pictures, silent=silent))
+        save_test(found, as_test, silent=silent)
+        if page is not None:
+            words = context.meta.get(WORDS, [])
+            _draw_in_time(is_over, "page", lambda: save_page(found, page, words, silent=silent))
         if checkpoint is not None and not (report.json or report.quiet):
             _tell_how_to_go_on(found, checkpoint)
     return exit_code(found)
 
 
+def _draw_in_time(must_abort: Callable[[], bool], what: str, draw: Callable[[], None]) -> None:
+    """Draw something, or say that the time limit left no time for it."""
+    try:
+        run_until(math.inf, draw, must_abort)
+    except AbortedError:
+        typer.echo(f"there was no time left to draw the {what}: raise --max-seconds.", err=True)
+
+
 def _tell_how_to_go_on(report: Report, checkpoint: Path) -> None:
     """Say that a search was kept, if it was stopped and has more to find."""
-    if report.stopped_by in RAN_OUT and not report.statistics.checkpoint_error:
+    has_failed = (
+        "no checkpoint could be written" in report.statistics.checkpoint_error
+    )  # it also explains a restart
+    if report.stopped_by in RAN_OUT and not has_failed:
         again = shlex.join(["everyway", "resume", str(checkpoint)])
         # These limits remain, and would stop it again at once; the time begins anew.
         option = {"max_states": "--max-states", "max_memory": "--memory"}.get(report.stopped_by)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import textwrap
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -226,7 +227,8 @@ def _visited(report: Report) -> Iterator[str]:
     ends = f"{counted(statistics.starts, 'start')}, {counted(statistics.ends, 'end')}"
     what = "zones" if report.check.timing else "states"
     rate = f", {statistics.states / statistics.seconds:,.0f} {what}/s" if statistics.seconds > 0.5 else ""
-    yield f"{ends}, in {statistics.seconds:.2f} s{rate}"
+    seconds = max(statistics.seconds, time.monotonic() - report.began)  # with verdicts and explanations
+    yield f"{ends}, in {seconds:.2f} s{rate}"
     if statistics.memory and statistics.states > MANY_STATES:
         held = format_size(statistics.memory)
         each = f"{statistics.memory / statistics.states:,.1f} bytes each"

@@ -10,7 +10,7 @@ import pytest
 from attrs import frozen
 
 from everyway import check
-from everyway.explorer import Exploration, time_limit
+from everyway.explorer import Exploration
 from everyway.explorer.danger import NEVER, UNKNOWN, Dangers
 from everyway.explorer.limits import Limits
 from everyway.models.catalogue import model
@@ -96,7 +96,7 @@ def test_when_time_is_up_no_danger_is_known_and_no_work_is_begun() -> None:
     edges.assert_not_called()
 
 
-@pytest.mark.parametrize(("limit", "patience"), [(None, 15), (100, 15), (18, 1), (15, time_limit.GRACE)])
+@pytest.mark.parametrize(("limit", "patience"), [(None, 15), (100, 15), (18, 1), (15, 0.375)])
 def test_explanations_get_only_what_is_left_of_a_limit_on_time(limit: float | None, patience: float) -> None:
     report = check(model("2pc")(), crashes=1, limits=Limits(max_seconds=limit))
     report.statistics.seconds = 15
