@@ -166,7 +166,7 @@ def check(
         "engine": engine_of(engine),
         "symmetry": symmetry,
         "spill": spill,
-        "strict": bool(context.params["strict"]),  # unless it is a parameter of the model
+        "strict": bool(context.params.get("strict")),  # unless it is a parameter of the model
     }
     asked, request = check_of(subject, property, deadlock, options), request_of(context)
     if spill is not None:

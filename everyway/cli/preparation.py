@@ -112,7 +112,8 @@ def subject_with_words(context: typer.Context, kind: type, words: Sequence[str],
     for option in own.intersection(_SHARED_WITH_MODELS):
         if value := context.params.get(option[2:]):
             word = option if value is True else f"{option}={value}"
-            words, context.args, context.params[option[2:]] = [*words, word], [*context.args, word], None
+            words, context.args = [*words, word], [*context.args, word]
+            del context.params[option[2:]]
     warn_of_threads(context.params.get("threads") or "")
     return build(kind, words, pairs, options_of(context.command))
 

@@ -82,7 +82,7 @@ def simulate(
     options: Any = {**environment_of(environment), "engine": engine_of(engine)}
     options["deadlock"] = False if property and deadlock is None else deadlock
     subject = subject_of(context, model)
-    options["strict"] = bool(context.params["strict"])  # unless it is a parameter of the model
+    options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
     with interruptible() as heeding:
         with progress(is_wanted=not report.quiet) as shower:
             found = run(
