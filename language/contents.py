@@ -132,8 +132,9 @@ def _is_cached(owner: Any, name: str, value: Any) -> bool:
     declared = next((vars(base)[name] for base in type(owner).__mro__ if name in vars(base)), None)
     if type(declared) is not functools.cached_property:
         return False
+    has_equality = any("__eq__" in vars(base) for base in type(value).__mro__[:-1])
     try:
-        return type(value).__eq__ is object.__eq__ or bool(declared.func(owner) == value)
+        return not has_equality or bool(declared.func(owner) == value)
     except ModelError:
         raise
     except Exception:  # such as arrays, which have no plain equality
