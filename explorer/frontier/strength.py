@@ -191,8 +191,11 @@ class Trial:
             _broken_under.cache_clear()
             for job in running:
                 job.future.cancel()
-        left = len(waiting) + len(running)
-        is_interrupted = left > 0 and not self._is_over
+        # Answers are taken in order, so some may be waiting behind a slow one.
+        late = [found for job in running if isinstance(found := job.answer_if_ready(), Attempt)]
+        self.attempts += late
+        is_interrupted = bool(waiting or running) and not self._is_over
+        left = len(waiting) + len(running) - len(late)
         return Strength(
             self.check, tuple(self.attempts), left + aborted, broken, self.seconds, is_interrupted
         )

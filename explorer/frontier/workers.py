@@ -95,6 +95,11 @@ class Job(Generic[Task, Answer]):
         future.set_result(answer)
         return cls(task, future)
 
+    def answer_if_ready(self) -> Answer | None:
+        """Return the answer without waiting; None if there is none."""
+        is_ready = self.future.done() and not self.future.cancelled() and self.future.exception() is None
+        return self.future.result() if is_ready else None
+
 
 class Workers(Generic[Task, Answer]):
     """Lets a function work on one task after the other.

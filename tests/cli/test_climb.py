@@ -49,7 +49,7 @@ def test_where_a_timeout_comes_too_soon_it_is_told_how_long_is_enough(everyway):
     asked = ("check", "redlock", "--servers", 1, "--premature", 1, "--climb", "--within", "60s")
     result = everyway(*asked, "-p", "mutual-exclusion", "--on", 1)
     assert "everyway timing redlock -p mutual-exclusion" in result.stdout
-    assert "holds iff client < 2·dmin" in " ".join(result.stdout.split())
+    assert "holds iff server > client - 2·dmin" in " ".join(result.stdout.split())
 
 
 def test_a_climb_begins_where_it_is_told(everyway, transfer):
@@ -77,3 +77,20 @@ def test_the_report_of_a_climb_is_a_page_with_each_run(everyway, transfer, tmp_p
     assert "is broken by 1 duplicate" in written
     assert "survives 1 loss" in written
     assert written.count("data:image/svg+xml") == 1
+
+
+def test_json_also_has_the_base_check(everyway, transfer):
+    asked = ("check", transfer, "--json", "--on", 1)
+    plain = json.loads(everyway(*asked, "--within", "100s").stdout)
+    single = json.loads(everyway(*asked[:3], "--crashes", 0).stdout)
+    for key in ("verdicts", "is_complete", "stopped", "stopped_by", "findings", "growth", "search"):
+        assert plain[key] == single[key]
+    assert plain["statistics"]["states"] == single["statistics"]["states"]
+    assert plain["statistics"].keys() == single["statistics"].keys()
+    assert (plain["outcome"], single["outcome"]) == ("violated", "holds")
+
+
+def test_a_memory_limit_applies_to_a_climb(everyway, transfer):
+    result = everyway("check", transfer, "--within", "100s", "--memory", "2M")
+    assert result.exit_code == 3
+    assert "the memory limit ended some checks" in result.stdout

@@ -8,6 +8,7 @@ import pickle
 import subprocess
 import sys
 import time
+import types
 from collections.abc import Iterator
 from concurrent.futures import Executor, Future
 from pathlib import Path
@@ -17,6 +18,7 @@ import pytest
 import transfer
 from attrs import frozen
 
+import everyway
 from everyway import UsageError, climb, strength
 from everyway.explorer.frontier.cluster import sources_of, unpacked
 from everyway.json_frontier import as_json
@@ -152,3 +154,13 @@ class Deadly(Executor):
 def test_a_check_that_ends_every_worker_is_one_clear_line() -> None:
     with pytest.raises(UsageError, match="ended every worker that began it"):
         climb(transfer.Transfer(), within=5, workers=Deadly())
+
+
+@pytest.mark.parametrize("above", [everyway.__file__, json.__file__])
+def test_everyway_and_the_standard_library_are_never_sent(monkeypatch, above):
+    module = types.ModuleType("a_model")
+    module.__file__ = str(Path(above).parents[2] / "a_model.pyx")
+    monkeypatch.setitem(sys.modules, "a_model", module)
+    sent = sources_of(type("Model", (), {"__module__": "a_model"}))
+    packages = {name.partition("/")[0].removesuffix(".py") for name in sent}
+    assert packages.isdisjoint({"everyway", *sys.stdlib_module_names})
