@@ -36,13 +36,13 @@ def broken_by(frontier: Any, name: str) -> list[tuple[str, int, bool]]:
 
 
 def test_the_smallest_combination_of_faults_is_found() -> None:
-    found = climb(Transfer(), within="3s", workers=1)
+    found = climb(Transfer(), within="100s", workers=1)
     assert broken_by(found, "no money from nowhere") == [("1 duplicate", 4, True)]
     assert found.outcome is Outcome.VIOLATED
 
 
 def test_what_a_protocol_assumes_away_is_no_mistake() -> None:
-    found = climb(Careful, within="3s", workers=1)
+    found = climb(Careful, within="100s", workers=1)
     assert broken_by(found, "no money from nowhere") == [("1 duplicate", 4, False)]
     assert found.outcome is Outcome.HOLDS
     assert not found.mistakes

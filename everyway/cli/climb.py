@@ -151,12 +151,13 @@ def run_climb(
     options["max_memory"] = memory_of(context.params.get("memory") or "")
     base = _base_check(subject, options, BASE_CHECK * limit) if report.json and not report.brief else {}
     is_interrupted = base.get("stopped_by") == "interrupt"
+    seconds = _seconds_until(begun + CLIMBING * limit)
     # A traceback does not come out of another process.
     options["workers"] = 1 if context.params.get("debug") else place(climbing.on)
     with climb_status(is_wanted=not report.quiet) as show:
         found = climb(
             subject,
-            within=0 if is_interrupted else _seconds_until(begun + CLIMBING * limit),
+            within=0 if is_interrupted else max(seconds, (CLIMBING - BASE_CHECK) * limit),
             on_progress=show,
             checkpoints=checkpoint,
             resumes=context.obj is not None,

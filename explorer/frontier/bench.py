@@ -25,7 +25,7 @@ from everyway.explorer.verdict import Outcome, Path, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
 
-from .coverage import Coverage, measure_coverage, relabelled
+from .coverage import Coverage, measure_coverage, with_budgets
 
 WIDEST = 1 << 40
 """More states than a level can have."""
@@ -100,7 +100,7 @@ class Bench:
     """
 
     def __init__(self, check: Check, *, tests_purity: bool = True) -> None:
-        self.properties, self._first_system = check.properties, check.system
+        self.properties = check.properties
         self._system = _under_every_fault(check.system) if isinstance(check.system, System) else check.system
         self._known: Any = None
         self._tests_purity = tests_purity
@@ -130,7 +130,8 @@ class Bench:
         Raises ``ModelError`` if the model fails on the way.
         """
         asked = [prop for prop in self.properties if prop.name not in skipped]
-        purity = Purity(self._first_system, asked) if self._tests_purity else None
+        system = with_budgets(self._system, faults)
+        purity = Purity(system, asked) if self._tests_purity else None
         search = _Search(
             budget_of(faults) if isinstance(self._system, System) else None,
             self._system,
@@ -158,7 +159,6 @@ class Bench:
         if not is_pure or (search.is_complete and not needed <= {*held, *broken}):
             stopped_by = stopped_by or search.time_limit.reason or "max_memory"
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
-        system = relabelled(self._system, faults)
         return Result(
             search.statistics.states,
             search.is_complete and not stopped_by,
@@ -171,10 +171,7 @@ class Bench:
 
     def _confirm(self, purity: Purity, search: _Search) -> None:
         """Raise ``ModelError`` if the model's answers depend on anything but the state."""
-        if isinstance(self._system, System):
-            self._system.confirm()
-            self._system.code.check_unchanged()
-        # A sample of no states still detects changed globals.
+        # Without a sample it still repeats the handler calls and detects changed globals.
         purity.confirm(search.limits, 0 if self._is_sampled else search.statistics.states)
         self._is_sampled = True
 

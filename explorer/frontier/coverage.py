@@ -190,7 +190,7 @@ class TotalCoverage:
             for kind, budget in system.faults
             if kind != "heals"
         }
-        return relabelled(system, evolve(system.faults, **budgets))
+        return with_budgets(system, evolve(system.faults, **budgets))
 
     def findings(self, check: Check, properties: Collection[Property]) -> tuple[Finding, ...]:
         """Return the assumptions of any check, and the notices that no check refuted; none about unused budgets.
@@ -243,8 +243,11 @@ class _MessageClasses(dict[str, type]):
         return self.setdefault(name, type(name.replace(":", ".").rpartition(".")[2], (), {}))
 
 
-def relabelled(system: Any, faults: Faults) -> Any:
-    """Return a system with the same nodes that states other fault budgets; for ``vacuity``, not for a search."""
+def with_budgets(system: Any, faults: Faults) -> Any:
+    """Return a view of a system with other fault budgets. It shares the nodes and the cached answers of handlers.
+
+    Its steps are right only if the system itself allows every kind of fault that the view does.
+    """
     if not isinstance(system, System):
         return system
     other = copy.copy(system)

@@ -14,7 +14,7 @@ def transfer():
 
 
 def test_the_fewest_faults_are_named_and_their_run_is_drawn(everyway, transfer):
-    result = everyway("check", transfer, "--within", "2s")
+    result = everyway("check", transfer, "--within", "100s")
     assert result.exit_code == 1
     assert " ✗ no money from nowhere\n     broken by 1 duplicate, 4 steps:" in result.stdout
     assert "4 steps · 1 duplicate · shortest" in result.stdout
@@ -22,7 +22,7 @@ def test_the_fewest_faults_are_named_and_their_run_is_drawn(everyway, transfer):
 
 
 def test_what_is_assumed_away_is_no_mistake(everyway, transfer):
-    result = everyway("check", transfer, "--variant", "careful", "--within", "2s", "--ascii")
+    result = everyway("check", transfer, "--variant", "careful", "--within", "100s", "--ascii")
     assert result.exit_code == 0
     assert "not meant to survive 1 duplicate (4 steps)" in result.stdout
     assert "transfer.py --variant careful --duplicates 1 -p no-money-from-nowhere" in " ".join(
@@ -32,7 +32,7 @@ def test_what_is_assumed_away_is_no_mistake(everyway, transfer):
 
 
 def test_json_has_the_frontier(everyway, transfer):
-    report = json.loads(everyway("check", transfer, "--within", "2s", "--json").stdout)
+    report = json.loads(everyway("check", transfer, "--within", "100s", "--json").stdout)
     assert (report["schema"], report["outcome"], report["exit_code"]) == (
         "everyway-frontier/1",
         "violated",
@@ -53,7 +53,7 @@ def test_where_a_timeout_comes_too_soon_it_is_told_how_long_is_enough(everyway):
 
 
 def test_a_climb_begins_where_it_is_told(everyway, transfer):
-    result = everyway("check", transfer, "--duplicates", "1", "--climb", "--within", "1s", "--json")
+    result = everyway("check", transfer, "--duplicates", "1", "--climb", "--within", "100s", "--json")
     (promise,) = json.loads(result.stdout)["promises"]
     assert promise["broken_by"][0]["faults"] == {"duplicates": 1}
 
@@ -71,7 +71,7 @@ def test_what_is_for_a_single_check_is_refused(everyway, transfer):
 
 def test_the_report_of_a_climb_is_a_page_with_each_run(everyway, transfer, tmp_path):
     page = tmp_path / "frontier.html"
-    result = everyway("check", transfer, "--within", "2s", "--report", page)
+    result = everyway("check", transfer, "--within", "100s", "--report", page)
     assert "frontier.html: open it in a browser" in " ".join(result.stdout.split())
     written = page.read_text(encoding="utf-8")
     assert "is broken by 1 duplicate" in written

@@ -147,7 +147,7 @@ class Greeter(Node):
 
 @frozen
 class Crowd(Protocol):
-    greeters: int = parameter(1, at_least=1, at_most=2)
+    greeters: int = parameter(1, at_least=1, no_more_than=2)
 
     def nodes(self):
         return {"L": Listener(), **{f"G{n}": Greeter(n == 1) for n in range(self.greeters)}}
@@ -296,7 +296,9 @@ def test_an_exception_in_the_code_is_found_whichever_promise_is_asked(asked):
 def test_a_promise_that_is_broken_anyway_notices_no_mutant():
     too_short = search(Transfer(), on_progress=enough(1, 10**6))
     found = strength(Transfer(), within=math.inf, workers=1, frontier=too_short)
-    assert {str(one.combination) for one in found.noticed} == {"nothing failing", "1 crash"}
+    # Transfer itself is broken by a duplicate, so the promise is no evidence against a mutant there.
+    assert {str(one.combination) for one in found.noticed} == {"nothing failing"}
+    assert found.unnoticed
 
 
 @frozen
