@@ -57,7 +57,10 @@ class Survival:
 
     def survives(self, wanted: Counts) -> bool:
         """Return whether it holds under these budgets, and that many faults can occur."""
-        return self.holds(wanted) and any(is_within(wanted, one.occurred) for one in self.checked)
+        return self.holds(wanted) and any(
+            is_within(wanted, one.occurred) and _staying_down(wanted) <= max(_staying_down(one.occurred), 1)
+            for one in self.checked
+        )
 
     def most_occurred(self, kind: str) -> int:
         """Return the largest number of faults of a kind that occurred in one run."""
@@ -93,6 +96,10 @@ class Survival:
 def is_within(one: Counts, other: Counts) -> bool:
     """Return whether no number of one is larger than that of the other."""
     return all(count <= other.get(kind, 0) for kind, count in one.items())
+
+
+def _staying_down(counts: Counts) -> int:
+    return counts.get("crashes", 0) - counts.get("restarts", 0)
 
 
 def _combinations(kinds: Sequence[str], number: int) -> Iterator[Counts]:

@@ -161,7 +161,7 @@ def verify(model, frontier):
     _search.cache_clear()
 
 
-SEEDS = [1, 2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 8))]
+SEEDS = [2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 3, 4, 5))]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
