@@ -51,7 +51,10 @@ async def _wait(process: subprocess.Popen[bytes], seconds: float) -> bool:
 def _interrupt(process: subprocess.Popen[bytes]) -> bool:
     """Ask a command to stop and report; return False if it cannot be reached, as on Windows without a console."""
     try:
-        process.send_signal(signal.CTRL_BREAK_EVENT if sys.platform == "win32" else signal.SIGTERM)
+        if sys.platform == "win32":
+            process.send_signal(signal.CTRL_BREAK_EVENT)
+        else:
+            process.terminate()
     except OSError:
         return False
     return True
