@@ -127,7 +127,7 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
     kind = type(one)
     if kind is not type(other):
         return "", one, other
-    if kind is str or kind is int:
+    if kind is str or kind is int or getattr(kind, "_is_compared_exactly", False):
         return None
     if isinstance(one, tuple):
         for position, (mine, yours) in enumerate(zip(one, other, strict=True)):

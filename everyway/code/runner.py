@@ -26,6 +26,7 @@ MAX_PAUSES = 32
 class Progress:
     """The state of a process. Histories that end in equal snapshots are the same progress."""
 
+    _is_compared_exactly = True
     __slots__ = (
         *(
             "_content",
@@ -115,6 +116,7 @@ def _queued(event: Event, run: Run, sandbox: Sandbox) -> tuple[Effects, Progress
 class Runner:
     """Runs a program, and caches the results."""
 
+    _is_compared_exactly = True
     __slots__ = (
         *("_confirmed", "_failures", "_known", "_unknown_types", "_unmerged"),
         *("effects", "has_timers", "overlapping", "program"),

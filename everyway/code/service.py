@@ -35,6 +35,7 @@ class Content:
         history: the calls that led to it, which tell states apart if the object holds values of unknown types.
     """
 
+    _is_compared_exactly = True
     __slots__ = ("_hash", "_snapshot", "_value", "history")
 
     def __init__(self, value: Any, history: tuple[Hashable, ...] = ()) -> None:
@@ -74,6 +75,7 @@ def _written(held: Mapping[Any, Any]) -> str:
 class _Surroundings:
     """The memory outside of services, which they may read but not change. All services of a system share one."""
 
+    _is_compared_exactly = True
     __slots__ = ("memory",)
 
     def __init__(self) -> None:
