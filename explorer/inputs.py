@@ -76,10 +76,13 @@ def digest_input(name: str) -> str:
 @functools.cache
 def is_installed(file: str) -> bool:
     """Return whether a file belongs to the standard library or to an installed package."""
+    return file.startswith("<frozen") or any(map(Path(file).resolve().is_relative_to, _library_folders()))
+
+
+@functools.cache
+def _library_folders() -> list[Path]:
     folders = [sysconfig.get_path(kind) for kind in ("purelib", "platlib", "stdlib")]
-    folders += [*site.getsitepackages(), site.getusersitepackages()]
-    path = Path(file).resolve()
-    return file.startswith("<frozen") or any(path.is_relative_to(Path(one).resolve()) for one in folders)
+    return [Path(one).resolve() for one in (*folders, *site.getsitepackages(), site.getusersitepackages())]
 
 
 def _digest_text(text: str) -> str:
@@ -100,6 +103,7 @@ def _recorded_getenv(environment: Any, name: Any) -> Any:
 
 @functools.cache
 def _install_audit_hook() -> None:
+    _library_folders()  # now, because this reads the environment and would recurse within a hook
     sys.addaudithook(_audit)
 
 

@@ -49,6 +49,7 @@ from .trust import Resumption
 )
 def resume(
     *,
+    context: typer.Context,
     folder: Annotated[
         Path, typer.Argument(help="The folder of the checkpoint.", metavar="DIR", show_default=False)
     ],
@@ -115,7 +116,7 @@ def resume(
         words.append("--climb")  # so that an option which is only for a single check is refused
     if (folder / POINTER).exists() and words == _without(words, "--search"):
         words.append("--search=bfs")  # in format 1, a check without bounds was a single check too
-    switches = attrs.asdict(report)
+    switches = {**attrs.asdict(report), "debug": context.params["debug"]}
     words += [f"--{name}" for name, is_on in switches.items() if is_on]
     check.main(
         words,
