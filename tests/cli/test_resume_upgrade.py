@@ -3,13 +3,17 @@
 import json
 import shutil
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from everyway import Limits, Outcome, check, climb
-from everyway.explorer import provenance
+from everyway.cli.target import find_target
+from everyway.explorer import Check, provenance
 from everyway.explorer.frontier import climb as climbing
+from everyway.explorer.frontier.axes import axes_of
+from everyway.explorer.frontier.journal import Journal
 from everyway.explorer.tables import checkpoint
 from everyway.explorer.tables.states import MemoryStore
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -121,29 +125,36 @@ def test_an_edit_of_a_file_that_ed677c3_did_not_record_is_not_missed(everyway, s
     assert "runs from the start" in caplog.text
 
 
+def stored_keys(folder):
+    return [json.loads(line)[0] for line in (folder / "climb.jsonl").read_text().splitlines()[1:]]
+
+
+def recalled(folder, asked):
+    """Return the keys of the stored results that a climb would use, and what it would report."""
+    keys = stored_keys(folder)
+    with closing(Journal(folder, asked, resumes=True)) as journal:
+        return [key for key in keys if journal.recall(key)], journal.problem
+
+
 @pytest.mark.slow
 def test_a_journal_of_ed677c3_continues(everyway, stored, caplog):
     folder = stored("ed677c3/counters-climb")
-    before = (folder / "climb.jsonl").read_text().splitlines()[1:]
-    done = everyway("resume", folder, "counters.py", "--within", "0s")
-    assert (done.exit_code, caplog.messages) == (3, [])
-    after = (folder / "climb.jsonl").read_text().splitlines()[1:]
-    assert [json.loads(line)[0] for line in after] == [json.loads(line)[0] for line in before]
+    keys = stored_keys(folder)
+    assert recalled(shutil.copytree(folder, Path("copy")), Check.of(find_target("counters.py"))) == (keys, "")
+    done = everyway("resume", folder, "counters.py", "--within", "10min")
+    assert (done.exit_code, caplog.messages) == (0, [])
 
 
 @pytest.mark.slow
-def test_only_the_corrected_results_of_a_journal_are_dropped(everyway, stored):
-    folder = stored("ed677c3/2pc-climb")
-
-    def restarts():
-        lines = (folder / "climb.jsonl").read_text().splitlines()[1:]
-        return [json.loads(line)[0].split(", ")[position] != "0" for line in lines]
-
-    position = len(TwoPhaseCommit.parameters()) + 3  # after losses, duplicates and crashes
-    before = restarts()
-    assert set(before) == {False, True}
-    assert "held back late timeouts" in everyway("resume", folder, "--within", "0s", "--json").stdout
-    assert restarts() == [False] * before.count(False)
+def test_only_the_corrected_results_of_a_journal_are_dropped(stored):
+    folder, asked = stored("ed677c3/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
+    position = [axis.name for axis in axes_of(asked.system)].index("restarts")
+    keys = stored_keys(folder)
+    without_restarts = [key for key in keys if key.split(", ")[position] == "0"]
+    assert 0 < len(without_restarts) < len(keys)
+    used, problem = recalled(folder, asked)
+    assert used == without_restarts
+    assert "held back late timeouts" in problem
 
 
 # Upgrades to come.
