@@ -13,7 +13,7 @@ from datetime import date, time
 from decimal import Decimal
 from enum import Enum
 from functools import cache
-from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
+from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import Any
 
 import attrs
@@ -137,7 +137,10 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
     if isinstance(one, _COMPARED_BY_REPR):
         return None if repr(one) == repr(other) else ("", one, other)
     if isinstance(one, Mapping) and not attrs.has(kind):
-        return difference_of(frozenset(one.items()), frozenset(other.items()))
+        values = (
+            difference_of(one[key], other[key]) for key in one if key in other and one[key] == other[key]
+        )
+        return next(filter(None, values), None)
     for name in _attributes(one):
         mine, yours = getattr(one, name, None), getattr(other, name, None)
         if mine is not yours:
@@ -154,16 +157,9 @@ def _attributes(value: Any) -> Iterable[str]:
     declared = _declared(kind)
     if declared is not None:
         return declared
-    return () if isinstance(value, Enum) else (*getattr(value, "__dict__", ()), *_slots(kind))
-
-
-@cache
-def _slots(kind: Any) -> tuple[str, ...]:
-    """Return the slots that hold an object's content; private ones may be caches, unless they are declared fields."""
-    if dataclasses.is_dataclass(kind):
-        return tuple(declared.name for declared in dataclasses.fields(kind))
-    members = (pair for base in kind.__mro__ if "__slots__" in vars(base) for pair in vars(base).items())
-    return tuple(name for name, one in members if isinstance(one, MemberDescriptorType) and name[0] != "_")
+    if dataclasses.is_dataclass(kind) and not hasattr(value, "__dict__"):
+        return [declared.name for declared in dataclasses.fields(kind)]
+    return () if isinstance(value, Enum) else getattr(value, "__dict__", ())
 
 
 @cache
