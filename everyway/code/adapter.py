@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import inspect
 import os
 import sys
 from asyncio import events
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, TypeVar
 
 from everyway.language import ModelError
 
+from .layout import attributes_of
 from .messages import Failure, Request, Result, answer, method_of
-from .snapshot import Snapshot, attributes_of
+from .snapshot import Snapshot
 
 T = TypeVar("T")
 
@@ -30,8 +32,8 @@ CONNECT_FUNCTIONS = (
     ("asyncpg.connection", "connect"),
 )
 """The functions by which the supported drivers open a connection, each with its module."""
-MAX_CURSOR_DEPTH = 3
-"""Number of attributes to follow from an adapter in search of the cursors that it keeps."""
+MAX_DEPTH = 3
+"""Number of references to follow from an adapter to its cursors, and from a cache to its keys."""
 
 
 async def call_method(
@@ -88,13 +90,46 @@ async def snapshot_adapter(adapter: Any, connections: Sequence[Any]) -> tuple[An
     A cursor counts as the rows that remain to be fetched. This fetches them, so the adapter must not be used again.
     """
     known: dict[int, Any] = {id(one): "connection" for one in connections}
-    for number, cursor in enumerate(_cursors(adapter, known, MAX_CURSOR_DEPTH)):
+    for number, cursor in enumerate(_cursors(adapter, known, MAX_DEPTH)):
         rows = []
         with suppress(Exception):  # closed, or without a result
             rows = [row if isinstance(row, dict) else tuple(row) for row in await resolve(cursor.fetchall())]
         known.setdefault(id(cursor), ("cursor", number, repr(rows)))
     snapshot = Snapshot(known, "unknown")
-    return snapshot.of(adapter), frozenset(getattr(snapshot, "unknown", ()))
+    taken = snapshot.of(adapter)
+    return taken, frozenset([*snapshot.unknown, *_function_caches(adapter, connections)])
+
+
+def _function_caches(adapter: Any, connections: Sequence[Any]) -> Iterator[str]:
+    """Yield the caches outside an adapter that remember results for it: of its methods, or keyed by its connection."""
+    keys = {id(one) for one in (adapter, *connections)}
+    for name, function, is_method in _cached_functions(type(adapter)):
+        if is_method or _refers_to(function, keys, MAX_DEPTH):
+            yield f"the cache of {name}"
+
+
+@lru_cache(maxsize=64)
+def _cached_functions(kind: Any) -> list[tuple[str, Any, bool]]:
+    """Return the cached methods of a class and the cached functions of its modules, and which are methods."""
+    found = []
+    for base in kind.__mro__[:-1]:
+        for space, is_method in (
+            (vars(base), True),
+            (getattr(inspect.getmodule(base), "__dict__", {}), False),
+        ):
+            for name, value in list(space.items()):
+                function = value.fget if isinstance(value, property) else value
+                if inspect.getattr_static(function, "cache_clear", None) and not isinstance(function, type):
+                    found.append((name, function, is_method))
+    return found
+
+
+def _refers_to(value: Any, ids: set[int], depth: int) -> bool:
+    return any(
+        id(one) in ids
+        or (depth > 1 and isinstance(one, dict | tuple | list) and _refers_to(one, ids, depth - 1))
+        for one in gc.get_referents(value)
+    )
 
 
 def _cursors(value: Any, known: dict[int, Any], depth: int) -> Iterator[Any]:

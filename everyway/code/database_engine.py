@@ -83,6 +83,7 @@ class DatabaseState:
         replay: the calls to make after that.
     """
 
+    _is_compared_exactly = True
     __slots__ = ("_hash", "base", "content", "engine", "replay", "session")
 
     def __init__(
@@ -130,6 +131,8 @@ class Engine(ABC):
         connect: what opens a connection.
         url: the server, if the database has one and the user names it.
     """
+
+    _is_compared_exactly = True
 
     def __init__(
         self, adapter: Callable[..., Any], schema: str, connect: Callable[..., Any], url: str = ""
@@ -200,7 +203,21 @@ class Engine(ABC):
                 return (state if after == state else after), message
 
         self._describe_new_session()
-        return run_on_event_loop(run())
+        after, message = run_on_event_loop(run())
+        if self.observed.changes_adapter and after.session != state.session:
+            run_on_event_loop(self._confirm_new_adapter(request))
+        return after, message
+
+    async def _confirm_new_adapter(self, request: Request) -> None:
+        """Raise ``ModelError`` unless a new adapter is like the first one, as replaying relies on that."""
+        async with self.open(None) as session:
+            attributes, _ = await snapshot_adapter(session.adapter, session.connections)
+        if self._new_session is not None and attributes != self._new_session[1]:
+            raise ModelError(
+                f"after a call of {request.method}, a new adapter has other attributes than the first one had.\n"
+                f"Let the constructor create whatever the methods change, and use no clock or random value in it.",
+                code="impure",
+            )
 
     def _describe_new_session(self) -> None:
         if self._new_session is None:  # this engine was unpickled

@@ -15,6 +15,19 @@ _PHYSICAL = (
 _OID = re.compile(r"(?<!\d)\d{5,10}(?!\d)")
 _TEXTS = ("prosrc", "description", "enumlabel", "seqstart", "seqmax", "seqmin", "seqincrement")
 """Columns in which a number is never an OID."""
+_EXPRESSIONS = {
+    "pg_attrdef": {"adbin": "pg_get_expr(adbin, adrelid)"},
+    "pg_constraint": {"conbin": "pg_get_constraintdef(t.oid)"},
+    "pg_index": {"indexprs": "pg_get_expr(indexprs, indrelid)", "indpred": "pg_get_expr(indpred, indrelid)"},
+    "pg_class": {"relpartbound": "pg_get_expr(relpartbound, t.oid)"},
+    "pg_policy": {
+        "polqual": "pg_get_expr(polqual, polrelid)",
+        "polwithcheck": "pg_get_expr(polwithcheck, polrelid)",
+    },
+    "pg_rewrite": {"ev_action": "pg_get_ruledef(t.oid)", "ev_qual": "NULL"},
+    "pg_trigger": {"tgqual": "pg_get_triggerdef(t.oid)"},
+}
+"""Columns that hold parse trees, with OIDs in binary; and how to get their SQL instead."""
 LARGE_OBJECTS = "pg_largeobject"
 
 
@@ -36,7 +49,7 @@ class Catalog:
         self._stamp = f"SELECT count(*), sum(xmin::text::bigint) FROM ({versions}) versions"
         keys = dict(tables)
         self._rows = " UNION ALL ".join(
-            f"SELECT '{name}', {keys[name]}::bigint, to_jsonb(t) - '{_PHYSICAL}'::text[] FROM {source}"
+            f"SELECT '{name}', {keys[name]}::bigint, {_as_json(name)} FROM {source}"
             for name, source in sources.items()
         )
         self._numbers: dict[str, str] = {}
@@ -67,3 +80,9 @@ class Catalog:
             (name, " ".join(renumber(*item) for item in sorted(row.items()))) for name, _, row in rows
         }
         return described, numbers
+
+
+def _as_json(table: str) -> str:
+    """Return the expression that describes a row ``t`` of a catalog table."""
+    replaced = ", ".join(f"'{column}', {sql}" for column, sql in _EXPRESSIONS.get(table, {}).items())
+    return f"to_jsonb(t) - '{_PHYSICAL}'::text[] || jsonb_build_object({replaced})"

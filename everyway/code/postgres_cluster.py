@@ -6,6 +6,7 @@ import atexit
 import json
 import multiprocessing.util
 import os
+import socket
 import subprocess
 import sys
 import uuid
@@ -82,7 +83,7 @@ class Cluster:
                 **{key: resolved[key] for key in _RESOLVED if key in resolved},
                 **{key: str(value) for key, value in given.items() if key not in _LEFT_OUT},
                 "host": info.host,
-                "hostaddr": info.hostaddr if given.get("hostaddr") else "",
+                "hostaddr": "" if _resolves_to(info.host, info.hostaddr) else info.hostaddr,
                 "port": str(info.port),
                 "user": info.user,
                 "password": info.password,
@@ -171,6 +172,14 @@ class Cluster:
 def cluster_at(url: str, is_temporary: bool) -> Cluster:
     """Return the server that a connection string names."""
     return Cluster(url, is_temporary)
+
+
+def _resolves_to(host: str, address: str) -> bool:
+    """Return whether a host name leads to an address, so that no ``hostaddr`` is needed, which asyncpg refuses."""
+    try:
+        return not address or any(found[4][0] == address for found in socket.getaddrinfo(host, None))
+    except (OSError, UnicodeError):
+        return False
 
 
 @contextmanager

@@ -15,18 +15,13 @@ from . import postgres_functions
 from .postgres_cluster import import_psycopg
 from .postgres_sql import Statement, clock_literals, split, stop_clock
 
-_NEEDS_ROLES = re.compile(
-    r"\b(CREATE|ALTER)\s+(ROLE|GROUP|USER(?!\s+MAPPING))\b|^CREATE POLICY .* TO (?!PUBLIC\b)"
-    r"|^CREATE SCHEMA .*AUTHORIZATION",
-    re.IGNORECASE,
-)
 _IGNORED = re.compile(
     r"\\(un)?restrict\b|\\(set\s+ON_ERROR_STOP|echo)\b|SET TRANSACTION_TIMEOUT\b|(BEGIN|START TRANSACTION|DISCARD)\b"
     r"|(RE)?SET (SESSION |LOCAL )?(SESSION )?(AUTHORIZATION|SESSION_AUTHORIZATION|ROLE)\b"
     r"|(GRANT|REVOKE) .* ON (DATABASE|TABLESPACE|PARAMETER)\b|ALTER (?!DATABASE|TABLESPACE).* OWNER TO POSTGRES$"
 )
 _PRIVILEGES = re.compile(
-    r"(GRANT|REVOKE|ALTER DEFAULT PRIVILEGES)\b|ALTER (?!DATABASE|TABLESPACE)[^,]* OWNER TO \S+$"
+    r"(GRANT|REVOKE|ALTER DEFAULT PRIVILEGES)\b|ALTER (?!DATABASE|TABLESPACE)[^,(]*(\(.*\))? OWNER TO \S+$"
 )
 """Statements that are left out unless the schema has a server to itself, like pg_restore --no-owner --no-acl does."""
 _FOR_SUPERUSER = re.compile(
@@ -48,9 +43,8 @@ _MISSING_ROLE = re.compile(r'role "(.+)" does not exist')
 INSUFFICIENT_PRIVILEGE = "42501"
 
 
-def needs_roles(schema: str) -> bool:
-    """Return whether a schema creates roles or depends on them, so that it needs a server to itself."""
-    return any(_NEEDS_ROLES.search(statement.words) for statement in split(schema))
+class NeedsOwnServerError(UsageError):
+    """A schema needs roles or a superuser's privileges, which it gets only on a server that nothing else uses."""
 
 
 def run_schema(admin: Any, schema: str, owner: str, has_own_server: bool) -> None:
@@ -66,6 +60,8 @@ def run_schema(admin: Any, schema: str, owner: str, has_own_server: bool) -> Non
     """
     psycopg = import_psycopg()
     admin.execute(f"SET lc_messages = 'C'; ALTER SCHEMA public OWNER TO {owner}; BEGIN")
+    for kind in ("TABLES", "SEQUENCES", "SCHEMAS"):  # of extensions
+        admin.execute(f"ALTER DEFAULT PRIVILEGES GRANT ALL ON {kind} TO {owner}")
     if has_own_server:
         admin.execute(f"ALTER ROLE {owner} SUPERUSER")
     for statement in split(schema):
@@ -82,7 +78,7 @@ def run_schema(admin: Any, schema: str, owner: str, has_own_server: bool) -> Non
         try:
             _run(admin, statement, where, owner, has_own_server)
         except psycopg.Error as error:
-            raise UsageError(f"{where} fails: {_explain(error, statement)}") from None
+            raise _schema_error(error, where) from None
     try:
         admin.execute("RESET SESSION AUTHORIZATION")
         if has_own_server:
@@ -146,15 +142,11 @@ def _demote(admin: Any, owner: str) -> None:
         admin.execute(f"GRANT {role} TO {owner}")
 
 
-def _explain(error: Any, statement: Statement) -> str:
-    message = f"{error.diag.message_primary or error}."
-    if _NEEDS_ROLES.search(statement.words) or _MISSING_ROLE.match(message):
-        return (
-            f"{message}\nRoles belong to the whole server, so none is created or changed on yours. Leave out url= to "
-            f"have a temporary server started."
+def _schema_error(error: Any, where: str) -> UsageError:
+    reason = str(error.diag.message_primary or error)
+    if error.sqlstate == INSUFFICIENT_PRIVILEGE or _MISSING_ROLE.match(reason):
+        return NeedsOwnServerError(
+            f"{where} fails: {reason}.\nOn your server, a schema may create no roles and change nothing outside its "
+            f"scratch database. Remove the statement, or leave out url= to have a temporary server started."
         )
-    if error.sqlstate == INSUFFICIENT_PRIVILEGE:
-        return (
-            f"{message}\nA schema runs without privileges outside its scratch database. Remove the statement."
-        )
-    return message
+    return UsageError(f"{where} fails: {reason}.")

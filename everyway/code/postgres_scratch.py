@@ -17,8 +17,8 @@ from . import postgres_functions
 from .database_engine import Observations, format_tables
 from .postgres_catalog import LARGE_OBJECTS, Catalog
 from .postgres_cleanup import ADMIN_SETTINGS
-from .postgres_cluster import cluster_at, import_psycopg
-from .postgres_schema import needs_roles, run_schema
+from .postgres_cluster import Cluster, cluster_at, import_psycopg
+from .postgres_schema import NeedsOwnServerError, run_schema
 from .postgres_server import own_server, start_server
 from .postgres_transactions import LOG_SETTINGS
 
@@ -60,13 +60,13 @@ class Template:
     """A database in which a schema has run, and the role that owns its objects. Forks share it.
 
     Args:
-        url: the user's server; empty for a temporary one.
+        cluster: the server.
         schema: the SQL.
+        has_own_server: whether nothing else uses the server.
     """
 
-    def __init__(self, url: str, schema: str) -> None:
-        has_own_server = not url and needs_roles(schema)
-        self.cluster = cluster_at(url or (start_server() if has_own_server else own_server()), not url)
+    def __init__(self, cluster: Cluster, schema: str, has_own_server: bool = False) -> None:
+        self.cluster = cluster
         self.name = self.owner = self.cluster.new_name()
         self.observed = Observations()
         with self.cluster.maintenance() as server:
@@ -248,8 +248,13 @@ def _not_restorable(names: list[str], reason: str) -> ModelError:
 
 @cache
 def template_for(url: str, schema: str) -> Template:
-    """Return the template with this schema."""
-    return Template(url, schema)
+    """Return the template with this schema, on the user's server or, without a URL, on a temporary one."""
+    if url:
+        return Template(cluster_at(url, is_temporary=False), schema)
+    try:
+        return Template(cluster_at(own_server(), is_temporary=True), schema)
+    except NeedsOwnServerError:
+        return Template(cluster_at(start_server(), is_temporary=True), schema, has_own_server=True)
 
 
 @cache

@@ -83,7 +83,7 @@ class PostgresSession:
                 f"connect= returns a {type(self._connection).__name__} without having opened a connection of psycopg, "
                 f"psycopg2 or asyncpg. Only with these can everyway confirm which database is used."
             )
-        has_prepared = any(driver.log.transactions("", "") for driver in self._drivers)
+        connect_ran_sql = any(driver.log.transactions("", "") for driver in self._drivers)
         for driver in self._drivers:
             driver.log.clear()
         self.adapter = construct(self._engine.adapter, self._connection)
@@ -93,8 +93,9 @@ class PostgresSession:
             if driver.is_in_transaction:
                 await resolve(driver.run("COMMIT"))
             await resolve(driver.run(f"SET client_min_messages = {LOG_SETTINGS['client_min_messages']}"))
-        if self.constructor_ran_sql or has_prepared:
-            self._scratch.save()
+        if self.constructor_ran_sql or connect_ran_sql:
+            before = self._scratch.held
+            self.constructor_ran_sql |= self._scratch.save() != before
 
     async def reconnect(self) -> None:
         """Replace the connection and the adapter by new ones, and keep the content."""

@@ -144,10 +144,11 @@ class SQLiteSession:
 
         def disturb() -> None:
             last = self._last_rowid() if self._keeps_last_rowid else UNLIKELY_ROWID
-            with self._autocommit(), suppress(sqlite3.OperationalError):  # PRAGMA query_only
+            with self._autocommit(), suppress(sqlite3.OperationalError):  # query_only, or an open cursor
                 self._raw.execute(f"CREATE TEMP TABLE {COUNTERS_TABLE} (x)")
                 rows = ", ".join(f"({last - back})" for back in range(6, -1, -1))
                 self._raw.execute(f"INSERT INTO {COUNTERS_TABLE} (rowid) VALUES {rows}")
+                self._raw.execute(f"DROP TABLE {COUNTERS_TABLE}")
 
         await self._in_thread(disturb)
 

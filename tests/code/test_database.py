@@ -1,10 +1,12 @@
 """An adapter's own SQL as a node."""
 
+import asyncio
 import sqlite3
 from functools import partial
 
 import pytest
 from attrs import frozen
+from database_cases import SqliteSql
 
 from everyway import ModelError, Outcome, Protocol, always, check, possible
 from everyway.code import client, sqlite
@@ -207,3 +209,100 @@ def test_the_clock_of_the_database_stands_still():
 def test_the_state_reads_as_rows():
     assert str(sqlite(Accounts, SCHEMA)) == "ann 1"
     assert str(sqlite(Accounts, "CREATE TABLE accounts (name TEXT)")) == "empty"
+
+
+# Assumptions, and how promises read a database.
+
+
+def findings(nodes, *promises):
+    """Return the texts of the database's findings by their codes."""
+
+    class Model(Protocol):
+        def nodes(self):
+            return nodes
+
+    report = check(Model(), [*promises, always(lambda world: True, name="true")], deadlock=False)
+    return {one.code: one.text for one in report.findings if one.code.startswith("database-")}
+
+
+def running(*statements):
+    async def run(db):
+        for sql in statements:
+            await db.run(sql)
+
+    return client(run, db="db")
+
+
+TIMED = """
+CREATE TABLE plain (x); CREATE TABLE stamped (at DEFAULT CURRENT_TIMESTAMP); CREATE VIEW today AS SELECT date();
+CREATE TRIGGER stamp AFTER DELETE ON plain BEGIN INSERT INTO stamped VALUES (datetime('now')); END;
+"""
+
+
+@pytest.mark.parametrize(
+    ("statements", "codes"),
+    [
+        (["INSERT INTO plain VALUES (date('2020-01-01'))"], []),
+        (["INSERT INTO stamped DEFAULT VALUES"], ["database-clock-still"]),
+        (["SELECT * FROM today"], ["database-clock-still"]),
+        (["INSERT INTO plain VALUES (1)", "DELETE FROM plain"], ["database-clock-still"]),
+        (["INSERT INTO plain VALUES (randomblob(4))"], ["database-ids-fixed"]),
+    ],
+)
+def test_the_verdict_says_what_the_sql_took_for_granted(statements, codes):
+    nodes = {"a": running(*statements), "b": running(*statements), "db": sqlite(SqliteSql, TIMED)}
+    assert list(findings(nodes)) == codes
+
+
+def test_a_promise_that_reads_the_clock_counts_too():
+    dated = always(lambda world: bool(world["db"].query("SELECT * FROM today")), name="dated")
+    assert findings({"a": running("SELECT 1"), "db": sqlite(SqliteSql, TIMED)}, dated) == {
+        "database-clock-still": "the SQL of db reads the clock, which stood still at 2000-01-01 00:00:00 UTC, so "
+        "nothing ever expired or became due"
+    }
+
+
+def test_calls_that_await_on_one_connection_are_not_serializable():
+    aiosqlite = pytest.importorskip("aiosqlite")
+    db = sqlite(AsyncAccounts, SCHEMA, connect=aiosqlite.connect)
+
+    async def in_turn(db):
+        await take_from_nobody(db)
+        await take_from_nobody(db)
+
+    async def at_once(db):
+        await asyncio.gather(take_from_nobody(db), take_from_nobody(db))
+
+    assert findings({"a": client(in_turn, db="db"), "db": db}) == {}
+    assert list(findings({"a": client(at_once, db="db"), "db": db})) == ["database-calls-serial"]
+    nodes = {"a": client(in_turn, db="db"), "b": client(in_turn, db="db"), "db": db}
+    assert list(findings(nodes)) == ["database-calls-serial"]
+
+
+def test_a_crash_of_the_database_resets_the_adapter_and_keeps_the_rows():
+    class Counting(SqliteSql):
+        calls = 0
+
+        def count(self):
+            self.calls += 1
+            return self.calls, len(self.run("INSERT INTO plain VALUES (1)", "SELECT * FROM plain"))
+
+    async def twice(db):
+        await db.count()
+        return await db.count()
+
+    def ends_with(value):
+        return possible(lambda world: world["customer"].results["twice"] == value, name=f"ends with {value}")
+
+    model = Bank(twice, partial(sqlite, Counting, TIMED))
+    report = check(model, [ends_with((2, 2)), ends_with((1, 2))], crashes=1, restarts=1, deadlock=False)
+    assert report.outcome is Outcome.HOLDS
+    assert "database-adapter-shared" in [one.code for one in report.findings if one.is_assumption]
+
+
+@pytest.mark.parametrize(
+    "read", [lambda db: db.accounts, lambda db: db["accounts"], lambda db: db.balances()]
+)
+def test_a_promise_that_reads_a_database_in_another_way_is_told_how(read):
+    with pytest.raises(Exception, match=r'A promise reads a database with SQL: world\["db"\].query\("SELECT'):
+        check(Bank(take), [always(lambda world: bool(read(world["db"])), name="reads")])

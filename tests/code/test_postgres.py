@@ -137,3 +137,34 @@ def test_other_drivers_work_as_well():
 
 def test_the_state_reads_as_rows():
     assert str(postgres(Accounts, SCHEMA)) == "ann | bob"
+
+
+async def open_one(db):
+    await db.open("ann")
+
+
+async def serializable(url):
+    connection = await psycopg.AsyncConnection.connect(url)
+    await connection.set_isolation_level(psycopg.IsolationLevel.SERIALIZABLE)
+    return connection
+
+
+@pytest.mark.parametrize(
+    ("customer", "count", "connect", "codes"),
+    [
+        (open_one, 2, None, ["database-calls-serial"]),
+        (open_one, 2, serializable, []),
+        (visit_twice, 1, serializable, ["database-clock-still", "database-ids-fixed"]),
+        (forget, 1, serializable, ["database-writes-rolled-back"]),
+    ],
+)
+def test_the_verdict_states_what_it_assumes(customer, count, connect, codes):
+    class Customers(Protocol):
+        def nodes(self):
+            customers = {f"c{number}": client(customer, db="db") for number in range(count)}
+            return customers | {"db": postgres(Accounts, SCHEMA, connect=connect)}
+
+    report = check(
+        Customers(), [possible(lambda world: bool(world["c0"].results), name="ends")], deadlock=False
+    )
+    assert [one.code for one in report.findings if one.code.startswith("database-")] == codes

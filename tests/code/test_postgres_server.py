@@ -39,3 +39,9 @@ def test_without_postgresql_it_says_how_to_install_it(monkeypatch):
     monkeypatch.setattr("shutil.which", lambda *_, **__: None)
     with pytest.raises(UsageError, match=r"there is no PostgreSQL server.* 'apt install postgresql'.*url="):
         own_server.__wrapped__()
+
+
+def test_on_windows_it_says_to_pass_a_url(monkeypatch):
+    monkeypatch.delattr("os.geteuid", raising=False)
+    with pytest.raises(UsageError, match=r"cannot start a PostgreSQL server on Windows.* pass url="):
+        own_server.__wrapped__()
