@@ -108,7 +108,8 @@ class Protocol(Model):
             warnings.warn(
                 f"{cls.__name__}.has_room is deprecated: call it state_constraint.", DeprecationWarning, 2
             )
-            cls.state_constraint = Protocol.state_constraint if method is Protocol.has_room else method
+            override = Protocol.state_constraint if method is Protocol.has_room else method
+            cls.state_constraint = override  # type: ignore[method-assign]
 
     def has_room(self, world: World) -> bool:
         """Deprecated: use ``state_constraint``."""
