@@ -22,7 +22,8 @@ from everyway.explorer.corrections import corrections_since
 from everyway.explorer.inputs import merge_inputs, recording_inputs
 from everyway.explorer.limits import Limits
 from everyway.explorer.provenance import RESTARTED, OutdatedError, Provenance, announce_restart, model_changed
-from everyway.explorer.tables.checkpoint import LOCK, budgets, changed_setting, take
+from everyway.explorer.tables.checkpoint import LOCK, take
+from everyway.explorer.tables.identity import budgets, changed_setting
 from everyway.language import EverywayError, Faults, System, UsageError
 
 from .axes import Axis, axes_of

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import hashlib
 import json
-import math
 import os
 import shutil
 import time
@@ -29,7 +28,6 @@ import numpy as np
 from attrs import asdict, define, field, frozen
 from filelock import FileLock, Timeout
 
-from everyway.explorer.check import Check
 from everyway.explorer.corrections import corrections_since
 from everyway.explorer.inputs import Inputs, recording_inputs
 from everyway.explorer.provenance import RESTARTED, OutdatedError, Provenance, announce_restart, model_changed
@@ -40,11 +38,12 @@ from everyway.language.shared import Shared
 from everyway.language.system import System
 
 from .audit import TableDigest, audit
+from .identity import identity, require_same_check, require_same_search, sampled_symmetry
 from .kernel import Array
 from .model import Layout, Rewriting
 from .search import TableSearch
 from .states import Column, Successors, stretches
-from .symmetry import NotSymmetricError, interchangeable
+from .symmetry import NotSymmetricError
 from .worker import Tally
 
 FORMAT = "everyway-checkpoint/7"
@@ -376,7 +375,7 @@ class Checkpoints:
             raise OutdatedError(f"it has the format {contents.get('format')} of another version of everyway")
         then, now = Provenance.read(contents), self._provenance_of(search)
         is_upgraded = then.build != now.build
-        self._require_same_check(contents, search, is_upgraded=is_upgraded)
+        require_same_check(self.folder, contents, search, is_upgraded=is_upgraded)
         then.require_unchanged(now, self.folder)
         for correction in corrections_since(then.revision, search.system, search.properties):
             if correction.changes_states:
@@ -389,7 +388,7 @@ class Checkpoints:
             raise OutdatedError(
                 "an earlier version of everyway wrote it, and only sampled the model's symmetry"
             )
-        self._require_same_search(contents, search, is_upgraded=is_upgraded)
+        require_same_search(self.folder, contents, search, is_upgraded=is_upgraded)
         if kept.has_begun:
             kept.verify()
             if is_upgraded:
@@ -433,40 +432,6 @@ class Checkpoints:
             )
             raise OutdatedError(f"another version of everyway wrote it, and {reason}") from error
 
-    def _require_same_check(
-        self, contents: Mapping[str, Any], search: TableSearch, *, is_upgraded: bool
-    ) -> None:
-        """Refuse a checkpoint of another model or other bounds, whatever version wrote it."""
-        then, now = contents["system"], identity(search)
-        if (
-            then["class"].rpartition(".")[2] != now["class"].rpartition(".")[2]
-            or any(then[name] != now[name] for name in ("max_depth", "is_shortest"))
-            or budgets(then) != budgets(now)
-            or (not is_upgraded and any(then[name] != now[name] for name in now.keys() - {"class", "alike"}))
-        ):
-            raise self._another_check(contents)
-
-    def _require_same_search(
-        self, contents: Mapping[str, Any], search: TableSearch, *, is_upgraded: bool
-    ) -> None:
-        """Compare what an upgrade may change by itself: defaults, promises, and whether symmetry is used."""
-        then, now = contents["system"], identity(search)
-        if then["properties"] != now["properties"]:
-            raise OutdatedError("another version of everyway wrote it, for other promises")
-        if difference := changed_setting(then, now):
-            raise OutdatedError(f"another version of everyway wrote it, with {difference}")
-        if now["alike"] and not then["alike"]:
-            raise NotSymmetricError(contents["asymmetry"] or "the search that was kept went without")
-        if then["alike"] != now["alike"]:
-            if not is_upgraded:
-                raise self._another_check(contents)
-            raise OutdatedError("another version of everyway wrote it, with another symmetry reduction")
-
-    def _another_check(self, contents: Mapping[str, Any]) -> UsageError:
-        return UsageError(
-            f"{self.folder} holds a checkpoint of another check: {contents['system']['description']}."
-        )
-
 
 def take(folder: Path) -> FileLock:
     """See that nobody else keeps a check in a folder; the system lets go of the lock when the process ends, however.
@@ -484,46 +449,6 @@ def take(folder: Path) -> FileLock:
     except OSError as error:
         raise UsageError(f"cannot keep checkpoints in {folder}: {error.strerror}.") from error
     return lock
-
-
-def sampled_symmetry(revision: int, system: System | Shared) -> bool:
-    """Return whether a revision tested a model's symmetry on only some permutations of its nodes."""
-    return revision == 1 and math.prod(math.factorial(len(group)) for group in interchangeable(system)) > 24
-
-
-def budgets(check: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the fault budgets of a check in its JSON form, without the kinds of faults that are not allowed."""
-    faults = (check["bounds"] or {}).get("faults", {})
-    return {kind: budget for kind, budget in faults.items() if budget["count"] or kind == "heals"}
-
-
-def changed_setting(then: Mapping[str, Any], now: Mapping[str, Any]) -> str:
-    """Return a parameter or mode that two checks in their JSON form both have, with its old value if that differs."""
-
-    def settings(check: Mapping[str, Any]) -> dict[str, Any]:
-        modes = {name: (check["bounds"] or {}).get(name) for name in ("timeouts", "network")}
-        return {"variant": check["model"]["variant"], **check["model"]["parameters"], **modes}
-
-    new = settings(now)
-    return next((f"{name}={old}" for name, old in settings(then).items() if new.get(name, old) != old), "")
-
-
-def identity(search: TableSearch) -> dict[str, Any]:
-    """Return what must be the same when a search goes on: the model, its bounds, what is decided, depth and order."""
-    system = search.system
-    asked = Check(system, search.properties, limits=search.limits).as_json()
-    kind = type(system.protocol if isinstance(system, System) else system)
-    bounds = f"; {system.bounds}" if isinstance(system, System) else ""
-    return {
-        "alike": search.symmetry.description if search.symmetry is not None else "",
-        "description": f"{system}{bounds}",
-        "class": f"{kind.__module__}.{kind.__qualname__}",
-        "model": asked["model"],
-        "bounds": asked["bounds"],
-        "properties": [f"{prop.kind.value}: {prop.name}" for prop in search.properties],
-        "max_depth": search.limits.max_depth,
-        "is_shortest": search.is_shortest,
-    }
 
 
 def _described(search: TableSearch) -> tuple[dict[str, tuple[int, Callable[[slice], Array]]], dict[str, Any]]:
