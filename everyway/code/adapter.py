@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 
 from everyway.language import ModelError
 
+from .database_interruptions import reraising_interruptions
 from .layout import attributes_of
 from .messages import Failure, Request, Result, answer, method_of
 from .snapshot import Snapshot
@@ -103,7 +104,8 @@ async def snapshot_adapter(adapter: Any, connections: Sequence[Any]) -> tuple[An
 def _function_caches(adapter: Any, connections: Sequence[Any]) -> Iterator[str]:
     """Yield the caches outside an adapter that remember results for it: of its methods, or keyed by its connection."""
     keys = {id(one) for one in (adapter, *connections)}
-    for name, function, is_method in _cached_functions(type(adapter)):
+    kind: Any = type(adapter)
+    for name, function, is_method in _cached_functions(kind):
         if is_method or _refers_to(function, keys, MAX_DEPTH):
             yield f"the cache of {name}"
 
@@ -201,8 +203,17 @@ def run_on_event_loop(work: Coroutine[Any, Any, T]) -> T:
     events._set_running_loop(None)
     loop = _event_loop(os.getpid())
     task = loop.create_task(work)
+
+    def handle_error(_loop: Any, context: dict[str, Any]) -> None:
+        if interruptions.record(context.get("exception")):
+            task.cancel()
+        else:
+            loop.default_exception_handler(context)
+
     try:
-        return loop.run_until_complete(task)
+        with reraising_interruptions() as interruptions:
+            loop.set_exception_handler(handle_error)
+            return loop.run_until_complete(task)
     finally:
         try:
             if task.cancel():  # interrupted by Ctrl-C or a time limit: let it close its connections

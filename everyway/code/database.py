@@ -16,6 +16,7 @@ from everyway.language.node import Node, Server
 from everyway.language.step import Step
 
 from .database_engine import STILL, DatabaseState, Engine
+from .database_interruptions import reraising_interruptions
 from .messages import Request, at_node
 from .service import Service
 from .sqlite_engine import SQLite
@@ -44,7 +45,8 @@ class Database(Process):
 
     def query(self, sql: str, *parameters: Any) -> list[tuple[Any, ...]]:
         """Return the rows that a query finds, for properties: ``world["db"].query("SELECT status FROM payments")``."""
-        return self.engine.query(self.state, sql, parameters)
+        with reraising_interruptions():
+            return self.engine.query(self.state, sql, parameters)
 
     def _runs(self) -> tuple[Any, ...]:
         return (self.engine.adapter,)

@@ -61,6 +61,8 @@ class Observations:
 
     def __init__(self) -> None:
         self.reads_clock = False
+        self.reads_counters = False
+        """Whether SQL has used SQLite's changes(), total_changes() or last_insert_rowid()."""
         self.generates_ids = False
         self.changes_adapter = False
         self.bypasses_row_security = False
@@ -239,7 +241,7 @@ class Engine(ABC):
                 session.constructor_ran_sql,
             )
         self.observed.changes_adapter |= attributes != self._new_session[1]
-        key: Hashable = None
+        key: Any = None
         if unknown and replay:
             self.observed.unknown_types |= unknown
             key = base, replay

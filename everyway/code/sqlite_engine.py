@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import sqlite3
 from collections.abc import AsyncIterator, Callable, Hashable, Iterator, Sequence
 from contextlib import asynccontextmanager, closing, contextmanager, suppress
-from functools import lru_cache, partial
+from functools import cached_property, lru_cache, partial
 from types import CodeType
 from typing import Any, TypeVar, cast
 
@@ -17,7 +18,7 @@ from .adapter import call_method, construct, require_one_transaction, resolve, w
 from .database_engine import Content, DatabaseState, Engine, Observations
 from .messages import Failure, Request, Result
 from .sqlite_content import COUNTERS_TABLE, Image, dump, plain_rows
-from .sqlite_sandbox import Sandbox
+from .sqlite_sandbox import COUNTER_FUNCTIONS, Sandbox
 
 T = TypeVar("T")
 
@@ -28,6 +29,14 @@ _CONNECT = (("sqlite3", "connect"), ("sqlite3.dbapi2", "connect"))
 
 class SQLite(Engine):
     """Runs an adapter on SQLite, in memory."""
+
+    schema_affects_connection: bool | None = None
+    """Whether the schema sets pragmas, creates temporary objects or the like; None until it has run."""
+
+    @cached_property
+    def counters_named(self) -> frozenset[str]:
+        """The connection's counters that the adapter's code or the schema names."""
+        return _counters_named(self.adapter, self.schema)
 
     @asynccontextmanager
     async def open(self, content: Content | None) -> AsyncIterator[SQLiteSession]:
@@ -42,10 +51,12 @@ class SQLite(Engine):
     def called(self, state: DatabaseState, request: Request) -> tuple[DatabaseState, Result | Failure]:
         """Return the state after a call, and the answer.
 
-        A connection's counters of changed rows grow without bound, so they are not part of the state. The call is made
-        again with other counters to confirm that it does not depend on them.
+        A connection's counters of changed rows grow without bound, so they are not part of the state. If they are read,
+        the call is made again with other counters to confirm that it does not depend on them.
         """
         outcome = self._call(state, request, None)
+        if not self.observed.reads_counters and self.counters_named <= {"last_insert_rowid"}:
+            return outcome
         is_different = self._call(state, request, SQLiteSession.disturb_counters) != outcome
         if is_different and self._call(state, request, None) == outcome:
             raise ModelError(
@@ -86,7 +97,7 @@ class SQLiteSession:
         self._run: Callable[[Callable[[], Any]], Any] = lambda work: work()
         """Calls a function in the thread of the raw connection."""
         self._sandbox: Sandbox
-        self._keeps_last_rowid = _mentions_last_rowid(engine.adapter, engine.schema)
+        self._keeps_last_rowid = "last_insert_rowid" in engine.counters_named
         self.adapter: Any = None
         self.constructor_ran_sql = False
 
@@ -187,18 +198,26 @@ class SQLiteSession:
             if file:
                 raise _file_refused(file)
         self._sandbox = Sandbox(raw, self._engine.observed)
-        try:  # also when there is an image, for the schema's pragmas and temporary objects
-            raw.executescript(self._engine.schema)
-            raw.commit()
-        except sqlite3.Error as error:
-            self._sandbox.check("the schema")
-            raise UsageError(f"the schema fails: {error}.") from None
+        if self._engine.schema_affects_connection is None:
+            before = self._settings()
+            self._run_schema()
+            self._engine.schema_affects_connection = self._settings() != before
+        elif image is None or self._engine.schema_affects_connection:
+            self._run_schema()
         if image is not None:
             with self._autocommit(), closing(image.open()) as source:
                 # Unlike deserialize, backup keeps the connection's settings and temporary triggers intact.
                 source.backup(raw)
             self._sandbox.ids = image.ids
         self._sandbox.start_trace()
+
+    def _run_schema(self) -> None:
+        try:
+            self._raw.executescript(self._engine.schema)
+            self._raw.commit()
+        except sqlite3.Error as error:
+            self._sandbox.check("the schema")
+            raise UsageError(f"the schema fails: {error}.") from None
 
     def _finish_constructor(self) -> None:
         self._sandbox.stop_trace()
@@ -283,9 +302,7 @@ def _explain(error: Exception) -> str | None:
     return "" if is_wrong else None
 
 
-@lru_cache(maxsize=64)
-def _mentions_last_rowid(adapter: Callable[..., Any], schema: str) -> bool:
-    """Return whether an adapter's code or its schema asks for the last rowid, which is then part of the state."""
+def _counters_named(adapter: Callable[..., Any], schema: str) -> frozenset[str]:
     code = ModelCode([adapter])
     texts = [schema, *(value for one in code.variables.values() if isinstance(value := one.get(), str))]
     waiting = [function.__code__ for function in code.functions]
@@ -293,4 +310,5 @@ def _mentions_last_rowid(adapter: Callable[..., Any], schema: str) -> bool:
         one = waiting.pop()
         texts += [*one.co_names, *(constant for constant in one.co_consts if isinstance(constant, str))]
         waiting += [constant for constant in one.co_consts if isinstance(constant, CodeType)]
-    return any(text == "lastrowid" or "last_insert_rowid" in text.lower() for text in texts)
+    everything = "\n".join(texts).lower().replace("lastrowid", "last_insert_rowid")
+    return frozenset(name for name in COUNTER_FUNCTIONS if re.search(rf"\b{name}\b", everything))

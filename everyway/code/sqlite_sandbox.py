@@ -14,6 +14,7 @@ from everyway.language import ModelError
 from .database_engine import STILL, Observations
 from .sqlite_content import STORED_PRAGMAS
 
+COUNTER_FUNCTIONS = ("changes", "total_changes", "last_insert_rowid")
 _KEYWORDS = {"current_timestamp": "datetime", "current_date": "date", "current_time": "time"}
 _TIME_FUNCTIONS = (
     *("datetime", "date", "time", "julianday", "strftime"),
@@ -58,7 +59,11 @@ class Sandbox:
             connection.create_function(name, -1, partial(self._time, name), deterministic=True)
         connection.create_function("random", 0, self._random)
         connection.create_function("randomblob", 1, self._random_blob)
-        connection.set_authorizer(self._authorize)
+        self.watch()
+
+    def watch(self) -> None:
+        """Examine the statements that are prepared from now on."""
+        self._connection.set_authorizer(self._authorize)
 
     def check(self, who: str) -> None:
         """Raise ``ModelError`` if the SQL was refused something since the last check."""
@@ -69,10 +74,12 @@ class Sandbox:
     def start_trace(self) -> None:
         """Begin to record transactions."""
         self.transactions, self._last_statement = [[]], ""
+        self.watch()
         self._connection.set_trace_callback(self._trace)
 
     def stop_trace(self) -> None:
-        """Stop recording transactions."""
+        """Stop recording transactions and examining statements, as our own follow."""
+        self._connection.set_authorizer(None)
         self._connection.set_trace_callback(None)
 
     def _trace(self, statement: str) -> None:
@@ -84,7 +91,7 @@ class Sandbox:
             # prepare the statement anew if it really runs again, and _authorize notices that.
             if text == self._last_statement:
                 return
-            self._connection.set_authorizer(self._authorize)
+            self.watch()
             self._last_statement = text
             self.transactions.append([])
         elif re.match(r"(COMMIT|END)\b", text, re.IGNORECASE):
@@ -93,8 +100,10 @@ class Sandbox:
             self.transactions[-1].append(text)
 
     def _authorize(self, action: int, first: str | None, second: str | None, *place: str | None) -> int:
-        if not self._is_nested_module_statement(action, first):
+        if self._last_statement and self._may_be_last_statement(action, first):
             self._last_statement = ""
+        if action == sqlite3.SQLITE_FUNCTION and second in COUNTER_FUNCTIONS:
+            self._observed.reads_counters = True
         if action == sqlite3.SQLITE_ATTACH and first not in ("", ":memory:"):
             self._refusal = (
                 f"opens the file {first or 'that a parameter names'} by ATTACH or VACUUM INTO, but a check uses no "
@@ -107,12 +116,12 @@ class Sandbox:
                 self.pragmas[name] = second.lower()
         return sqlite3.SQLITE_OK
 
-    def _is_nested_module_statement(self, action: int, table: str | None) -> bool:
-        """Return whether an action cannot be the start of the last statement, as it does not write that one's table."""
+    def _may_be_last_statement(self, action: int, table: str | None) -> bool:
+        """Return whether an action may belong to the last statement, and not to one that a virtual table runs."""
+        if self._last_statement[:6].upper() not in ("INSERT", "UPDATE", "DELETE", "REPLAC"):
+            return True
         is_write = action in (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
-        if self._last_statement[:6].upper() in ("INSERT", "UPDATE", "DELETE", "REPLAC"):
-            return not (is_write and str(table).lower() in self._last_statement.lower())
-        return False
+        return is_write and str(table).lower() in self._last_statement.lower()
 
     def _time(self, name: str, *arguments: Any) -> Any:
         """Evaluate a date and time function with the clock standing still."""
@@ -136,10 +145,10 @@ class Sandbox:
         )
         raise ValueError(self._refusal)
 
-    def _random_blob(self, size: Any) -> bytes:
+    def _random_blob(self, wanted: Any) -> bytes:
         self.ids += 1
         self._observed.generates_ids = True
-        size = max(1, int(size or 1))
+        size = max(1, int(wanted or 1))
         # An odd multiplier permutes the values of this size, so none repeats before all are used.
         multiplier = int.from_bytes(hashlib.shake_128().digest(size)) | 1
         return (self.ids * multiplier % (1 << 8 * size)).to_bytes(size)

@@ -114,6 +114,18 @@ def test_other_drivers_are_checked_in_the_same_way(module, adapter, connect):
         call(db, db.state, method="two")
 
 
+def test_an_interruption_within_a_callback_is_not_lost(monkeypatch, capfd):
+    def interrupted(*_):
+        raise KeyboardInterrupt
+
+    db = postgres(PostgresSql, SCHEMA)
+    monkeypatch.setattr("everyway.code.postgres_transactions.StatementLog.add", interrupted)
+    with pytest.raises(KeyboardInterrupt):
+        call(db, db.state, INSERT)
+    monkeypatch.undo()
+    assert (call(db, db.state, SELECT)[1], capfd.readouterr().err) == ([], "")
+
+
 def test_an_unknown_driver_is_refused():
     with pytest.raises(UsageError, match="connect= returns a str without having opened a connection"):
         postgres(PostgresSql, SCHEMA, connect=lambda url: url)

@@ -214,6 +214,17 @@ def test_random_ids_are_distinct_and_random_numbers_are_refused():
         last_result(db, "SELECT random()")
 
 
+def test_an_interruption_within_a_callback_is_not_lost(monkeypatch):
+    def interrupted(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("everyway.code.sqlite_sandbox.Sandbox._time", interrupted)
+    db = sqlite(SqliteSql, "CREATE TABLE interrupted (x)")
+    for use in (db.query, partial(last_result, db)):
+        with pytest.raises(KeyboardInterrupt):
+            use("SELECT date()")
+
+
 def test_the_users_files_are_not_touched(tmp_path):
     file, connect = tmp_path / "shop.db", sqlite3.connect
     with closing(connect(file)) as connection:
