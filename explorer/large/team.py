@@ -76,7 +76,7 @@ class Member:
         self.ranks, self._check, ranks.on_calls = ranks, check, self._attend
         self.memory = Allowance(check.limits.max_memory, ranks.here)
         boundary = boundary_atom(check.system)
-        self.asked = asked_of([*check.properties, *([boundary] if boundary else [])])
+        self.asked = asked_of([*check.properties, *([] if boundary is None else [boundary])])
         """The properties that ranks can ask together; they name them by their positions here."""
         self._is_dismissed = False
 

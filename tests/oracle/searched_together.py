@@ -100,6 +100,12 @@ def compare_all(count):
     for number, (name, faults) in enumerate(OF_THE_LIBRARY):
         compare(partial(Check.of, library(name)(), None, **faults), spills=number % 2, stops_at=30)
 
+    class Pruned(library("2pc")):
+        def within_boundary(self, world):
+            return len(world.in_flight()) <= 2
+
+    compare(partial(Check.of, Pruned(), None, duplicates=1), spills=False, stops_at=30)
+
 
 if __name__ == "__main__":
     try:
