@@ -12,7 +12,7 @@ VARIANTS = Abd.variants()
 def length(model, prop=None, **faults):
     """Return the length of the shortest counterexample; None if the promise holds."""
     (verdict,) = check(
-        model, [prop or is_linearizable()], faults=Faults(**faults), stop_when_decided=True
+        model, [is_linearizable() if prop is None else prop], faults=Faults(**faults), stop_when_decided=True
     ).verdicts
     assert verdict.outcome is not Outcome.UNKNOWN
     return verdict.length if verdict.outcome is Outcome.VIOLATED else None
