@@ -2,7 +2,7 @@
 """Run everyway from a clone. What a command needs is installed in .venv on first use.
 
 python3 launch.py check 2pc --crashes 1   any everyway command; `help` lists them
-python3 launch.py test [ARGUMENT...]      pytest: the quick tests, or the files named
+python3 launch.py test [ARGUMENT...]      pytest: the core tests, or the files named
 python3 launch.py install [EXTRA...]      only install, with extras such as pdf or dev
 """
 
@@ -36,7 +36,17 @@ MARKER = "everyway-launcher.lock"
 """Marks an environment as created here. It is locked during an installation."""
 STATE = "everyway-launcher.json"
 BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/tables/kernel.c")
-QUICK_TESTS = ["-n", "auto", "--maxprocesses", "8", "-m", "not slow"]
+MAX_TEST_PROCESSES = 8
+LONG_SUITES = (
+    "tests/models",
+    "tests/oracle",
+    "tests/proofs",
+    "tests/published",
+    "tests/test_benchmarks.py",
+    "tests/test_frontiers.py",
+    "tests/test_state_counts.py",
+)
+"""The protocol library, the proofs and the oracles. They run only when named, and in CI."""
 
 
 class SetupError(Exception):
@@ -241,6 +251,14 @@ def execute(command: list[str]) -> int:
     return subprocess.run(command).returncode
 
 
+def core_test_options() -> list[str]:
+    """Return pytest's options for the core tests: those that are not marked slow, outside the long suites."""
+    # `-n auto` would count physical cores, including those that this process may not use.
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    ignored = [f"--ignore={path}" for path in LONG_SUITES]
+    return ["-n", str(min(cores, MAX_TEST_PROCESSES)), "-m", "not slow", *ignored]
+
+
 def main(arguments: list[str]) -> int:
     """Set up what the command needs and run it; return the exit code."""
     if not arguments or arguments[0] in ("-h", "--help"):
@@ -255,7 +273,7 @@ def main(arguments: list[str]) -> int:
         if any(os.path.exists(word.partition("::")[0]) for word in rest):
             return execute([pytest, *rest])
         os.chdir(ROOT)
-        return execute([pytest, *QUICK_TESTS, *rest])
+        return execute([pytest, *core_test_options(), *rest])
     everyway = str(program(set_up({"mcp"} if name == "mcp" else set()), "everyway"))
     return execute([everyway, *([*rest, "--help"] if name == "help" else arguments)])
 

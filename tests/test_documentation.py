@@ -70,6 +70,7 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
         ("docs/frontier.md", 2),
         ("docs/strength.md", 0),
         ("docs/tutorial.md", 1),
+        ("docs/databases.md", 1),
         ("docs/coming-from.md", 0),
         ("docs/consistency.md", 0),
         ("docs/probability.md", 0),

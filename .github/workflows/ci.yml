@@ -45,7 +45,7 @@ jobs:
           status=0
           python launch.py check 2pc --crashes 1 || status=$?
           test "$status" -eq 1
-      - name: Run the quick tests
+      - name: Run the core tests
         run: python launch.py test
       - name: Install all extras
         run: python launch.py install dev
