@@ -1,8 +1,8 @@
 """The running timers of production code, on one clock for all nodes.
 
 Steps and messages take no time. Time passes only while nothing else can happen, and never beyond a deadline. A client
-may start at any time in between, so remaining times are not single numbers: they form a *zone*, a set of bounds on their
-differences (Dill, "Timing assumptions and verification of finite-state concurrent systems", 1989).
+may start at any time in between, so the remaining times form a *zone*: a set of bounds on their differences
+(Dill, "Timing assumptions and verification of finite-state concurrent systems", 1989).
 """
 
 from __future__ import annotations

@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from typing import TypeVar
 
 from everyway.language import UsageError
@@ -42,16 +41,6 @@ class Choices:
             for option in reversed(range(1, self._counts[position])):
                 yield (*made[:position], option)
 
-    @contextmanager
-    def active(self) -> Iterator[None]:
-        """Return a context in which ``pick`` uses these choices."""
-        outer = current_choices()
-        try:
-            _state.choices = self
-            yield
-        finally:
-            _state.choices = outer
-
 
 _state = threading.local()
 
@@ -59,6 +48,11 @@ _state = threading.local()
 def current_choices() -> Choices | None:
     """Return the choices of the code that is being checked in this thread, if any."""
     return getattr(_state, "choices", None)
+
+
+def use_choices(choices: Choices | None) -> None:
+    """Make ``pick`` in this thread use these choices, until the sandbox is left."""
+    _state.choices = choices
 
 
 def each_execution(execute: Callable[[Choices], T]) -> Iterator[T]:

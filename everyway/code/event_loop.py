@@ -8,8 +8,8 @@ import math
 import sys
 from asyncio import events
 from collections import Counter, deque
-from collections.abc import AsyncGenerator, Callable, Coroutine, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncGenerator, Callable, Coroutine
+from contextlib import suppress
 from typing import Any, NoReturn
 
 from attrs import frozen
@@ -77,23 +77,17 @@ class StillLoop:
         self._made = Counter[type]()
         """The number of futures and of tasks that were made at this moment."""
         self._is_over = False
+        self._outer, self._outer_hooks = events._get_running_loop(), sys.get_asyncgen_hooks()
 
     # Used by the checker.
 
-    @contextmanager
-    def running(self) -> Iterator[None]:
-        """Return a context in which this is the running loop."""
-        outer, hooks = events._get_running_loop(), sys.get_asyncgen_hooks()
-        try:
-            events._set_running_loop(self)  # type: ignore[arg-type]
-            sys.set_asyncgen_hooks(None, self._finalize_generator)
-            yield
-        finally:
-            sys.set_asyncgen_hooks(*hooks)
-            events._set_running_loop(outer)
+    def open(self) -> None:
+        """Make this the running loop, until ``close``."""
+        events._set_running_loop(self)  # type: ignore[arg-type]
+        sys.set_asyncgen_hooks(None, self._finalize_generator)
 
     def begin_step(self) -> None:
-        """Start a step of the process. Time may have passed since the previous one, unless callbacks are still ready."""
+        """Start a step of the process. Time may have passed before it, unless callbacks are still ready."""
         if self.is_idle:
             self._moment += 1
             self._made.clear()
@@ -158,7 +152,7 @@ class StillLoop:
     def close(self) -> None:
         """Drop all tasks, as a crash does. Their ``finally`` clauses run, so call this before memory is restored."""
         self._is_over = True
-        with self.running():
+        try:
             for task in self._tasks:
                 task._log_destroy_pending = False  # type: ignore[attr-defined]
                 _forget(task)
@@ -166,6 +160,9 @@ class StillLoop:
                     with suppress(BaseException):
                         task.get_coro().close()  # type: ignore[union-attr,unused-ignore]
                         break
+        finally:
+            events._set_running_loop(self._outer)
+            sys.set_asyncgen_hooks(*self._outer_hooks)
 
     def report_set_order(self) -> None:
         """Record that the code iterates over a set of tasks in fewer orders than are possible."""

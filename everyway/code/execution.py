@@ -25,7 +25,7 @@ from everyway.language.message import Call
 from everyway.language.naming import enumerated, order_key, spaced
 from everyway.language.step import Send
 
-from .choices import Choices
+from .choices import Choices, use_choices
 from .event_loop import MAX_CALLBACKS, StillLoop, Task, Timer, endless
 from .messages import Failure, Request, Result, answer, received, sent
 from .mistakes import describe_error, origin_of
@@ -135,7 +135,7 @@ class Run:
         self._ended: list[tuple[str, Result | Failure]] = []
         self._latest: _Job | None = None
         """The job that this step has started."""
-        self._timers_before = self.timers
+        self._timers_before = self.timers if self._loop.timers else []
         self._sandbox.mistakes.clear()
 
     def replay(self, history: History) -> None:
@@ -143,6 +143,7 @@ class Run:
         program = self.program
         with nullcontext() if history in program.traced else self._sandbox.traced():
             self._start()
+            self._loop.open()
             for turn in history:
                 self.take(turn)
                 self.commit(turn)
@@ -181,14 +182,13 @@ class Run:
         self._reset()
         loop = self._loop
         loop.begin_step()
-        with loop.running(), choices.active():
-            self._deliver(event)
+        use_choices(choices)
+        self._deliver(event)
         for count in range(MAX_CALLBACKS):
             if loop.is_idle:
                 return
             yield count
-            with loop.running(), choices.active():
-                loop.run_callback()
+            loop.run_callback()
             self._sandbox.check_awaited()
         raise endless()
 
@@ -287,7 +287,7 @@ class Run:
         return tuple(map(_where, self._jobs))
 
     def snapshot(self) -> tuple[Any, frozenset[str]]:
-        """Return a value that is equal for all runs that go on in the same way, and the types that it cannot compare."""
+        """Return a value that is equal only for runs that go on alike, and the types that it cannot compare."""
         timers, calls = self.timers, self._open_calls
         known: dict[int, Any] = {id(self): "process", id(self._loop): "event loop"}
         for name, objects in (

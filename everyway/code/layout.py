@@ -12,12 +12,15 @@ import re
 import struct
 import uuid
 import zoneinfo
+from collections.abc import Callable
 from enum import Enum
 from functools import lru_cache
 from types import CodeType, EllipsisType, MemberDescriptorType, NoneType, NotImplementedType
-from typing import Any
+from typing import Any, TypeVar
 
 import attrs
+
+T = TypeVar("T")
 
 ATOMS = frozenset(
     {str, bytes, int, bool, float, complex, NoneType, EllipsisType, NotImplementedType, CodeType}
@@ -42,8 +45,13 @@ UNSET: Any = object()
 """The value of a variable or a slot that has none."""
 
 
-@lru_cache(maxsize=1 << 12)
-def native_base(kind: type) -> type:
+def per_class(function: Callable[[Any], T]) -> Callable[[Any], T]:
+    """Cache a function of a class."""
+    return lru_cache(maxsize=1 << 12)(function)
+
+
+@per_class
+def native_base(kind: type) -> Any:
     """Return the nearest class that is implemented in C; ``object`` if attributes hold all the state."""
     while kind.__flags__ & _HEAP_TYPE and (base := kind.__base__) is not None:
         pointers = len(_own_members(kind)) if "__slots__" in vars(kind) else 0
@@ -59,7 +67,7 @@ def _own_members(kind: type) -> list[MemberDescriptorType]:
     return [one for one in vars(kind).values() if type(one) is MemberDescriptorType]
 
 
-@lru_cache(maxsize=1 << 12)
+@per_class
 def slots_of(kind: type) -> tuple[MemberDescriptorType, ...]:
     """Return the slots of a class and its bases; of an exception also the fields that C defines."""
     return tuple(
@@ -95,7 +103,7 @@ def attributes_of(value: Any) -> list[tuple[str, Any]]:
     return [(name, one) for name, one in found if one is not UNSET and name != "_attrs_cached_hash"]
 
 
-@lru_cache(maxsize=1 << 12)
+@per_class
 def is_frozen(kind: Any) -> bool:
     """Return whether a class is a frozen dataclass or attrs class that compares by value."""
     if kind.__eq__ is object.__eq__:

@@ -44,7 +44,7 @@ def sent(value: Any, place: str) -> Any:
     try:
         pickler.dump(value)
     except Exception as error:
-        if type(value).__eq__ is not object.__eq__ and _can_hash(value):
+        if type(value).__eq__ is not vars(object)["__eq__"] and _can_hash(value):
             return value  # of a local class that compares by value
         raise ModelError(
             f"{place} {value!r}, which cannot be sent: {error}.\n"

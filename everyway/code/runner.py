@@ -152,7 +152,7 @@ class Runner:
         return enumerated(list(self.program.functions))
 
     def after(self, id: NodeId, progress: Progress, event: Event) -> Successors:
-        """Return each step that a process may take on an event, with its next state; first those that run to the end."""
+        """Return each step that a process may take on an event, with its next state; paused ones last."""
         key = id, progress, event
         with at_node(id, self):
             if key not in self._known:
@@ -165,8 +165,11 @@ class Runner:
         def execute(choices: Choices) -> list[tuple[Effects, Progress]]:
             run = partial(with_run, self.program, id, progress.history)
             # The step that paused has offered the later pauses, too, unless there are very many.
-            ended = isinstance(event, Resumed) and run(partial(self._steps, event, choices, pauses=False))
-            return ended or run(partial(self._steps, event, choices, pauses=True))
+            if isinstance(event, Resumed) and (
+                ended := run(partial(self._steps, event, choices, pauses=False))
+            ):
+                return ended
+            return run(partial(self._steps, event, choices, pauses=True))
 
         if isinstance(event, (Begun, Asked)):
             name = event.name if isinstance(event, Begun) else event.request.method

@@ -26,6 +26,7 @@ from everyway.language import ModelError
 from everyway.language.finding import Finding
 
 from . import task_sets
+from .choices import current_choices, use_choices
 from .memory import Memory
 from .mistakes import PROGRAMMING_ERRORS, is_caught_blindly
 from .ownership import Owner, calling_place, owner_of, place_of
@@ -127,7 +128,7 @@ class Sandbox:
         """Return a context for running the code: no logging, no real clock, nothing outside the process."""
         _install_audit_hook()
         outer, logged, collects = _current(), logging.root.manager.disable, gc.isenabled()
-        depth = sys.get_coroutine_origin_tracking_depth()
+        depth, choices = sys.get_coroutine_origin_tracking_depth(), current_choices()
         patches: list[tuple[MutableMapping[str, Any], str, Any]] = [
             *((vars(time), name, clock) for name, clock in _stopped_clocks().items()),
             (vars(warnings), "_warn_unawaited_coroutine", self._report_unawaited),
@@ -141,6 +142,7 @@ class Sandbox:
 
         def leave() -> None:
             _state.sandbox = outer
+            use_choices(choices)
             for space, name, value in originals:
                 if value is _ABSENT:
                     space.pop(name, None)
@@ -294,7 +296,7 @@ def _install_audit_hook() -> None:
 
 @cache
 def _stopped_clocks() -> dict[str, Callable[..., Any]]:
-    """Return replacements for functions of ``time``; outside of a sandbox, as in other threads, they are the real ones."""
+    """Return replacements for functions of ``time``, which act as the real ones outside of a sandbox."""
 
     def stopped(name: str, clock: Callable[[], Any]) -> Callable[[], Any]:
         @wraps(clock)
@@ -328,7 +330,7 @@ def _caller() -> FrameType:
 
 @contextmanager
 def _undone(undo: Callable[[], None]) -> Iterator[None]:
-    """Call a function at the end, and again if that is interrupted: the time limit may strike anywhere, but only once."""
+    """Call a function at the end, and again if that is interrupted: the time limit may strike once, anywhere."""
     try:
         yield
     finally:

@@ -15,7 +15,7 @@ from everyway.language.finding import Finding
 from everyway.language.naming import shown, spaced
 from everyway.language.step import Step
 
-from .choices import Choices, each_execution
+from .choices import Choices, each_execution, use_choices
 from .choices import pick as pick
 from .event_loop import StillLoop
 from .layout import is_immutable
@@ -117,8 +117,9 @@ class Service(ReportsMistakes, Process):
         target = self.state.copy()
         method = method_of(target, request)
         choices.restart()
+        use_choices(choices)
         try:
-            with sandbox.traced(), choices.active():
+            with sandbox.traced():
                 outcome = _finished(request.on(method, {}), sandbox)
         except ModelError:
             raise
@@ -131,7 +132,7 @@ class Service(ReportsMistakes, Process):
         return Content(target, (*self.state.history, (request, choices.made))), message
 
     def _refuse_outside_state(self, sandbox: Sandbox) -> None:
-        """Raise ``ModelError`` if the call has changed a variable of the user's; of a library's, state the assumption."""
+        """Raise ``ModelError`` if the call changed a user's variable. For a library's, state the assumption."""
         for location in self._surroundings.memory.changed():
             if isinstance(location, Cache) and all(map(is_immutable, location.read()[1::2])):
                 continue
@@ -191,13 +192,13 @@ def _finished(outcome: Any, sandbox: Sandbox) -> Any:
         return outcome
     loop = StillLoop(sandbox)
     try:
-        with loop.running():
-            task = loop.create_task(outcome)
+        loop.open()
+        task = loop.create_task(outcome)
+        loop.run()
+        while not task.done() and loop.timers:
+            loop.begin_step()
+            loop.fire(loop.due()[0], at_once=False)
             loop.run()
-            while not task.done() and loop.timers:
-                loop.begin_step()
-                loop.fire(loop.due()[0], at_once=False)
-                loop.run()
     finally:
         loop.close()
     if not task.done():

@@ -27,7 +27,7 @@ from everyway.language import ModelError
 from everyway.language.determinism import position_of
 
 from .instants import Deadline, Now
-from .layout import ATOMS, UNSET, VALUES, attributes_of, cache_entries, is_immutable, native_base
+from .layout import ATOMS, UNSET, VALUES, attributes_of, cache_entries, is_immutable, native_base, per_class
 from .task_sets import AnyOrderSet
 
 _BY_IDENTITY = (
@@ -172,7 +172,7 @@ class Snapshot:
     def _set(self, value: Any) -> Any:
         if isinstance(value, AnyOrderSet):
             return value.is_ordered, self._all(value.in_base_order())
-        items = list(native_base(type(value)).__iter__(value))  # type: ignore[attr-defined]
+        items = list(native_base(type(value)).__iter__(value))
         if all(hasattr(type(item), "_report_set_iteration") for item in items):
             return self._all(
                 items
@@ -314,7 +314,7 @@ _WITHOUT_ATTRIBUTES = (
 )
 
 
-@lru_cache(maxsize=1 << 12)
+@per_class
 def _reader(kind: type) -> Reader | None:
     """Return what reads the state of a type's objects, apart from their attributes; None if the type is unknown."""
     if kind is Deadline:
@@ -329,7 +329,7 @@ def _reader(kind: type) -> Reader | None:
     if base in _READERS:
         return _READERS[base]
     if base in VALUES:
-        return lambda _, value: base.__repr__(value)  # type: ignore[call-arg]
+        return lambda _, value: base.__repr__(value)
     module = base.__module__
     if issubclass(base, BaseException) and module == "builtins":
         return Snapshot._exception
