@@ -168,6 +168,8 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
         return
     if standing.survived:
         yield survived(standing, frontier.kinds), False
+    elif not frontier.checks:
+        yield "not decided: no check finished within the limits", False
     elif not standing.breaks:
         yield "not decided: there are too many states even with nothing failing", False
     expected = [one for one in standing.breaks if not one.is_mistake]

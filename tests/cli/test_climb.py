@@ -26,7 +26,7 @@ def test_what_is_assumed_away_is_no_mistake(everyway, transfer):
     assert result.exit_code == 0
     assert "not meant to survive 1 duplicate (4 steps)" in result.stdout
     assert "transfer.py --variant careful --duplicates 1 -p no-money-from-nowhere" in " ".join(
-        result.stdout.split()
+        result.stdout.replace("'", "").split()
     )
     assert result.stdout.isascii()
 
