@@ -99,12 +99,18 @@ def try_until(
         return None
 
 
-def raise_in(thread: int, exception: type[Interruption] | None) -> None:
-    """Raise an exception in a thread as soon as it runs Python code; None cancels a pending one."""
+def raise_in(thread: int, exception: type[Interruption]) -> None:
+    """Raise an exception in a thread as soon as it runs Python code.
+
+    Never cancel it: CPython 3.11 then keeps its "pending" flag set, and loops for ever under ``sys.settrace``.
+    """
     if not isinstance(sys.unraisablehook, _UnraisableHook):
         sys.unraisablehook = _UnraisableHook(sys.unraisablehook)
-    pointer = ctypes.py_object() if exception is None else ctypes.py_object(exception)
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), pointer)
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(exception))
+
+
+def receive_pending() -> None:
+    """Raise the exception that ``raise_in`` has left for this thread, if any. Entering a function does that."""
 
 
 class _UnraisableHook:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import TypeVar
 
-from .deadline import Interruption, lost_interruptions, raise_in
+from .deadline import Interruption, lost_interruptions, raise_in, receive_pending
 from .statistics import Statistics
 
 T = TypeVar("T")
@@ -219,9 +219,11 @@ class TimeLimit:
             return
         del self._busy[thread]
         if self._is_over:
-            with self._ending:
-                raise_in(thread, None)  # cancel it if it is still pending
-                was_interrupted = thread in self._interrupted
+            try:
+                with self._ending:
+                    was_interrupted = thread in self._interrupted
+                receive_pending()
+            finally:
                 self._interrupted.discard(thread)
             if was_interrupted and raised is None:
                 raise Ended  # the model may have caught it, and then its answer is not to be trusted

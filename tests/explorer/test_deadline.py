@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import math
+import subprocess
+import sys
 import time
 
 import pytest
@@ -69,3 +71,20 @@ def test_an_answer_is_discarded_if_the_model_caught_the_time_limit():
     limit = TimeLimit(0)
     with limit.begun(), pytest.raises(Ended), limit, contextlib.suppress(BaseException):
         spin()
+
+
+TRACED_AFTER_THE_LIMIT = """
+import contextlib, sys
+from everyway.explorer.time_limit import Ended, TimeLimit
+
+limit = TimeLimit(0)
+with limit.begun(), contextlib.suppress(Ended), limit:
+    while True:
+        pass
+sys.settrace(lambda *_: None)
+(lambda: None)()
+"""
+
+
+def test_traced_code_runs_after_a_time_limit():
+    subprocess.run([sys.executable, "-c", TRACED_AFTER_THE_LIMIT], check=True, timeout=120)
