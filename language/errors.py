@@ -7,9 +7,9 @@ import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from types import FrameType
 
 from .printable import printable_lines
-from .watchable import Watchable
 
 
 class EverywayError(Exception):
@@ -93,12 +93,17 @@ def place_in_model(error: BaseException) -> str:
 
 def origin(error: BaseException) -> str:
     """Return the file and line where an error was raised; for a missing attribute, where that was asked for."""
-    asked = vars(Watchable)["__getattr__"].__code__
     trace = error.__traceback__
-    while trace and trace.tb_next and trace.tb_next.tb_frame.f_code is not asked:
+    while trace and trace.tb_next and not _looks_up_attribute(trace.tb_next.tb_frame):
         trace = trace.tb_next
     return (
         f"{Path(trace.tb_frame.f_code.co_filename).name}, line {trace.tb_lineno}"
         if trace
         else "unknown place"
     )
+
+
+def _looks_up_attribute(frame: FrameType) -> bool:
+    """Return whether a frame is that of one of our own ``__getattr__`` methods."""
+    module = str(frame.f_globals.get("__name__"))
+    return frame.f_code.co_name == "__getattr__" and module.startswith("everyway.")

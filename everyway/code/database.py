@@ -38,7 +38,7 @@ class Database(Process):
         """Call a method of the adapter."""
         before = self.connected or self.state
         with at_node(self.id, self.engine.adapter):
-            after, message = self.engine.called(before, request)
+            after, message = self.engine.cached_call(before, request)
         connected = None if after.session is None else after
         step = self.stay() if after == before else self.become(state=after.after_crash(), connected=connected)
         return step.answer(message).named(f"answer {message}")

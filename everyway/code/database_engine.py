@@ -13,6 +13,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import Any, Protocol
 
 from everyway.language import ModelError
+from everyway.language.determinism import is_repeating
 from everyway.language.naming import shown
 
 from .adapter import run_on_event_loop, snapshot_adapter
@@ -144,6 +145,7 @@ class Engine(ABC):
         self._new_session: tuple[Hashable, Hashable] | None = None
         """The settings of a new connection and the attributes of a new adapter; known after the first session."""
         self._constructor_runs_sql = False
+        self._outcomes: dict[tuple[DatabaseState, Request], tuple[DatabaseState, Result | Failure]] = {}
 
     def __reduce__(self) -> Any:
         return type(self), (self.adapter, self.schema, self.connect, self.url)
@@ -179,6 +181,14 @@ class Engine(ABC):
         if base is not None or replay:
             self._describe_new_session()
         return run_on_event_loop(run())
+
+    def cached_call(self, state: DatabaseState, request: Request) -> tuple[DatabaseState, Result | Failure]:
+        """Like ``called``, but only once for all callers, unless the adapter's purity is being checked."""
+        if is_repeating():
+            return self.called(state, request)
+        if (state, request) not in self._outcomes:
+            self._outcomes[state, request] = self.called(state, request)
+        return self._outcomes[state, request]
 
     def called(self, state: DatabaseState, request: Request) -> tuple[DatabaseState, Result | Failure]:
         """Return the state after a call, and the answer."""
