@@ -10,6 +10,17 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
+CORRECTED = {
+    "ed677c3": [
+        # A request to the crashed provider held back a late timeout, which hid the shortest counterexample.
+        (
+            "payments/test_payments.py",
+            '{"crashes": 1, "restarts": 1}, 13)',
+            '{"crashes": 1, "restarts": 1}, 11)',
+        )
+    ]
+}
+"""The wrong results that examples of a release assert, with the right ones; see docs/upgrading.md."""
 
 
 def extract_examples(commit, folder):
@@ -23,12 +34,24 @@ def extract_examples(commit, folder):
     zipfile.ZipFile(io.BytesIO(done.stdout)).extractall(folder)
 
 
+def is_unchanged(example):
+    """Return whether an example is in this tree as it is, where the test suite runs it anyway."""
+    pairs = [(old, ROOT / "examples" / example.name / old.name) for old in example.iterdir()]
+    return all(new.is_file() and new.read_bytes() == old.read_bytes() for old, new in pairs)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("commit", ["0c5600c", "ed677c3"])
 def test_the_examples_of_a_release_pass(commit, tmp_path):
     extract_examples(commit, tmp_path)
+    examples = [one for one in sorted((tmp_path / "examples").iterdir()) if not is_unchanged(one)]
+    for name, wrong, right in CORRECTED.get(commit, ()):
+        path = tmp_path / "examples" / name
+        text = path.read_text(encoding="utf-8")
+        assert text.count(wrong) == 1
+        path.write_text(text.replace(wrong, right), encoding="utf-8")
     (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = slow\n", encoding="utf-8")
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "examples"], cwd=tmp_path, capture_output=True, text=True
+        [sys.executable, "-m", "pytest", "-q", *examples], cwd=tmp_path, capture_output=True, text=True
     )
     assert done.returncode == 0, done.stdout + done.stderr
