@@ -55,7 +55,7 @@ def _interrupt(process: subprocess.Popen[bytes]) -> bool:
             process.send_signal(signal.CTRL_BREAK_EVENT)
         else:
             process.terminate()
-    except OSError:
+    except (OSError, SystemError):  # Python 3.11 on Windows wraps the OSError in a SystemError
         return False
     return True
 
