@@ -29,7 +29,7 @@ class Endless:
         return [0]
 
     def steps(self, state):
-        if state == 1000:
+        if state == 1000 and not self.went_on:  # deciding a property may ask again
             for one in self.signals:
                 signal.raise_signal(one)
             self.went_on = True
