@@ -15,6 +15,7 @@ import os
 import signal
 import sys
 import warnings
+from typing import Any
 
 
 def main() -> None:
@@ -26,6 +27,21 @@ def main() -> None:
             _run()
         finally:
             gc.freeze()  # what is left ends with the program; to look through it again takes a tenth of a small check
+
+
+def _show_deprecations() -> None:
+    """Print everyway's deprecation warnings, which Python hides outside ``__main__``, as one line each."""
+    if sys.warnoptions:
+        return
+    warnings.filterwarnings("default", message=r".* is deprecated: ", category=DeprecationWarning)
+    default_format = warnings.formatwarning
+
+    def format_warning(message: Warning | str, category: type[Warning], *place: Any, **more: Any) -> str:
+        if category is DeprecationWarning:
+            return f"warning: {message}\n"
+        return default_format(message, category, *place, **more)
+
+    warnings.formatwarning = format_warning  # type: ignore[assignment]
 
 
 def _run() -> None:
@@ -41,9 +57,7 @@ def _run() -> None:
         sys.platform == "win32"
     ):  # Ctrl-Break is the only signal that one can send to a single child process there
         signal.signal(signal.SIGBREAK, lambda *_: signal.raise_signal(signal.SIGINT))
-    # Python hides these outside __main__, so the author of a model that uses an old name would never see them.
-    if not sys.warnoptions:
-        warnings.filterwarnings("default", message=r".* is deprecated: ", category=DeprecationWarning)
+    _show_deprecations()
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(
