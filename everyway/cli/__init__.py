@@ -41,7 +41,7 @@ def _show_deprecations() -> None:
             return f"warning: {message}\n"
         return default_format(message, category, *place, **more)
 
-    warnings.formatwarning = format_warning  # type: ignore[assignment]
+    warnings.formatwarning = format_warning
 
 
 def _run() -> None:
