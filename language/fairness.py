@@ -92,7 +92,7 @@ class Fairness:
     """
 
     deliveries: Strength = _part(Strength.WEAK)
-    """Per message to a node that is up."""
+    """Per message, whether received or dropped at a crashed node."""
     choices: Strength = _part(Strength.WEAK)
     """Per node and ``@choice`` handler."""
     timeouts: Strength = _part(Strength.WEAK)
@@ -149,11 +149,8 @@ class Fairness:
         if action.is_fault:
             return None
         match action.kind:
-            case Kind.DELIVERY:
+            case Kind.DELIVERY | Kind.DROP:
                 return FairnessClass(("delivery", action.envelope), self.deliveries)
-            case Kind.DROP:
-                # Drops exist only while a restart is left. If they were forced, that budget would remove runs.
-                return FairnessClass(("drop",), Strength.NONE, must_go_on=False)
             case Kind.CHOICE | Kind.TIMEOUT:
                 strength = self.choices if action.kind is Kind.CHOICE else self.timeouts
                 if action.is_late and strength is Strength.WEAK:

@@ -23,7 +23,7 @@ MOST_WORLDS = 100_000
 class Round:
     """States that a system comes back to again and again when it is left to itself, as no step leads out of them.
 
-    In graph terms, a bottom strongly connected component of the steps without timeouts, drops, faults and repairs.
+    In graph terms, a bottom strongly connected component of the steps without timeouts, faults and repairs.
     """
 
     worlds: tuple[World, ...]
@@ -61,7 +61,7 @@ class Rounds:
 
     Args:
         steps: returns the steps out of a world that change a node or a message or write a variable, without timeouts,
-            drops, faults and repairs.
+            faults and repairs.
         is_within: tells whether a world is within the boundary of the search. No round goes beyond it.
     """
 

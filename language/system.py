@@ -191,6 +191,10 @@ class System:
         """Return whether a message stays on its way when it is delivered, as on a set network."""
         return envelope.call is None and self.network_between(*envelope.ends) is Network.SET
 
+    def may_lose(self, sender: NodeId, to: NodeId) -> bool:
+        """Return whether anything can be lost or dropped between two nodes; on a set network only calls can."""
+        return self.network_between(sender, to) is not Network.SET or isinstance(self.start[to], Process)
+
     def again(self) -> System:
         """Return a new instance of the system with empty caches, for an independent replay."""
         other = System(
@@ -249,29 +253,21 @@ class System:
             if not action.crashed and (action.writes or _changes_state(world, after)):
                 is_quiet = False
             yield action, after
-        # The order of steps is that of the table engine, whose checkpoints depend on it.
-        if self.timeouts is not Timeouts.LATE:
-            yield from self._drops(world)
         for outcome in self._timeouts(world, is_quiet):
             yield from self._apply_outcome(world, outcome)
         if not is_quiet:
             yield from self._premature_timeouts(world, are_clocked=False)
             for outcome in self._due_now(world):
                 yield from self._apply_outcome(world, outcome)
-        if self.timeouts is Timeouts.LATE:
-            yield from self._drops(world)
         yield from self._premature_timeouts(world, are_clocked=True)
         yield from self._repairs(world)
         yield from self._faults(world)
 
     def _own_steps(self, world: World) -> Iterator[tuple[Action, World]]:
-        """Yield what can happen without timeouts, drops, faults and repairs.
-
-        These steps hold back late timeouts, so they must not depend on the remaining budgets: a larger budget would
-        remove runs.
-        """
+        """Yield what can happen without timeouts, faults and repairs."""
         for outcome in self._node_steps(world):
             yield from self._apply_outcome(world, outcome)
+        yield from self._drops(world)
 
     def _changing_steps(self, world: World) -> Iterator[tuple[Action, World]]:
         """Yield those own steps that change a node or a message or write a variable, if no crash interrupts them."""
@@ -336,7 +332,7 @@ class System:
 
         A late timeout fires only in a round (``rounds.py``) in which its node hears nothing from those that it
         awaits, and if none of these is about to time out itself, as that node acts first. In a cycle of waiting nodes
-        any may be first. Timeouts that change nothing do not hold others back.
+        any may be first. Timeouts that change nothing, or only send what will be dropped, do not hold others back.
         """
         ready = [] if self.timeouts is Timeouts.NEVER else list(self._armed(world))
         if not ready:
@@ -356,15 +352,40 @@ class System:
                 yield outcome
 
     def _who_expires(self, found: Round) -> tuple[set[NodeId], bool]:
-        """Return the nodes whose timeouts would change something in a round, and whether one waits for no other."""
-        changing = [
-            (there, outcome)
-            for there in found.worlds
-            for outcome in self._armed(there)
-            if not self._hears(found, outcome) and self._changes(there, outcome)
-        ]
-        acting = {_actor(outcome) for _, outcome in changing}
-        return acting, any(not self._waits(outcome, acting, there) for there, outcome in changing)
+        """Return the nodes whose timeouts hold others back in a round, and whether one waits for no other.
+
+        A timeout that only sends to crashed nodes changes something once if they stay down, but again after every drop
+        while a restart is left. It must not hold others back then, or a larger budget would remove runs. It may
+        still close a cycle of waiting nodes, as it does without restarts.
+        """
+        lasting: list[tuple[World, Outcome]] = []
+        futile: list[tuple[World, Outcome]] = []
+        for there in found.worlds:
+            for outcome in self._armed(there):
+                _, after = next(self._apply_outcome(there, outcome), (None, there))
+                if not self._hears(found, outcome) and _changes_state(there, after):
+                    is_lasting = _changes_state(*map(self._without_doomed, (there, after)))
+                    (lasting if is_lasting else futile).append((there, outcome))
+        acting = {_actor(outcome) for _, outcome in lasting}
+        while True:
+            waiting = acting | {_actor(outcome) for _, outcome in futile}
+            blocked = [(there, outcome) for there, outcome in futile if self._waits(outcome, waiting, there)]
+            if len(blocked) == len(futile):
+                return acting, any(not self._waits(outcome, waiting, there) for there, outcome in lasting)
+            futile = blocked
+
+    def _without_doomed(self, world: World) -> World:
+        """Return a world without the links on which messages to a crashed node are dropped."""
+        if not self._has_left(world, "restarts"):
+            return world
+        for name, _, is_up in self._nodes_with_status(world):
+            if not is_up and self._concerns(self.faults.restarts, name):
+                for sender in self.roster.names:
+                    if self.may_lose(sender, name):
+                        world = self._with_link(
+                            world, sender, name, self.network_between(sender, name).empty_link
+                        )
+        return world
 
     def _hears(self, found: Round, outcome: Outcome) -> bool:
         """Return whether a round keeps resetting a timeout; timers of code run on."""
@@ -415,11 +436,6 @@ class System:
                         for outcome in self._given(world, ask, state):
                             spent = _spend_fault(world, "premature")
                             yield from self._apply_outcome(spent, outcome, before=world)
-
-    def _changes(self, world: World, outcome: Outcome) -> bool:
-        """Return whether a node's step changes the world, if no crash interrupts it."""
-        _, after = next(self._apply_outcome(world, outcome), (None, world))
-        return _changes_state(world, after)
 
     def _repairs(self, world: World) -> Iterator[tuple[Action, World]]:
         if self._has_left(world, "restarts") and not all(world.up):

@@ -15,7 +15,7 @@ from .rounds import RoundTable
 from .states import equal
 
 NOWHERE = -1
-"""The source of repairs, faults, late timeouts and the drops beside them; and the round of a state that is in none."""
+"""The source of repairs, faults and late timeouts; and the round of a state that is in none."""
 MOST_SLEEPERS = 1 << 11
 """Number of sources whose steps put others to sleep; the table of who sleeps grows with the square."""
 
@@ -118,13 +118,17 @@ class Expander:
         found: Numbers = self._lines.take(steps.sources) * ~self.model.moves.items["is_cut"][steps.moves]
         return found
 
-    def changes(self, rows: Rows, steps: Steps) -> Mask:
-        """Return which steps change a node, a message or a variable, and are not cut short by a crash."""
+    def changes(self, rows: Rows, steps: Steps, ignored: Rows | None = None) -> Mask:
+        """Return which steps change a node, a message or a variable, and are not cut short by a crash.
+
+        ``ignored`` has for each row the bits whose change does not count.
+        """
         model = self.model
         bits = model.layout.bits_of(number for number, part in enumerate(model.parts) if part.matters)
         found = np.zeros(len(steps), np.bool_)
         for word, mask in enumerate(bits[0].tolist()):
-            found |= (steps.rows[:, word] ^ rows[:, word].take(steps.at)) & mask != 0
+            counted = mask if ignored is None else mask & ~ignored[:, word].take(steps.at)
+            found |= (steps.rows[:, word] ^ rows[:, word].take(steps.at)) & counted != 0
         found &= ~model.moves.items["is_cut"][steps.moves]
         return found
 
@@ -180,10 +184,8 @@ class Expander:
             rounds[~is_quiet] = self.rounds.of(rows[~is_quiet])
         at = np.flatnonzero(is_quiet | (rounds >= 0))
         steps = self.timeouts(rows[at], self.tables.late)
-        acting = np.zeros((len(at), len(self.tables.names)), np.bool_)
-        is_anybody_first = np.zeros(len(at), np.bool_)
-        acting[steps.at[steps.changed], steps.sources[steps.changed]] = True
-        is_anybody_first[steps.at[~self.waits(steps, acting) & steps.changed]] = True
+        changing = steps.only(steps.changed)
+        acting, is_anybody_first = self.who_expires(changing, self.lasts(rows[at], changing), len(at))
         going = np.flatnonzero(rounds[at] >= 0)
         if len(going):
             acting[going] = self.rounds.acting[rounds[at[going]]]
@@ -192,6 +194,36 @@ class Expander:
             steps = steps.only((in_round < 0) | ~self.hears(steps, in_round))
         due = steps.only(~self.waits(steps, acting) | ~is_anybody_first.take(steps.at))
         return Steps(at.take(due.at), due.rows, due.moves, due.sources)
+
+    def lasts(self, rows: Rows, steps: Steps) -> Mask:
+        """Return which timeouts do more than send messages that will be dropped."""
+        return self.changes(rows, steps, self.tables.doomed_bits(rows))
+
+    def who_expires(self, steps: Steps, is_lasting: Mask, count: int) -> tuple[Mask, Mask]:
+        """Return for each of some rounds whose timeouts hold others back, and whether one waits for no other.
+
+        See ``System._who_expires``. A state in which nothing else can happen counts as a round.
+
+        Args:
+            steps: the timeouts that change something; ``at`` is the position of the round.
+            is_lasting: which of them do more than send messages that will be dropped.
+            count: the number of rounds.
+        """
+
+        def nodes_of(chosen: Mask) -> Mask:
+            found = np.zeros((count, len(self.tables.names)), np.bool_)
+            found[steps.at[chosen], steps.sources[chosen]] = True
+            return found
+
+        is_waiting = np.ones(len(steps), np.bool_)
+        while True:
+            waits = self.waits(steps, nodes_of(is_waiting))
+            if not (fires := is_waiting & ~is_lasting & ~waits).any():
+                break
+            is_waiting &= ~fires
+        is_anybody_first = np.zeros(count, np.bool_)
+        is_anybody_first[steps.at[is_lasting & ~waits]] = True
+        return nodes_of(is_lasting), is_anybody_first
 
     def waits(self, steps: Steps, acting: Mask) -> Mask:
         """Return which timeouts await a node that is about to time out itself, given those for each state."""

@@ -26,7 +26,7 @@ from everyway.language.faults import FAULT_KINDS, Timeouts
 from everyway.language.handler import Handler, Occasion, asked_together, handlers_for
 from everyway.language.message import Envelope
 from everyway.language.naming import order_key
-from everyway.language.network import Mailbox, Network
+from everyway.language.network import Mailbox
 from everyway.language.node import Node, Process, after_crash
 from everyway.language.system import System
 from everyway.language.timers import TimerUpdate, Wait, advance
@@ -35,6 +35,7 @@ from everyway.language.world import World
 from .kernel import Mask, Rows
 from .model import Model, Move, look_further
 from .observing import Observing
+from .states import Growing
 
 if TYPE_CHECKING:
     from .symmetry import Symmetry
@@ -83,6 +84,8 @@ class ProtocolTables:
         self.is_within: Callable[[Rows], Mask] | None = None
         """Tells which states are within the model's boundary, if it has one; set by ``Promises``."""
         self._memo: dict[Hashable, int] = {}
+        self._is_down = [Growing(np.bool_) for _ in self.names]
+        """For each node and each of its values whether it is down."""
         self._mailboxes: dict[tuple[tuple[int, int, int], ...], Mailbox] = {}
         faults, model = system.faults, self.model
         self.can_crash = bool(faults.crashes)
@@ -113,7 +116,7 @@ class ProtocolTables:
         self.premature: list[Source] = []
         """Late timeouts that fire too soon, and steps of code that are due amid other steps."""
         self.others: list[Source] = []
-        """Repairs and faults; with late timeouts also drops."""
+        """Repairs and faults."""
         self._arrange()
         self.arrange = model.journaled(lambda _: self._arrange())
         """Lists all sources anew; due whenever there is another channel."""
@@ -145,11 +148,7 @@ class ProtocolTables:
         timeouts = [i for i in everyone if self._handles(i, Occasion.TIMEOUT)]
         others: list[int] = []
         if faults.restarts:
-            drops = [self._drop(*ends) for ends in lossy if self._strikes("restarts", ends[1])]
-            if self.can_crash and timeouts and self.system.timeouts is Timeouts.LATE:
-                others += drops  # they depend on the budget, so they must not hold back late timeouts
-            else:
-                ordinary += map(Source, drops)
+            ordinary += [Source(self._drop(*ends)) for ends in lossy if self._strikes("restarts", ends[1])]
         self.late, self.premature = [], []
         if self.system.timeouts is Timeouts.EARLY:
             ordinary += [source for i in timeouts for source in self._own(i, Occasion.TIMEOUT)]
@@ -210,9 +209,7 @@ class ProtocolTables:
         return asked_together(type(self.system.start[self.names[i]]), occasion)
 
     def _may_lose(self, sender: int, to: int) -> bool:
-        """Return whether anything is lost between two nodes; on a set network only calls are."""
-        network = self.system.network_between(self.names[sender], self.names[to])
-        return network is not Network.SET or self._sleeper(to) == NOBODY
+        return self.system.may_lose(self.names[sender], self.names[to])
 
     def _sleeper(self, i: int) -> int:
         """Return a node if its steps may sleep. Those of a process may not: they also change calls of others to it."""
@@ -710,6 +707,23 @@ class ProtocolTables:
             held = [(self.names[sender], parts[part].values[number]) for sender, part, number in links]
             self._mailboxes[links] = Mailbox(frozenset(held))
         return self._mailboxes[links]
+
+    def doomed_bits(self, rows: Rows) -> Rows:
+        """Return for each row the bits of the channels in which messages to a crashed node are dropped."""
+        found, layout = np.zeros_like(rows), self.model.layout
+        if not self.can_crash or not self.system.faults.restarts:
+            return found
+        place = FAULT_KINDS.index("restarts")
+        has_left = np.array([left[place] > 0 for left in self.model.parts[self.left].values])
+        may_restart = has_left[layout.column(rows, self.left)]
+        for i, (part, is_down) in enumerate(zip(self.nodes, self._is_down, strict=True)):
+            if self._strikes("restarts", i):
+                is_down.add([not value.is_up for value in self.model.parts[part].values[is_down.count :]])
+                channels = [
+                    one for ends, one in self.channels.items() if ends[1] == i and self._may_lose(*ends)
+                ]
+                found[may_restart & is_down.read(layout.column(rows, part))] |= layout.bits_of(channels)
+        return found
 
     def spent(self, rows: Rows) -> Counter[str]:
         """Return in how many of some states each fault budget is used up."""

@@ -6,6 +6,7 @@ import math
 from typing import TYPE_CHECKING
 
 import numpy as np
+from attrs import evolve
 
 from everyway.language.components import components_of
 from everyway.language.rounds import MOST_WORLDS, takes
@@ -14,7 +15,7 @@ from .kernel import Mask, Numbers, Rows
 from .states import NONE, RowSet, Store, stretches
 
 if TYPE_CHECKING:
-    from .expansion import Expander, Steps
+    from .expansion import Expander
     from .symmetry import Symmetry
 
 AT_ONCE = 1 << 13
@@ -47,7 +48,7 @@ class RoundTable:
         self.written = np.zeros((0, nodes, len(self._tables.cells)), np.bool_)
         """For each round which node writes which cell of a variable."""
         self.acting = np.zeros((0, nodes), np.bool_)
-        """For each round whose timeouts would change something."""
+        """For each round whose timeouts hold others back."""
         self.is_too_large = False
         """Whether there is a round of so many states that the plain semantics would not find it."""
         self.is_anybody_first = np.zeros(0, np.bool_)
@@ -178,14 +179,15 @@ class RoundTable:
 
     def _add(self, rows: Rows, rounds: Numbers, heard: Mask, written: Mask) -> bool:
         """Add rounds, given their states; return whether a timeout is due in one."""
-        count, nodes = len(heard), len(self._tables.names)
+        first, count, nodes = len(self), len(heard), len(self._tables.names)
         self.heard, self.written = (
             np.concatenate([self.heard, heard]),
             np.concatenate([self.written, written]),
         )
+        # All arrays grow now, so that they stay in step if ``OutgrownError`` interrupts what follows.
         self.acting = np.concatenate([self.acting, np.zeros((count, nodes), np.bool_)])
         self.is_anybody_first = np.append(self.is_anybody_first, np.zeros(count, np.bool_))
-        changing: list[tuple[Numbers, Steps]] = []
+        changing, is_lasting = [], []
         is_due = False  # also if it changes nothing, for it is counted
         for start in range(0, len(rows), AT_ONCE):
             block, mine = rows[start : start + AT_ONCE], rounds[start : start + AT_ONCE]
@@ -193,11 +195,12 @@ class RoundTable:
             steps = steps.only(~self._expander.hears(steps, mine[steps.at]))
             is_due |= len(steps) > 0
             steps = steps.only(steps.changed)
-            self.acting[mine[steps.at], steps.sources] = True
-            changing.append((mine, steps))
-        for mine, steps in changing:
-            is_first = ~self._expander.waits(steps, self.acting[mine])
-            self.is_anybody_first[mine[steps.at[is_first]]] = True
+            is_lasting.append(self._expander.lasts(block, steps))
+            changing.append(evolve(steps, at=mine[steps.at] - first))
+        if changing:
+            self.acting[first:], self.is_anybody_first[first:] = self._expander.who_expires(
+                changing[0].joined(changing), np.concatenate(is_lasting), count
+            )
         return is_due
 
 

@@ -100,7 +100,7 @@ def test_a_lost_answer_makes_the_caller_try_again_and_buy_twice():
     assert ends(patient, sell_one, losses=1) == {(1, 1), (2, 2)}
     assert ends(patient, sell_one, premature=1) >= {(1, 1), (1, 2), (2, 2)}
     crashed = ends(patient, sell_one, crashes=at_most(1, "agent"), restarts=1)
-    assert crashed == {(1, 1), (1, 2), (2, 2), (None, 0), (None, 1), (None, 2)}  # it may be down for long
+    assert crashed == {(1, 1), (2, 2), (None, 0), (None, 1)}
 
 
 @pytest.mark.parametrize(

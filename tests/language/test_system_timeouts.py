@@ -168,10 +168,10 @@ def test_a_message_held_up_by_a_partition_does_not_hold_up_a_late_timeout():
     assert offered(system, world) == ["W times out: give up", "the partition heals"]
 
 
-def test_a_message_to_a_crashed_node_does_not_hold_up_a_late_timeout():
+def test_a_message_still_to_be_missed_holds_up_a_late_timeout():
     system = room(faults=Faults(crashes=1, restarts=1), S=Sending(), W=Waiting(), V=Waiting())
     world = after(system, "S: ping", "W crashes")
-    assert fired(system, world) == ["V"]
+    assert fired(system, world) == []
     assert fired(system, after(system, "ping from S to W arrives while W is down", world=world)) == ["V"]
 
 

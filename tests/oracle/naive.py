@@ -131,7 +131,6 @@ class Model:
             moves += self.late_timeouts(state)
             if any(self.is_news(state, move) for move in self.own_moves(state)):
                 moves += self.premature_timeouts(state)
-        moves += self.drops(state)
         moves += self.restarts(state)
         moves += self.heals(state)
         moves += self.suspicions(state, are_true=False)
@@ -141,9 +140,9 @@ class Model:
         return moves
 
     def own_moves(self, state: State) -> list[Move]:
-        """What can happen without timeouts, drops, faults and repairs."""
+        """What can happen without timeouts, faults and repairs."""
         suspicions = self.suspicions(state, are_true=True)
-        return [*self.choices(state), *self.deliveries(state), *suspicions]
+        return [*self.choices(state), *self.deliveries(state), *suspicions, *self.drops(state)]
 
     def is_change(self, state: State, move: Move) -> bool:
         """Whether a step changes a node, a message or the table, and no crash interrupts it."""
@@ -324,7 +323,7 @@ class Model:
         A timeout does not fire if its node hears from one that it awaits; if it names none, from anybody. It hears
         from those, too, who write to the table where the timeout looks or writes. And it waits for the nodes that it
         awaits, if they can reach it and are about to time out themselves. Timeouts that change nothing count for
-        nothing.
+        nothing. One that only sends what will be dropped holds nobody back, but may close a cycle of waiting nodes.
         """
         heard = {pair for here in self.round_of(state) for pair in self.signs_of_life(here)}
         written = {
@@ -346,16 +345,36 @@ class Model:
                         yield name, {other for other in named if self.connected(here, other, name)}, move
 
         changing = [
-            (name, awaited)
+            (name, awaited, self.surviving(here) != self.surviving(move.after))
             for here in self.round_of(state)
             for name, awaited, move in expiring(here)
             if self.is_change(here, move)
         ]
-        acting = {name for name, _ in changing}
-        is_anybody_first = any(not awaited & acting for _, awaited in changing)
+        lasting = [(name, awaited) for name, awaited, lasts in changing if lasts]
+        futile = {(name, frozenset(awaited)) for name, awaited, lasts in changing if not lasts}
+        acting = {name for name, _ in lasting}
+        is_anybody_first = not any(
+            all(awaited & (acting | {name for name, _ in some}) for _, awaited in (*lasting, *some))
+            for size in range(len(futile) + 1)
+            for some in combinations(futile, size)
+        )
         if not self.round_of(state):
             return []
         return [move for _, awaited, move in expiring(state) if not (is_anybody_first and awaited & acting)]
+
+    def surviving(self, state: State) -> tuple[Any, ...]:
+        """The nodes, the table, and what is on its way, but not over links to a down node that drop messages."""
+        down = {
+            name
+            for name in set(self.names) - set(self.up(state))
+            if self.has(state, "restarts") and self.strikes("restarts", self.node_words(name))
+        }
+        flight = [
+            letter
+            for letter in state.flight
+            if letter.to not in down or (self.network_of(letter) == "set" and self.kind != "Caller")
+        ]
+        return state.actors, state.table, flight, [call for call in state.calls if call.callee not in down]
 
     def restarts(self, state: State) -> Iterator[Move]:
         if not self.has(state, "restarts"):

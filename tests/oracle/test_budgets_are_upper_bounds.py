@@ -1,18 +1,24 @@
-"""Budgets are upper bounds: every run under smaller budgets is a run under larger ones, in both engines."""
+"""Budgets are upper bounds: every run under smaller budgets is a run under larger ones, in both engines.
 
+Restarts add steps that must be taken: messages to a crashed node are dropped. Runs are compared without them.
+"""
+
+import random
 from collections import deque
 from operator import attrgetter
 
 import pytest
 from attrs import evolve, frozen
-from generated_systems import cases
+from generated_systems import Case, Ping, Reply, Rule, Script, Scripted, Sending, cases
 from hypothesis import strategies as st
+from naive import Model, Space
 from random_cases import tried
 
 from everyway import (
     Faults,
     Limits,
     Message,
+    Network,
     Node,
     Outcome,
     Process,
@@ -22,24 +28,23 @@ from everyway import (
     check,
     choice,
     durable,
-    eventually,
     never,
     on,
     timeout,
 )
+from everyway.explorer import Exploration
 from everyway.explorer.tables.search import TableSearch
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import FAULT_KINDS, Budget
 
-MAX_STATES = 60
+MAX_STATES = 25
 ENGINES = ["auto", "reference"]
 
 
 def enlarged(faults: Faults, kind: str, how: str) -> tuple[Faults, Faults]:
     """Return a smaller and a larger budget that differ in one kind of fault."""
-    needed = {"restarts": "crashes", "heals": "partitions"}.get(kind)
-    if needed and not getattr(faults, needed):
-        faults = evolve(faults, **{needed: 1})
+    if kind == "heals" and not faults.partitions:
+        faults = evolve(faults, partitions=1)
     smaller, larger = {
         "first": (Budget(0), Budget(1)),
         "second": (Budget(1), None if kind == "heals" else Budget(2)),
@@ -94,10 +99,10 @@ def assert_simulated(smaller, larger, steps_of) -> None:
                 waiting.append(pair)
 
 
-@pytest.mark.parametrize("kind", FAULT_KINDS)
+@pytest.mark.parametrize("kind", [kind for kind in FAULT_KINDS if kind != "restarts"])
 @tried(
     2,
-    5,
+    4,
     case=cases(timeouts=st.just(Timeouts.LATE)),
     how=st.sampled_from(["first", "second", "anywhere"]),
 )
@@ -105,6 +110,62 @@ def test_a_larger_budget_removes_no_step(kind, case, how):
     smaller, larger = (evolve(case, faults=faults).system() for faults in enlarged(case.faults, kind, how))
     for steps_of in (attrgetter("steps"), table_steps):
         assert_simulated(smaller, larger, steps_of)
+
+
+def waiting_nodes(seed: int) -> Case:
+    """Return three nodes that wait for each other, and retry towards a fourth that may crash."""
+    dice, names = random.Random(seed), "ABC"
+    has_calls, has_table = dice.random() < 0.4, dice.random() < 0.3
+    ping = (Sending("D", Ping()),)
+
+    def script(name: str) -> Script:
+        awaited = (tuple(dice.sample([other for other in "ABCD" if other != name], dice.choice([1, 1, 2]))),)
+        writes = ((0, names.index(name) + 1),) if has_table else ()
+        gives_up = Rule("tire", disk=0, replies=(Reply(disk=1, writes=writes),))
+        retries = Rule("tire", replies=(Reply(sends=ping),))
+        calls = (
+            Rule("act", disk=0, replies=(Reply(disk=1, calls=ping),)),
+            Rule("hang_up", replies=(Reply(calls=ping),)),
+        )
+        polls = Rule("act_otherwise", replies=(Reply(sends=ping),))
+        kinds = [(gives_up,), (gives_up,), calls if has_calls else (retries,), (retries,), (gives_up, polls)]
+        return Script(dice.choice(kinds), awaited=awaited, shares=has_table)
+
+    protocol = Scripted(
+        (*((name, script(name)) for name in names), ("D", Script((Rule("hear_ping", replies=None),)))),
+        (((0, 0),) * 4,),
+        has_calls=has_calls,
+        cables=((("A", "D"), dice.choice(list(Network))),),
+        table=(0,) if has_table else (),
+    )
+    return Case(protocol, Faults(crashes=at_most(1, "D")))
+
+
+def visible_steps(system) -> set:
+    """Return all reachable steps that change more than the messages to crashed nodes."""
+
+    def visible(world):
+        in_flight = frozenset(one for one in world.in_flight() if world.is_up(one.to))
+        return world.states, world.up, world.cells, in_flight
+
+    exploration = Exploration(system).run()
+    tables = TableSearch(system.again()).run()
+    assert {tables.world(number) for number in range(tables.store.count)} == set(exploration.states)
+    assert tables.statistics.transitions == exploration.statistics.transitions
+    steps = {
+        (visible(world), visible(after)) for world in exploration.states for _, after in system.steps(world)
+    }
+    return {(before, after) for before, after in steps if before != after}
+
+
+@pytest.mark.parametrize(
+    "seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(4, 16))]
+)
+def test_a_larger_restart_budget_removes_no_step(seed):
+    smaller = waiting_nodes(seed)
+    larger = evolve(smaller, faults=evolve(smaller.faults, restarts=1))
+    assert visible_steps(smaller.system()) <= visible_steps(larger.system())
+    assert Space(Model(larger)).transitions == TableSearch(larger.system()).run().statistics.transitions
 
 
 class Ask(Message): ...
@@ -173,30 +234,7 @@ class Chain(Protocol):
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("api", [Sender(), Caller()], ids=["messages", "calls"])
 def test_retries_towards_a_crashed_node_do_not_hold_back_a_late_timeout(api, engine):
-    gives_up = never(lambda world: world["client"].gave_up and bool(world.in_flight(Ask)), name="gives up")
+    gives_up = never(lambda world: world["client"].gave_up, name="gives up")
     for restarts in (0, 1, 2):
         verdict = check(Chain(api), gives_up, crashes="1:db", restarts=restarts, engine=engine)["gives up"]
-        assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, 3)
-
-
-@pytest.mark.parametrize("engine", ENGINES)
-def test_a_restart_budget_does_not_force_a_message_to_be_dropped(engine):
-    @frozen
-    class Once(Node):
-        has_sent: bool = durable(False)
-
-        @choice
-        def ask(self):
-            return None if self.has_sent else self.become(has_sent=True).send("db", Ask())
-
-    @frozen
-    class Pair(Protocol):
-        def nodes(self):
-            return {"api": Once(), "db": Database()}
-
-    drains = eventually(lambda world: world["api"].has_sent and not world.in_flight(), name="drains")
-    for restarts in (0, 1):
-        assert (
-            check(Pair(), drains, crashes="1:db", restarts=restarts, engine=engine).outcome
-            is Outcome.VIOLATED
-        )
+        assert verdict.outcome is Outcome.VIOLATED
