@@ -98,6 +98,7 @@ CORRECTIONS = (
     Correction(2, "the cluster model has been corrected", _uses("everyway.models.cluster")),
     Correction(2, "the Redlock model has been corrected", _uses("everyway.models.redlock")),
     Correction(2, "the Kafka model has been corrected", _uses("everyway.models.kafka_isr")),
+    Correction(2, "the ask-first account has been corrected", _uses("everyway.models.replicated_account")),
 )
 
 

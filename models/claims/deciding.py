@@ -20,6 +20,7 @@ from everyway.checking import check
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.check import as_system
 from everyway.explorer.frontier.cluster import connected
+from everyway.explorer.frontier.processes import cores, exit_with_parent
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Protocol, System
 from everyway.language.fairness import describe_fairness
@@ -158,7 +159,7 @@ def judge(
     """
     asked = {claim.id: _asked(claim, quick=quick) for claim in claims}
     if not isinstance(workers, str):
-        workers = min(workers or os.cpu_count() or 1, sum(map(len, asked.values())))
+        workers = min(workers or cores(), sum(map(len, asked.values())))
     if workers in (0, 1):
         for claim in claims:
             cases = [claim.cases[number] for number in asked[claim.id]]
@@ -177,7 +178,9 @@ def judge(
 @contextmanager
 def _processes(number: int) -> Iterator[Executor]:
     others = set(active_children())
-    pool = ProcessPoolExecutor(number, mp_context=get_context("spawn"), initializer=_ends_silently)
+    pool = ProcessPoolExecutor(
+        number, mp_context=get_context("spawn"), initializer=_ends_silently, initargs=(os.getpid(),)
+    )
     try:
         yield pool
     except BaseException:
@@ -189,9 +192,10 @@ def _processes(number: int) -> Iterator[Executor]:
         pool.shutdown(wait=True, cancel_futures=True)
 
 
-def _ends_silently() -> None:
+def _ends_silently(parent: int) -> None:
     """Let Ctrl-C end a process without a traceback; the one that started it tells the user."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)
+    exit_with_parent(parent)
 
 
 def _decide_numbered(claim: str, number: int, pictures: bool) -> Decision:
