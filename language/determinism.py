@@ -165,7 +165,7 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
     callee = function
     while type(callee) is partial:
         callee = callee.func
-    if _is_nondeterministic(callee) or (not named and _has_nondeterministic_default(function, arguments)):
+    if is_nondeterministic(callee) or (not named and _has_nondeterministic_default(function, arguments)):
         _refuse(callee)
     if _Current.before_call is not None:
         _Current.before_call(function, arguments, named)
@@ -205,7 +205,7 @@ _NONDETERMINISTIC = {
 """Nondeterministic functions by module."""
 
 
-def _is_nondeterministic(function: Any) -> bool:
+def is_nondeterministic(function: Any) -> bool:
     name, owner = str(getattr(function, "__name__", "")), getattr(function, "__self__", None)
     if owner is not None and owner is getattr(sys.modules.get("numpy.random.mtrand"), "_rand", None):
         return True

@@ -177,7 +177,7 @@ def answer(outcome: Any, place: str) -> Result | Failure:
     """Return what a caller hears of the value that a method returned, or of the exception that it raised."""
     if not isinstance(outcome, BaseException):
         return Result(sent(outcome, f"{place} returns"))
-    args = tuple(sent(value, f"{place} raises") for value in outcome.args)
+    args = tuple(_sent_or_named(value) for value in outcome.args)
     try:
         whole = sent(outcome, place)
         received(whole)
@@ -187,6 +187,14 @@ def answer(outcome: Any, place: str) -> Result | Failure:
     return Failure(
         type(outcome), args, whole, origin_of(outcome), describe_error(outcome) if is_mistake else ""
     )
+
+
+def _sent_or_named(argument: Any) -> Any:
+    """Return an exception's argument as it is in a message; if it cannot be sent, the name of its type."""
+    try:
+        return sent(argument, "")
+    except ModelError:
+        return f"<{type(argument).__name__}>"
 
 
 def method_of(target: Any, request: Request) -> Callable[..., Any]:

@@ -118,7 +118,7 @@ class Runner:
 
     _is_compared_exactly = True
     __slots__ = (
-        *("_confirmed", "_failures", "_known", "_unknown_types", "_unmerged"),
+        *("_confirmed", "_failures", "_impure_call", "_known", "_unknown_types", "_unmerged"),
         *("effects", "has_timers", "overlapping", "program"),
     )
 
@@ -130,6 +130,7 @@ class Runner:
         self._failures: dict[tuple[NodeId, str], dict[str, None]] = {}
         """For each function that has started, the exceptions in which it has ended; "" if it has returned."""
         self._confirmed: dict[Any, Progress] = {}
+        self._impure_call = ""
         self._unmerged: dict[Any, History] = {}
         self._unknown_types: set[str] = set()
         self.overlapping: set[NodeId] = set()
@@ -174,7 +175,14 @@ class Runner:
         if isinstance(event, (Begun, Asked)):
             name = event.name if isinstance(event, Begun) else event.request.method
             self._failures.setdefault((id, name), {})
+        self._impure_call = ""
         found = dict.fromkeys(step for steps in each_execution(execute) for step in steps)
+        if self._impure_call and any(step not in found for step in execute(Choices())):
+            raise ModelError(
+                f"{self._impure_call} and keeps the result, which is different in every run.\n"
+                f"Give the library a constant in its place, such as timer=lambda: 0, or a wait without jitter.",
+                code="impure",
+            )
         if not isinstance(event, Resumed) and any(effects.is_paused for effects, _ in found):
             # Another event may be queued before this one has run. After a single callback that makes no difference.
             found[with_run(self.program, id, progress.history, partial(_queued, event))] = None
@@ -214,6 +222,7 @@ class Runner:
                     snapshots.add(paused[1].snapshot)
             else:
                 steps.append(step(None))
+        self._impure_call = sandbox.impure_call or self._impure_call
         for name, outcome in run.outcomes:
             failure = (
                 f"{outcome} ({outcome.origin})".removesuffix(" ()") if isinstance(outcome, Failure) else ""

@@ -10,7 +10,6 @@ import asyncio
 import gc
 import logging
 import os
-import random
 import sys
 import threading
 import time
@@ -23,13 +22,14 @@ from types import FrameType
 from typing import Any, NoReturn, TypeVar
 
 from everyway.language import ModelError
+from everyway.language.determinism import is_nondeterministic
 from everyway.language.finding import Finding
 
 from . import task_sets
 from .choices import current_choices, use_choices
 from .memory import Memory
 from .mistakes import PROGRAMMING_ERRORS, is_caught_blindly
-from .ownership import Owner, calling_place, owner_of, place_of
+from .ownership import Owner, calling_place, owner_of
 
 T = TypeVar("T")
 
@@ -61,6 +61,7 @@ _CLOCKS = {
     for name in ("time", "monotonic", "perf_counter")
     for unit in ("", "_ns")
 }
+_IMPURE_NAMES = frozenset({*_CLOCKS, "now", "utcnow", "today", "urandom", "random", "getrandbits"})
 _ABSENT = object()
 _state = threading.local()
 
@@ -86,6 +87,8 @@ class Sandbox:
         self.received: list[BaseException] = []
         """Exceptions of other nodes, which those report themselves."""
         self.is_closing = False
+        self.impure_call = ""
+        """The last call by which a library read the real clock or drew a random number."""
 
     def refuse(self, text: str, *, code: str = "") -> NoReturn:
         """Stop the run, even if the code catches the exception. ``text`` follows the place in the code."""
@@ -166,22 +169,14 @@ class Sandbox:
     @contextmanager
     def traced(self) -> Iterator[None]:
         """Return a context for a step that has not run before, which finds the memory that it uses and its errors."""
-        outer, seed = sys.gettrace(), random.getstate()
-        with _undone(lambda: sys.settrace(outer)):
-            sys.settrace(self._on_call)
+        with _hooks(self._on_call, self._on_native_call):
             yield
-        if random.getstate() != seed:
-            self.assume("randomness-assumed", "the code draws random numbers, and only one draw was explored")
 
     @contextmanager
     def untraced(self) -> Iterator[None]:
         """Return a context for the checker's own work within ``traced``."""
-        outer = sys.gettrace()
-        try:
-            sys.settrace(None)
+        with _hooks(None, None):
             yield
-        finally:
-            sys.settrace(outer)
 
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Any:
         code = frame.f_code
@@ -189,11 +184,7 @@ class Sandbox:
         if is_watched is None:
             if code.co_name == "_find_and_load":
                 return self._on_import(frame.f_locals["name"])
-            package = str(frame.f_globals.get("__name__")).partition(".")[0]
-            if package == "random":  # never marked as watched, so that every call is seen
-                if frame.f_locals.get("self") is vars(random)["_inst"]:
-                    self._refuse_impure(f"random.{code.co_name}")
-                return None
+            package = _package_of(frame)
             if (package, code.co_qualname) == ("threading", "Thread.start"):  # Python 3.11 has no audit event
                 self.refuse(f"starts a thread.\n{_USE_A_NODE}")
             if code.co_name == "connect" and package in _NATIVE_DRIVERS:
@@ -207,6 +198,21 @@ class Sandbox:
             return None
         frame.f_trace_lines = False
         return self._on_event
+
+    def _on_native_call(self, frame: FrameType, event: str, function: Any) -> None:
+        """Notice clocks and sources of randomness that cannot be replaced, such as ``datetime.now``."""
+        if event != "c_call" or function.__name__ not in _IMPURE_NAMES or not is_nondeterministic(function):
+            return
+        owner = function.__self__
+        module = owner.__name__ if isinstance(owner, type) else function.__module__ or "random"
+        name = f"{'os' if module in ('posix', 'nt') else module}.{function.__name__}"
+        while frame.f_back and frame.f_globals.get("__name__") in ("random", "secrets", "uuid"):
+            name, frame = f"{frame.f_globals['__name__']}.{frame.f_code.co_name}", frame.f_back
+        if owner_of(frame.f_globals) is Owner.USER:
+            self._refuse_impure(name)
+        if owner_of(frame.f_globals) is Owner.LIBRARY:
+            self.impure_call = f"{_package_of(frame)} calls {name}()"
+            self.assume("library-impure", f"{self.impure_call}; only one result of that was explored")
 
     def _on_import(self, name: str) -> None:
         if name not in sys.modules and name not in _failed_imports:
@@ -247,10 +253,9 @@ class Sandbox:
         if owner is Owner.USER:
             self._refuse_impure(f"time.{name}")
         if owner is Owner.LIBRARY:
-            package = str(caller.f_globals.get("__name__")).partition(".")[0]
             self.assume(
                 "library-clock-stood-still",
-                f"{package} reads the clock ({place_of(caller)}), which stood still, so nothing in it expired",
+                f"{_package_of(caller)} reads the clock, which stood still, so nothing in it expired",
             )
 
 
@@ -273,6 +278,26 @@ def run_sandboxed(memory: Memory, work: Callable[[Sandbox], T]) -> T:
                 __import__(needed.args[0])
             except Exception:  # the code sees the same error when it tries again
                 _failed_imports.add(needed.args[0])
+
+
+def _package_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__")).partition(".")[0]
+
+
+@contextmanager
+def _hooks(trace: Any, profile: Any) -> Iterator[None]:
+    """Return a context with a trace and a profile function. A profiler such as cProfile keeps its place."""
+    outer_trace, outer_profile = sys.gettrace(), sys.getprofile()
+    can_profile = outer_profile is None or callable(outer_profile)
+
+    def install(trace: Any, profile: Any) -> None:
+        sys.settrace(trace)
+        if can_profile:
+            sys.setprofile(profile)
+
+    with _undone(lambda: install(outer_trace, outer_profile)):
+        install(trace, profile)
+        yield
 
 
 def _is_among(error: BaseException, errors: list[BaseException]) -> bool:

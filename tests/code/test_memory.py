@@ -289,3 +289,23 @@ def test_a_value_of_an_unknown_type_keeps_histories_apart_and_is_named():
     [finding] = check(Trade((digest,))).findings
     assert finding.code == "states-not-merged"
     assert finding.text.startswith("customer holds a _hashlib.HASH across an await")
+
+
+def test_a_library_that_reads_a_clock_is_an_assumption_unless_it_keeps_a_real_time():
+    source = "import time\nfrom time import time_ns\ndef stopped(): return time.time()\ndef real(): return time_ns()"
+    library = installed("clocklib", source)
+
+    async def logs(shop):
+        library.stopped(), library.real()
+
+    async def keeps(shop):
+        started = library.real()
+        await shop.sell()
+        return started > 0
+
+    assert [finding.text for finding in check(Trade((logs,))).assumptions] == [
+        "clocklib reads the clock, which stood still, so nothing in it expired",
+        "clocklib calls time.time_ns(); only one result of that was explored",
+    ]
+    with pytest.raises(ModelError, match=r"clocklib calls time.time_ns\(\) and keeps the result"):
+        check(Trade((keeps,)))

@@ -8,6 +8,7 @@ import subprocess
 import threading
 import time
 from contextlib import suppress
+from datetime import datetime
 
 import pytest
 from shop import Nodes, Shop, Trade, ends
@@ -181,6 +182,11 @@ async def changes_the_environment(shop):
     os.environ["EVERYWAY_TEST"] = "1"
 
 
+async def reads_the_date(shop):
+    with suppress(Exception):
+        datetime.now()
+
+
 async def blocks(shop):
     time.sleep(1)
 
@@ -199,6 +205,7 @@ async def blocks(shop):
         (starts_a_thread, 1, "starts a thread"),
         (writes_a_file, 1, "writes to a file"),
         (changes_the_environment, 1, "changes os.environ"),
+        (reads_the_date, 2, r"calls datetime.now\(\)"),
         (blocks, 1, r"calls time.sleep\(\)"),
     ],
 )
