@@ -23,6 +23,7 @@ from everyway.language.model_code import ModelCode
 from everyway.language.naming import enumerated
 from everyway.language.system import System
 
+from .implicit import is_implicit
 from .limits import Limits
 from .vacuity import Finding
 
@@ -54,7 +55,7 @@ class Purity:
     def __init__(self, system: Any, properties: Sequence[Property]) -> None:
         self._system = system
         self._boundary = boundary_of(system)
-        self._properties = asked_of(properties)
+        self._properties = asked_of([prop for prop in properties if not is_implicit(prop)])
         evaluated = [prop.predicate for prop in self._properties] + [prop.when for prop in properties]
         self._code = ModelCode(evaluated)
         self._system_code = system.code if isinstance(system, System) else ModelCode([type(system), system])

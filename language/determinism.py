@@ -18,7 +18,7 @@ import linecache
 import random
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum
 from functools import cache, partial
@@ -88,6 +88,18 @@ def set_order_was_used() -> bool:
     """Return whether instrumented code iterated over a set since the last call."""
     was_used, _Current.was_used = _Current.was_used, False
     return was_used
+
+
+@contextmanager
+def confirming(confirmed: set[Any], question: Hashable) -> Iterator[None]:
+    """Return a context for repeating a costly question. If no set is iterated, other orders need not repeat it."""
+    outer = set_order_was_used()
+    try:
+        yield
+        if not _Current.was_used:
+            confirmed.add(question)
+    finally:
+        _Current.was_used |= outer
 
 
 def _reordered_items(items: Iterable[Any]) -> Iterator[Any]:
@@ -206,6 +218,7 @@ _NONDETERMINISTIC = {
 
 
 def is_nondeterministic(function: Any) -> bool:
+    """Return whether a function is a clock, a source of randomness or the like."""
     name, owner = str(getattr(function, "__name__", "")), getattr(function, "__self__", None)
     if owner is not None and owner is getattr(sys.modules.get("numpy.random.mtrand"), "_rand", None):
         return True

@@ -13,7 +13,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import Any, Protocol
 
 from everyway.language import ModelError
-from everyway.language.determinism import is_repeating
+from everyway.language.determinism import confirming, is_repeating
 from everyway.language.naming import shown
 
 from .adapter import run_on_event_loop, snapshot_adapter
@@ -145,6 +145,7 @@ class Engine(ABC):
         self._new_session: tuple[Hashable, Hashable] | None = None
         """The settings of a new connection and the attributes of a new adapter; known after the first session."""
         self._constructor_runs_sql = False
+        self._confirmed: set[tuple[DatabaseState, Request]] = set()
         self._outcomes: dict[tuple[DatabaseState, Request], tuple[DatabaseState, Result | Failure]] = {}
 
     def __reduce__(self) -> Any:
@@ -184,8 +185,9 @@ class Engine(ABC):
 
     def cached_call(self, state: DatabaseState, request: Request) -> tuple[DatabaseState, Result | Failure]:
         """Like ``called``, but only once for all callers, unless the adapter's purity is being checked."""
-        if is_repeating():
-            return self.called(state, request)
+        if is_repeating() and (state, request) not in self._confirmed:
+            with confirming(self._confirmed, (state, request)):
+                return self.called(state, request)
         if (state, request) not in self._outcomes:
             self._outcomes[state, request] = self.called(state, request)
         return self._outcomes[state, request]

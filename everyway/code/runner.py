@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 from everyway.language import ModelError, NodeId
-from everyway.language.determinism import is_repeating
+from everyway.language.determinism import confirming, is_repeating
 from everyway.language.finding import Finding
 from everyway.language.naming import enumerated
 
@@ -129,7 +129,7 @@ class Runner:
         """The effects of the last step of each history that was run."""
         self._failures: dict[tuple[NodeId, str], dict[str, None]] = {}
         """For each function that has started, the exceptions in which it has ended; "" if it has returned."""
-        self._confirmed: dict[Any, Progress] = {}
+        self._confirmed: set[Any] = set()
         self._impure_call = ""
         self._unmerged: dict[Any, History] = {}
         self._unknown_types: set[str] = set()
@@ -242,12 +242,13 @@ class Runner:
     def _confirm(self, id: NodeId, progress: Progress, known: Successors) -> None:
         """Take the first step again, with instrumented code; raise ``ModelError`` if it does something else."""
         effects, after = known[0]
-        key = after.history[-1].event, effects, progress.lines, after.lines
-        if progress.is_paused and self._confirmed.setdefault(key, progress) is not progress:
-            return  # other interleavings of the same code
-        again = with_run(
-            self.program, id, progress.history, lambda run, _: effects_of(run, after.history[-1])
-        )
+        turn = after.history[-1]
+        # One interleaving stands for all others that run the same lines.
+        question = (progress.lines, after.lines, effects) if progress.is_paused else progress, id, turn.event
+        if question in self._confirmed:
+            return
+        with confirming(self._confirmed, question):
+            again = with_run(self.program, id, progress.history, lambda run, _: effects_of(run, turn))
         if not again.matches(effects):
             raise ModelError(
                 f"does something else when it is run again with the same answers: first it would {effects}, then "
