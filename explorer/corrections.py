@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.property import Property
 from everyway.language.faults import Faults, Timeouts
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.network import Network
@@ -76,10 +76,6 @@ def _has_late_timeouts_and_restarts(subject: Subject) -> bool:
     )
 
 
-def _has_liveness_and_restarts(subject: Subject) -> bool:
-    return _has_restarts(subject) and any(prop.kind is PropertyKind.TEMPORAL for prop in subject.properties)
-
-
 def _has_boundary(subject: Subject) -> bool:
     return subject.defines("has_room") or subject.defines("within_boundary")
 
@@ -90,7 +86,6 @@ def _has_shared_constraint(subject: Subject) -> bool:
 
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
-    Correction(2, "fairness forced messages to a crashed node to be lost", _has_liveness_and_restarts, False),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
     Correction(2, "the model's state_constraint was ignored", _has_shared_constraint),
     Correction(2, "the states and timers of production code have been corrected", _uses("everyway.code")),

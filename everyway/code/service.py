@@ -182,7 +182,9 @@ def service(fake: Any) -> Service:
     try:
         state.copy()
     except Exception as error:
-        raise UsageError(f"{type(fake).__name__} holds something that cannot be copied: {error}.") from None
+        raise UsageError(
+            f"{type(state._value).__name__} holds something that cannot be copied: {error}."
+        ) from None
     return Service(state=state)
 
 

@@ -23,7 +23,7 @@ def test_without_a_bound_on_time_two_take_office():
 
 
 def test_who_comes_back_may_meet_the_news_of_its_successor():
-    assert_violated(Bully(), bully.one_coordinator, crashes=1, restarts=1, length=6)
+    assert_violated(Bully(), bully.one_coordinator, crashes=1, restarts=1, length=7)
     assert_violated(Bully(), bully.the_greatest_leads, crashes=1, restarts=1, length=10)
 
 

@@ -21,7 +21,7 @@ from everyway import Limits
 from everyway.explorer import Check, explore
 from everyway.explorer.large import store, team
 from everyway.explorer.large.ranks import Ranks
-from everyway.explorer.tables import checkpoint, model, search
+from everyway.explorer.tables import model, search
 from everyway.models.catalogue import model as library
 
 RANKS = Ranks()
@@ -85,7 +85,6 @@ def drawn(count):
 
 @mock.patch.object(store, "LARGEST_BATCH", 20)
 @mock.patch.object(model, "BITS", 20)
-@mock.patch.object(checkpoint, "sources", mock.Mock(return_value={}), create=True)
 @mock.patch.object(team, "sources", mock.Mock(return_value={}))
 @mock.patch("everyway.explorer.tables.rounds.MOST_WORLDS", 1_000)
 @mock.patch("everyway.language.rounds.MOST_WORLDS", 1_000)

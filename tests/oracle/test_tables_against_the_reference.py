@@ -283,11 +283,10 @@ def test_a_limit_on_states_stops_at_the_same_state(way, case, question, max_stat
 
 @pytest.fixture
 def _kept_before_each_batch():
-    """Have checkpoints written all the time, and quickly; a case's source is not looked at."""
+    """Have checkpoints written all the time, and quickly."""
     with (
         mock.patch.object(table_search, "FIRST_BLOCK", 2),
         mock.patch.object(Checkpoints, "is_due", True),
-        mock.patch.object(checkpoint, "sources", return_value={}, create=True),
         mock.patch.object(checkpoint.os, "fsync"),
     ):
         yield
