@@ -180,6 +180,7 @@ class Run:
         Before each callback, where a real loop could queue another event, this yields the number that have run.
         """
         self._reset()
+        choices.restart()  # an import may have aborted an earlier attempt
         loop = self._loop
         loop.begin_step()
         use_choices(choices)
@@ -266,6 +267,11 @@ class Run:
     def is_paused(self) -> bool:
         """Whether callbacks are ready."""
         return not self._loop.is_idle
+
+    @property
+    def ready(self) -> int:
+        """The number of callbacks that are queued."""
+        return sum(not handle.cancelled() for handle in self._loop.ready)
 
     @property
     def callers(self) -> frozenset[NodeId]:

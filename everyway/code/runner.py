@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
@@ -21,6 +21,8 @@ T = TypeVar("T")
 
 MAX_PAUSES = 32
 """The number of points at which one step offers to switch tasks; later ones are reached from the last of these."""
+SPIN_CHECK_INTERVAL = 10_000
+"""The number of callbacks between two looks at whether a long step repeats its states."""
 
 
 class Progress:
@@ -107,10 +109,24 @@ def effects_of(run: Run, turn: Turn) -> Effects:
     return effects
 
 
-def _queued(event: Event, run: Run, sandbox: Sandbox) -> tuple[Effects, Progress]:
-    """Return the step in which an event is queued and nothing runs yet."""
-    effects = effects_of(run, Turn(event, callbacks=0))
-    return effects, Progress(run, run.history)
+def _step(run: Run, sandbox: Sandbox, turn: Turn) -> tuple[Effects, Progress]:
+    """Return the effects and the state of a run that is within a step, or at its end."""
+    with sandbox.untraced():
+        return run.effects(), Progress(run, (*run.history, turn))
+
+
+def _paused_steps(
+    event: Event, choices: Choices, pauses: Sequence[int], run: Run, sandbox: Sandbox
+) -> list[tuple[Effects, Progress]]:
+    """Return the steps that stop after some numbers of callbacks."""
+    steps = []
+    with sandbox.traced():
+        for callbacks in run.play(event, choices):
+            if callbacks in pauses:
+                steps.append(_step(run, sandbox, Turn(event, choices.made, callbacks)))
+            if callbacks == pauses[-1]:
+                break
+    return steps
 
 
 class Runner:
@@ -165,12 +181,10 @@ class Runner:
     def _successors(self, id: NodeId, progress: Progress, event: Event) -> Successors:
         def execute(choices: Choices) -> list[tuple[Effects, Progress]]:
             run = partial(with_run, self.program, id, progress.history)
-            # The step that paused has offered the later pauses, too, unless there are very many.
-            if isinstance(event, Resumed) and (
-                ended := run(partial(self._steps, event, choices, pauses=False))
-            ):
-                return ended
-            return run(partial(self._steps, event, choices, pauses=True))
+            steps, pauses = run(partial(self._run_to_end, event, choices))
+            if pauses:
+                steps += run(partial(_paused_steps, event, Choices(choices.made), pauses))
+            return steps
 
         if isinstance(event, (Begun, Asked)):
             name = event.name if isinstance(event, Begun) else event.request.method
@@ -183,52 +197,46 @@ class Runner:
                 f"Give the library a constant in its place, such as timer=lambda: 0, or a wait without jitter.",
                 code="impure",
             )
-        if not isinstance(event, Resumed) and any(effects.is_paused for effects, _ in found):
-            # Another event may be queued before this one has run. After a single callback that makes no difference.
-            found[with_run(self.program, id, progress.history, partial(_queued, event))] = None
         for effects, after in found:
             self._record(id, effects, after)
         return tuple(sorted(found, key=lambda step: step[0].is_paused))
 
-    def _steps(
-        self, event: Event, choices: Choices, run: Run, sandbox: Sandbox, *, pauses: bool
-    ) -> list[tuple[Effects, Progress]]:
-        """Return the step that runs until every task waits, and those that stop where tasks may switch.
+    def _run_to_end(
+        self, event: Event, choices: Choices, run: Run, sandbox: Sandbox
+    ) -> tuple[list[tuple[Effects, Progress]], list[int]]:
+        """Return the step that runs until every task waits, and after how many callbacks it may pause instead.
 
-        Without ``pauses`` only the first is returned, and none if it has ``MAX_PAUSES`` callbacks or more.
+        There is no such step if a task spins until another event comes.
         """
-        history = run.history
-        steps: list[tuple[Effects, Progress]] = []
-
-        def step(callbacks: int | None) -> tuple[Effects, Progress]:
-            with sandbox.untraced():
-                return run.effects(), Progress(run, (*history, Turn(event, choices.made, callbacks)))
-
-        choices.restart()  # an import may have aborted the first attempt
+        steps, queued, snapshots = [], [], set()
+        was_paused, calls = run.is_paused, sandbox.calls
         with sandbox.traced():
-            snapshots = set()
             for callbacks in run.play(event, choices):
-                if not pauses:
-                    if callbacks == MAX_PAUSES - 1:
-                        return []
-                    continue
-                # Later snapshots are only taken to notice a task that spins until another event comes.
-                if 0 < callbacks <= MAX_PAUSES or callbacks % 10_000 >= 10_000 - MAX_PAUSES:
-                    paused = step(callbacks)
-                    if callbacks <= MAX_PAUSES:
-                        steps.append(paused)
-                    if paused[1].snapshot in snapshots and not paused[1].unknown:
+                queued.append(callbacks + run.ready)
+                if callbacks >= MAX_PAUSES and (callbacks - MAX_PAUSES) % SPIN_CHECK_INTERVAL < MAX_PAUSES:
+                    _, paused = _step(run, sandbox, Turn(event, choices.made, callbacks))
+                    if paused.snapshot in snapshots and not paused.unknown:
                         break
-                    snapshots.add(paused[1].snapshot)
+                    snapshots.add(paused.snapshot)
             else:
-                steps.append(step(None))
+                steps.append(_step(run, sandbox, Turn(event, choices.made)))
+        # Once all callbacks are queued, another event would wait behind them as if the step had ended.
+        pauses = [
+            count for count, known in enumerate(queued[:MAX_PAUSES]) if known < len(queued) or not steps
+        ]
+        if isinstance(
+            event, Resumed
+        ):  # the step that paused has offered the later pauses, unless there are too many
+            pauses = pauses[1:] if len(queued) >= MAX_PAUSES else []
+        elif steps and not was_paused and sandbox.calls == calls and not steps[0][0].sends:
+            pauses = []  # only asyncio has run, to pass on a result for which no code wakes up
         self._impure_call = sandbox.impure_call or self._impure_call
         for name, outcome in run.outcomes:
             failure = (
                 f"{outcome} ({outcome.origin})".removesuffix(" ()") if isinstance(outcome, Failure) else ""
             )
             self._failures.setdefault((run.id, name), {})[failure] = None
-        return steps
+        return steps, pauses
 
     def _record(self, id: NodeId, effects: Effects, after: Progress) -> None:
         self.program.traced.add(after.history)

@@ -87,6 +87,8 @@ class Sandbox:
         self.received: list[BaseException] = []
         """Exceptions of other nodes, which those report themselves."""
         self.is_closing = False
+        self.calls = 0
+        """How often a function under test was called or resumed while traced."""
         self.impure_call = ""
         """The last call by which a library read the real clock or drew a random number."""
 
@@ -196,6 +198,7 @@ class Sandbox:
                 raise
         if not is_watched:
             return None
+        self.calls += 1
         frame.f_trace_lines = False
         return self._on_event
 
