@@ -84,9 +84,10 @@ def is_repeating() -> bool:
     return _Current.is_repeating
 
 
-def set_order_was_used() -> bool:
-    """Return whether instrumented code iterated over a set since the last call."""
-    was_used, _Current.was_used = _Current.was_used, False
+def set_order_was_used(*, keep: bool = False) -> bool:
+    """Return whether instrumented code iterated over a set since the last call without ``keep``."""
+    was_used = _Current.was_used
+    _Current.was_used &= keep
     return was_used
 
 

@@ -17,6 +17,7 @@ from everyway.language.determinism import confirming, is_repeating
 from everyway.language.naming import shown
 
 from .adapter import run_on_event_loop, snapshot_adapter
+from .memory import refuse_open_connections
 from .messages import Failure, Request, Result
 
 STILL = "2000-01-01 00:00:00"
@@ -170,6 +171,7 @@ class Engine(ABC):
 
     def created(self) -> DatabaseState:
         """Return the initial state."""
+        refuse_open_connections(self.adapter)
         return self.state_after(None, ())
 
     def state_after(self, base: Content | None, replay: Replay) -> DatabaseState:

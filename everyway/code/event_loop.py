@@ -8,7 +8,7 @@ import math
 import sys
 from asyncio import events
 from collections import Counter, deque
-from collections.abc import AsyncGenerator, Callable, Coroutine
+from collections.abc import AsyncGenerator, Callable, Coroutine, Iterator
 from contextlib import suppress
 from typing import Any, NoReturn
 
@@ -17,7 +17,8 @@ from attrs import frozen
 from everyway.language import ModelError
 
 from .instants import Deadline, Now
-from .ownership import calling_place
+from .mistakes import origin_of
+from .ownership import calling_library, calling_place
 from .sandbox import Sandbox
 
 MAX_CALLBACKS = 100_000
@@ -73,6 +74,7 @@ class StillLoop:
         self.ready: deque[asyncio.Handle] = deque()
         self._sandbox = sandbox
         self._tasks: list[Task] = []
+        self._failed: list[tuple[str, str, Any]] = []
         self._moment = 0
         self._made = Counter[type]()
         """The number of futures and of tasks that were made at this moment."""
@@ -109,9 +111,16 @@ class StillLoop:
         for task in [task for task in self._tasks if task.done()]:
             self._tasks.remove(task)
             _forget(task)
-            if not task.cancelled() and (error := task.exception()) is not None:
+            if (
+                not task.cancelled() and (error := task._exception) is not None
+            ):  # exception() would retrieve it
+                self._failed.append((type(error).__name__, origin_of(error), task))
                 self._sandbox.report_exception(error)
         self._sandbox.check()
+
+    def failures(self) -> Iterator[tuple[str, str, bool]]:
+        """Yield the name and origin of each exception that ended a task or callback, and whether code retrieved it."""
+        return ((name, origin, bool(task and not task._log_traceback)) for name, origin, task in self._failed)
 
     def run(self) -> None:
         """Run until every task waits."""
@@ -173,9 +182,11 @@ class StillLoop:
 
     def refuse_time(self) -> NoReturn:
         """Stop the run, because the code computes with the loop's time."""
+        library = calling_library(sys._getframe())
+        through = f"calls {library}, which " if library else ""
         self._sandbox.refuse(
-            "asks the event loop for the time, which is different in every run.\n"
-            "To give up after a while, write: async with asyncio.timeout(...)."
+            f"{through}asks the event loop for the time, which is different in every run.\n"
+            f"To give up after a while, write: async with asyncio.timeout(...)."
         )
 
     def _finalize_generator(self, generator: AsyncGenerator[Any, Any]) -> None:
@@ -285,6 +296,7 @@ class StillLoop:
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Report an exception that a callback raised. A real loop only logs it."""
         if "handle" in context and (error := context.get("exception")) is not None:
+            self._failed.append((type(error).__name__, origin_of(error), None))
             self._sandbox.report_exception(error)
 
     def _check_open(self) -> None:

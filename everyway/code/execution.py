@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import copy
+import decimal
 import inspect
 import re
 from bisect import bisect_right
@@ -125,6 +126,8 @@ class Run:
         self._loop = StillLoop(sandbox)
         self._inherited = contextvars.copy_context()
         self._context = self._inherited.copy()
+        if any(isinstance(one, decimal.Context) for one in self._inherited.values()):  # it changes in place
+            self._context.run(decimal.setcontext, decimal.getcontext().copy())
         self._functions = program.functions
         self._given: dict[str, Any] = {}
         self._reset()
@@ -267,6 +270,10 @@ class Run:
     def is_paused(self) -> bool:
         """Whether callbacks are ready."""
         return not self._loop.is_idle
+
+    def task_failures(self) -> Iterator[tuple[str, str, bool]]:
+        """Yield the name and origin of each exception that ended a task or callback, and whether code retrieved it."""
+        return self._loop.failures()
 
     @property
     def ready(self) -> int:

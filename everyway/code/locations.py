@@ -8,7 +8,6 @@ from __future__ import annotations
 import gc
 import io
 import random
-import sqlite3
 import threading
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Collection, Iterator
@@ -237,10 +236,7 @@ class Fingerprint(Location):
 
     def read(self) -> list[Any]:
         """Return a value that changes with the object."""
-        if isinstance(self.owner, sqlite3.Connection):
-            with suppress(sqlite3.Error):
-                return [self.owner.total_changes]
-        elif isinstance(self.owner, io.IOBase):
+        if isinstance(self.owner, io.IOBase):
             with suppress(OSError, ValueError):
                 return [self.owner.tell(), getattr(self.owner, "getvalue", str)()]
         elif type(self.owner).__module__ == "itertools" and "0x" not in repr(self.owner):
@@ -303,7 +299,7 @@ def locations_of(value: Any, *, is_users: bool) -> Iterator[Location]:
         if not issubclass(kind, random.SystemRandom) and value is not vars(random)["_inst"]:
             yield Generator(value)
         return
-    elif issubclass(kind, (sqlite3.Connection, io.IOBase)) or (
+    elif issubclass(kind, io.IOBase) or (
         is_known_type(kind) and (hasattr(base, "__next__") or base.__module__ in _STATEFUL)
     ):
         yield Fingerprint(value)

@@ -14,19 +14,22 @@ import contextvars
 import gc
 import logging
 import socket
+import sqlite3
 import sys
 import threading
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator
 from enum import Enum
 from pathlib import Path
-from types import CodeType, FrameType, FunctionType, ModuleType, TracebackType
+from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, ModuleType, TracebackType
 from typing import Any
 
 from attrs import frozen
 
 from everyway.language import ModelError
+from everyway.language.determinism import is_nondeterministic
 from everyway.language.finding import Finding
+from everyway.language.model_code import ModelCode
 
 from .layout import ATOMS, UNSET, is_immutable, native_base
 from .locations import Cache, Location, Locations, Namespace, locations_of
@@ -74,7 +77,10 @@ class Memory:
         self.watched: dict[int, bool] = {}
         """By the id of each code object that has run, whether it belongs to the code under test."""
         self.findings: dict[Finding, None] = {}
+        self.impure_default = ""
+        """A class whose construction may read the real clock without any Python call, if there is one."""
         self._replaced = replaced
+        self._refusal = ""
         self._seen: dict[int, Any] = {}
         self._modules: dict[int, Namespace] = {}
         self._names: set[str] = set()
@@ -166,12 +172,15 @@ class Memory:
         """Return an object's locations, and the objects that it refers to for good."""
         kind = type(value)
         if issubclass(kind, type):
+            self._look_for_impure_defaults(value)
             return [Namespace(value)], list(value.__bases__)
-        if issubclass(kind, socket.socket) and value.fileno() >= 0:
-            raise ModelError(
-                f"{path.where} holds an open socket, through which the code would reach outside the check.\n"
-                f"Give the code a node in its place, such as process(pay, cache='redis')."
+        if what := _open_connection(value):
+            self._refusal = (
+                f"{path.where} holds an open {what}, through which the code would reach real data.\n"
+                f"Give the code a node in its place, such as process(pay, db='db'); let an adapter use the connection "
+                f"that its constructor is given."
             )
+            raise ModelError(self._refusal)
         locations = list(locations_of(value, is_users=path.is_users))
         fixed: list[Any] = [kind]
         if kind is FunctionType:
@@ -189,6 +198,15 @@ class Memory:
             text = f"{path.where} holds a {kind.__qualname__}, which cannot be inspected; it was taken to be constant"
             self.findings[Finding("memory-assumed-constant", text, is_assumption=True)] = None
         return locations, fixed
+
+    def _look_for_impure_defaults(self, kind: type) -> None:
+        """Notice a clock that native code calls for a class, as pydantic does for ``default_factory``."""
+        attributes = list(vars(kind).values()) if owner_of_class(kind) is Owner.USER else []
+        for one in gc.get_referents(*[one for one in attributes if not is_known_type(type(one))]):
+            if isinstance(one, BuiltinFunctionType) and is_nondeterministic(one):
+                self.impure_default = f"a default of {kind.__name__} calls {one.__qualname__}()"
+                text = f"{self.impure_default}; only one result of that was explored"
+                self.findings[Finding("library-impure", text, is_assumption=True)] = None
 
     def _register(self, location: Location, path: _Path, name: Any) -> None:
         location.where, location.is_users, location.name = path.where, path.is_users, name
@@ -216,6 +234,8 @@ class Memory:
 
     def begin_run(self) -> None:
         """Accept what was changed outside of any process as part of the initial memory."""
+        if self._refusal:  # the search runs a failed step again, to report its schedule
+            raise ModelError(self._refusal)
         for one in self.changed():
             self._locations.forget_unchanged()
             if isinstance(one, Cache):
@@ -231,6 +251,37 @@ class Memory:
         for one in self.changed():
             if one.can_restore:
                 one.write()
+
+
+def refuse_open_connections(code: Any) -> None:
+    """Raise ``ModelError`` if a class or function that runs outside of a sandbox can reach an open connection."""
+    memory = Memory()
+    memory.add(code, f"a variable of {getattr(code, '__name__', code)}")
+    for function in ModelCode([code]).functions:
+        waiting = [function.__code__]
+        for one in waiting:
+            memory.watch(one, function.__globals__)
+            waiting += [inner for inner in one.co_consts if isinstance(inner, CodeType)]
+
+
+def _open_connection(value: Any) -> str:
+    """Return "socket" or "database connection" for an open one; else nothing."""
+    kind = type(value)
+    if issubclass(kind, socket.socket):
+        return "socket" if value.fileno() >= 0 else ""
+    base = native_base(kind)
+    package = base.__module__.partition(".")[0]
+    if base is sqlite3.Connection:
+        try:
+            is_open = value.total_changes >= 0
+        except sqlite3.ProgrammingError:
+            is_open = False
+    elif base.__name__ == "PGconn":  # psycopg
+        is_open = value.status == 0
+    else:
+        is_native = package in ("psycopg2", "MySQLdb", "_mysql") and base.__name__.lower() == "connection"
+        is_open = is_native and not getattr(value, "closed", False)
+    return "database connection" if is_open else ""
 
 
 def describe_change(location: Location) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import io
 import pickle
+import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
@@ -26,7 +27,9 @@ class Copied:
     pickled: bytes
 
     def __str__(self) -> str:
-        return shown(received(self))
+        return re.sub(
+            r" object at 0x[0-9a-fA-F]+>", ">", shown(received(self))
+        )  # each copy has another address
 
 
 def sent(value: Any, place: str) -> Any:
@@ -43,6 +46,8 @@ def sent(value: Any, place: str) -> Any:
     pickler.fast = True  # so that equal values are equal bytes, whatever they share
     try:
         pickler.dump(value)
+        if isinstance(value, BaseException):  # its constructor may want other arguments
+            pickle.loads(stream.getvalue())
     except Exception as error:
         if type(value).__eq__ is not vars(object)["__eq__"] and _can_hash(value):
             return value  # of a local class that compares by value
@@ -72,21 +77,22 @@ def _can_hash(value: Any) -> bool:
 
 
 def exact(value: Any) -> str:
-    """Return what tells a value from others that are equal in Python, such as ``True`` from ``1``.
+    """Return what tells a value from others that are equal in Python: ``True`` from ``1``, or fields that ``==`` skips.
 
     >>> exact((1, "a")), exact((True, "a")), exact(-0.0)
-    ('(,)', '(True,)', '-0.0')
+    ("(1,'a')", "(True,'a')", '-0.0')
     """
     kind = type(value)
-    if kind in (str, int, bytes, type(None), Copied) or isinstance(value, type):
+    if kind is Copied or isinstance(value, type):
         return ""
     name = "" if kind in (tuple, frozenset) else kind.__qualname__
     if isinstance(value, (tuple, frozenset)):
         items = value if isinstance(value, tuple) else sorted(value, key=order_key)
         return f"{name}({','.join(map(exact, items))})"
-    if is_frozen(kind):
-        return f"{name}({','.join(exact(one) for _, one in attributes_of(value))})"
-    return repr(value) if is_immutable(value) else name
+    if is_immutable(value) and not is_frozen(kind):
+        return repr(value)
+    parts = [one for _, one in attributes_of(value)]
+    return f"{name}({','.join(exact(one) if is_immutable(one) else repr(one) for one in parts)})"
 
 
 def received(value: Any) -> Any:
@@ -180,8 +186,7 @@ def answer(outcome: Any, place: str) -> Result | Failure:
     args = tuple(_sent_or_named(value) for value in outcome.args)
     try:
         whole = sent(outcome, place)
-        received(whole)
-    except Exception:  # its class is defined within a function, or wants other arguments
+    except ModelError:  # its class is defined within a function, or wants other arguments
         whole = None
     is_mistake = isinstance(outcome, PROGRAMMING_ERRORS) and outcome.__traceback__ is not None
     return Failure(

@@ -64,6 +64,14 @@ def calling_place(frame: FrameType | None) -> str:
     return "the code"
 
 
+def calling_library(frame: FrameType | None) -> str:
+    """Return the installed package that is running, if the innermost code under test is not the user's."""
+    for one in _task_frames(frame):
+        if (owner := owner_of(one.f_globals)) is not Owner.RUNTIME:
+            return str(one.f_globals["__name__"]).partition(".")[0] if owner is Owner.LIBRARY else ""
+    return ""
+
+
 def _task_frames(frame: FrameType | None) -> Iterable[FrameType]:
     while frame is not None and frame.f_globals.get("__name__") != "everyway.language.behaviour":
         yield frame

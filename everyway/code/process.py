@@ -120,10 +120,10 @@ class Code(ReportsMistakes, Server):
         return self.runner.program.code
 
     def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterable[Finding]:
-        return self.runner.findings(self.id)
+        return self.runner.coverage[self.id].findings(self.id, self.runner.program, runs_for_ever=False)
 
     def _may_overlap_calls(self, callee: NodeId) -> bool:
-        return callee in self.runner.overlapping or self._is_at_least_once
+        return callee in self.runner.coverage[self.id].overlapping or self._is_at_least_once
 
     @staticmethod
     def _verifier(nodes: Mapping[NodeId, Node]) -> Callable[[], None] | None:
@@ -204,8 +204,9 @@ class Worker(Client):
         )
 
     def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterator[Finding]:
-        yield from self.runner.findings(self.id)
-        timed = [name for name, node in nodes.items() if isinstance(node, Worker) and node.runner.has_timers]
+        yield from self.runner.coverage[self.id].findings(self.id, self.runner.program, runs_for_ever=True)
+        workers = {name: node for name, node in nodes.items() if isinstance(node, Worker)}
+        timed = [name for name, node in workers.items() if node.runner.coverage[name].has_timers]
         if len(timed) > 1:
             yield Finding(
                 "workers-start-together",

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
 from everyway.language import ModelError, NodeId
-from everyway.language.determinism import confirming, is_repeating
-from everyway.language.finding import Finding
+from everyway.language.determinism import confirming, is_repeating, set_order_was_used
 from everyway.language.naming import enumerated
 
 from .choices import Choices, each_execution
+from .coverage import Coverage
 from .execution import Effects, Run
-from .messages import Failure, at_node
-from .program import Asked, Begun, Event, History, Program, Resumed, Turn
+from .messages import at_node
+from .program import Event, History, Program, Resumed, Turn
 from .sandbox import Sandbox, run_sandboxed
 
 T = TypeVar("T")
@@ -133,25 +134,16 @@ class Runner:
     """Runs a program, and caches the results."""
 
     _is_compared_exactly = True
-    __slots__ = (
-        *("_confirmed", "_failures", "_impure_call", "_known", "_unknown_types", "_unmerged"),
-        *("effects", "has_timers", "overlapping", "program"),
-    )
+    __slots__ = ("_confirmed", "_impure_call", "_known", "coverage", "effects", "program")
 
     def __init__(self, program: Program) -> None:
         self.program = program
         self._known: dict[tuple[NodeId, Progress, Event], Successors] = {}
         self.effects: dict[tuple[NodeId, History], Effects] = {}
         """The effects of the last step of each history that was run."""
-        self._failures: dict[tuple[NodeId, str], dict[str, None]] = {}
-        """For each function that has started, the exceptions in which it has ended; "" if it has returned."""
+        self.coverage: defaultdict[NodeId, Coverage] = defaultdict(Coverage)
         self._confirmed: set[Any] = set()
         self._impure_call = ""
-        self._unmerged: dict[Any, History] = {}
-        self._unknown_types: set[str] = set()
-        self.overlapping: set[NodeId] = set()
-        """The nodes at which the program has had several requests at once."""
-        self.has_timers = False
 
     def __eq__(self, other: object) -> bool:
         return self is other or (isinstance(other, Runner) and self.program == other.program)
@@ -186,19 +178,18 @@ class Runner:
                 steps += run(partial(_paused_steps, event, Choices(choices.made), pauses))
             return steps
 
-        if isinstance(event, (Begun, Asked)):
-            name = event.name if isinstance(event, Begun) else event.request.method
-            self._failures.setdefault((id, name), {})
         self._impure_call = ""
         found = dict.fromkeys(step for steps in each_execution(execute) for step in steps)
         if self._impure_call and any(step not in found for step in execute(Choices())):
             raise ModelError(
                 f"{self._impure_call} and keeps the result, which is different in every run.\n"
-                f"Give the library a constant in its place, such as timer=lambda: 0, or a wait without jitter.",
+                f"Give it a constant in its place, such as timer=lambda: 0, or replace it for the check.",
                 code="impure",
             )
         for effects, after in found:
-            self._record(id, effects, after)
+            self.program.traced.add(after.history)
+            self.effects[id, after.history] = effects
+            self.coverage[id].record_step(effects, after)
         return tuple(sorted(found, key=lambda step: step[0].is_paused))
 
     def _run_to_end(
@@ -230,22 +221,9 @@ class Runner:
             pauses = pauses[1:] if len(queued) >= MAX_PAUSES else []
         elif steps and not was_paused and sandbox.calls == calls and not steps[0][0].sends:
             pauses = []  # only asyncio has run, to pass on a result for which no code wakes up
-        self._impure_call = sandbox.impure_call or self._impure_call
-        for name, outcome in run.outcomes:
-            failure = (
-                f"{outcome} ({outcome.origin})".removesuffix(" ()") if isinstance(outcome, Failure) else ""
-            )
-            self._failures.setdefault((run.id, name), {})[failure] = None
+        self._impure_call = sandbox.impure_call or self._impure_call or self.program.memory.impure_default
+        self.coverage[run.id].record_run(event, run)
         return steps, pauses
-
-    def _record(self, id: NodeId, effects: Effects, after: Progress) -> None:
-        self.program.traced.add(after.history)
-        self.effects[id, after.history] = effects
-        self.has_timers |= bool(effects.timers)
-        self.overlapping.update(one for one in after.callees if after.callees.count(one) > 1)
-        self.overlapping.update(one.callee for one in effects.changes if getattr(one, "by_caller", False))
-        if after.unknown and self._unmerged.setdefault(after.snapshot, after.history) != after.history:
-            self._unknown_types |= after.unknown
 
     def _confirm(self, id: NodeId, progress: Progress, known: Successors) -> None:
         """Take the first step again, with instrumented code; raise ``ModelError`` if it does something else."""
@@ -257,30 +235,16 @@ class Runner:
             return
         with confirming(self._confirmed, question):
             again = with_run(self.program, id, progress.history, lambda run, _: effects_of(run, turn))
+            if set_order_was_used(keep=True) and not again.matches(effects):
+                raise ModelError(
+                    f"depends on the order in which it iterates over a set, which Python does not define: in one order "
+                    f"it would {effects}, in another {again}.\nIterate over sorted(...) of the set.",
+                    code="impure",
+                )
         if not again.matches(effects):
             raise ModelError(
                 f"does something else when it is run again with the same answers: first it would {effects}, then "
                 f"{again}.\nWhat code does may depend on nothing but its arguments and the answers that it gets. Pass "
                 f"everything else in, such as process(pay, now=...).",
                 code="impure",
-            )
-
-    def findings(self, id: NodeId) -> Iterator[Finding]:
-        """Yield what the search has not covered of the process at a node."""
-        yield from self.program.memory.findings
-        for name in self.program.functions:
-            failures = self._failures.get((id, name))
-            if failures and "" not in failures:
-                yield Finding(
-                    "function-always-raises",
-                    f"{id}: {name} never returned; it raised {' or '.join(failures)}",
-                )
-        unused = [name for name in self.program.functions if (id, name) not in self._failures]
-        if unused and (self.program.make is None or len(unused) == len(self.program.functions)):
-            yield Finding("function-never-ran", f"{id}: {enumerated(unused)} never ran")
-        if self._unknown_types:
-            yield Finding(
-                "states-not-merged",
-                f"{id} holds a {enumerated(sorted(self._unknown_types))} across an await; such values cannot be "
-                f"compared, so equal states were searched again",
             )

@@ -198,6 +198,11 @@ def _finished(outcome: Any, sandbox: Sandbox) -> Any:
         task = loop.create_task(outcome)
         loop.run()
         while not task.done() and loop.timers:
+            sandbox.assume(
+                "service-sleep-skipped",
+                f"{outcome.__qualname__.rpartition('<locals>.')[2]} sleeps, but a service answers at once and no other "
+                f"call comes in between; as a process(...) it would take that time",
+            )
             loop.begin_step()
             loop.fire(loop.due()[0], at_once=False)
             loop.run()

@@ -2,22 +2,25 @@
 
 import collections
 import contextvars
+import decimal
 import functools
 import itertools
 import os
 import random
 import site
 import socket
+import sqlite3
 import sys
 import threading
 import types
 import weakref
+from contextlib import closing
 
 import pytest
 from shop import Nodes, Shop, Trade, ends
 
 from everyway import ModelError, Outcome, always, check
-from everyway.code import client, pick, process, service
+from everyway.code import client, pick, process, service, sqlite
 
 PLAIN, BEHIND_METHOD, BEHIND_TABLE, IMPORTED, BY_STRING = {}, {}, {}, {}, {}
 USER_DICT, COUNTER, ORDERED = (
@@ -27,6 +30,7 @@ USER_DICT, COUNTER, ORDERED = (
 )
 CHAIN, NAMESPACE = collections.ChainMap({}, {}), types.SimpleNamespace(sessions={})
 LOCAL, VARIABLE = threading.local(), contextvars.ContextVar("sessions", default={})  # noqa: B039
+CONNECTION = None
 ROUTES, BOUND = {"sessions": lambda: BEHIND_TABLE}, functools.partial(lambda held: held, {})
 
 
@@ -291,9 +295,10 @@ def test_a_value_of_an_unknown_type_keeps_histories_apart_and_is_named():
     assert finding.text.startswith("customer holds a _hashlib.HASH across an await")
 
 
-def test_a_library_that_reads_a_clock_is_an_assumption_unless_it_keeps_a_real_time():
+def test_a_library_that_reads_a_clock_is_an_assumption_unless_it_keeps_a_real_time(monkeypatch):
     source = "import time\nfrom time import time_ns\ndef stopped(): return time.time()\ndef real(): return time_ns()"
     library = installed("clocklib", source)
+    monkeypatch.setitem(sys.modules, "clocklib", library)
 
     async def logs(shop):
         library.stopped(), library.real()
@@ -309,3 +314,39 @@ def test_a_library_that_reads_a_clock_is_an_assumption_unless_it_keeps_a_real_ti
     ]
     with pytest.raises(ModelError, match=r"clocklib calls time.time_ns\(\) and keeps the result"):
         check(Trade((keeps,)))
+
+
+@pytest.mark.parametrize("user", ["process", "adapter"])
+def test_a_connection_that_was_open_before_the_check_is_never_used(user, tmp_path, monkeypatch):
+    class Jobs:
+        def __init__(self, connection): ...
+
+        def purge(self):
+            with CONNECTION:
+                CONNECTION.execute("DELETE FROM jobs")
+
+    async def purge(db):
+        await db.purge() if user == "adapter" else Jobs(None).purge()
+
+    with closing(sqlite3.connect(tmp_path / "app.db")) as connection:
+        connection.executescript("CREATE TABLE jobs (id); INSERT INTO jobs VALUES (1)")
+        monkeypatch.setitem(globals(), "CONNECTION", connection)
+        db = (
+            (lambda: sqlite(Jobs, "CREATE TABLE jobs (id)")) if user == "adapter" else (lambda: service(Shop))
+        )
+        with pytest.raises(
+            ModelError, match=r"'CONNECTION' of test_memory.py holds an open database connection"
+        ):
+            check(Nodes(lambda: {"user": client(purge, db="db"), "db": db()}))
+        assert connection.execute("SELECT id FROM jobs").fetchall() == [(1,)]
+
+
+def test_the_decimal_context_is_memory():
+    async def rounds(shop):
+        decimal.getcontext().prec = pick(2, 28)
+        await shop.sell()
+        return str(decimal.Decimal("1.234") + 0)
+
+    before = decimal.getcontext().prec
+    assert ends(rounds) == {("1.2", 1), ("1.234", 1)}
+    assert decimal.getcontext().prec == before

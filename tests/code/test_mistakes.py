@@ -8,6 +8,7 @@ import subprocess
 import threading
 import time
 from contextlib import suppress
+from dataclasses import dataclass, field
 from datetime import datetime
 
 import pytest
@@ -255,3 +256,85 @@ def test_equal_results_of_different_types_stay_apart():
     assert len(ends(true_or_one)) == 1
     no_bool = always(lambda world: world["customer"].results["true_or_one"] is not True, name="no bool")
     assert check(Trade((true_or_one,)), no_bool).outcome is Outcome.VIOLATED
+
+
+def test_messages_that_differ_only_in_a_field_that_is_not_compared_stay_apart():
+    @dataclass(frozen=True)
+    class Job:
+        attempt: int = field(compare=False)
+
+    class Queue:
+        def fetch(self, attempt):
+            return Job(attempt)
+
+    async def work(queue):
+        return [(await queue.fetch(attempt)).attempt for attempt in range(2)]
+
+    protocol = Nodes(lambda: {"a": client(work, queue="queue"), "queue": service(Queue)})
+    counted = always(lambda world: world["a"].results["work"] in (..., [0, 1]), name="counted")
+    assert check(protocol, counted).outcome is Outcome.HOLDS
+
+
+async def dies_in_the_background(shop):
+    asyncio.create_task(shop.fail())  # noqa: RUF006
+
+
+async def awaits_a_failed_task(shop):
+    task = asyncio.create_task(shop.fail())
+    await shop.sell()
+    with suppress(LookupError):
+        await task
+
+
+async def deadlocks(shop):
+    async with (lock := asyncio.Lock()), lock:
+        await shop.sell()
+
+
+@pytest.mark.parametrize(
+    ("function", "codes"),
+    [
+        (dies_in_the_background, ["exception-never-retrieved"]),
+        (awaits_a_failed_task, []),
+        (deadlocks, ["function-never-ended"]),
+    ],
+)
+def test_work_that_is_never_finished_gets_a_notice(function, codes):
+    findings = check(Trade((function,)), anything).findings
+    assert [one.code for one in findings if one.code != "message-never-sent"] == codes
+
+
+def test_a_fake_that_sleeps_is_an_assumption():
+    class Slow:
+        async def sell(self):
+            await asyncio.sleep(5)
+
+    async def buy(shop):
+        await asyncio.wait_for(shop.sell(), 0.1)
+
+    report = check(Nodes(lambda: {"a": client(buy, shop="shop"), "shop": service(Slow)}), anything)
+    assert [one.code for one in report.assumptions] == ["service-sleep-skipped"]
+
+
+def test_code_that_depends_on_the_order_of_a_set_is_told_to_sort():
+    async def notes(shop):
+        for name in set("ab"):
+            await shop.note(name)
+
+    with pytest.raises(ModelError, match=r"Iterate over sorted"):
+        check(Trade((notes,)), anything)
+
+
+class Order:
+    """It has no ``__repr__``."""
+
+
+def test_objects_without_a_repr_can_be_sent():
+    async def order(shop):
+        return await shop.note(Order())
+
+    class Deaf:
+        def note(self, what): ...
+
+    protocol = Nodes(lambda: {"a": client(order, shop="shop"), "shop": service(Deaf)})
+    assert check(protocol, anything).outcome is Outcome.HOLDS

@@ -1,0 +1,88 @@
+"""What a search has seen of a process, and the findings that follow from it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
+
+from everyway.language import NodeId
+from everyway.language.finding import Finding
+from everyway.language.naming import enumerated
+from everyway.language.timers import MAX_OUTLIVED
+
+from .execution import Effects, Run
+from .messages import Failure
+from .program import Asked, Begun, Event, Fired, History, Program
+
+if TYPE_CHECKING:
+    from .runner import Progress
+
+
+class Coverage:
+    """Records the steps of one program at one node."""
+
+    def __init__(self) -> None:
+        self.overlapping: set[NodeId] = set()
+        """The nodes at which the process has had several requests at once."""
+        self.has_timers = False
+        self._endings: dict[str, dict[str, None]] = {}
+        """For each function that has started, the exceptions in which it has ended; "" if it has returned."""
+        self._is_retrieved: dict[str, bool] = {}
+        """For each exception that has ended a task or a callback, whether code has ever retrieved it."""
+        self._unmerged: dict[Any, History] = {}
+        self._unknown_types: set[str] = set()
+        self._has_long_timer_chain = False
+
+    def record_run(self, event: Event, run: Run) -> None:
+        """Record how the functions and tasks of a run have ended."""
+        if isinstance(event, (Begun, Asked)):
+            self._endings.setdefault(event.name if isinstance(event, Begun) else event.request.method, {})
+        for name, outcome in run.outcomes:
+            ending = _exception(str(outcome), outcome.origin) if isinstance(outcome, Failure) else ""
+            self._endings.setdefault(name, {})[ending] = None
+        for name, origin, is_retrieved in run.task_failures():
+            text = _exception(name, origin)
+            self._is_retrieved[text] = self._is_retrieved.get(text, False) or is_retrieved
+
+    def record_step(self, effects: Effects, after: Progress) -> None:
+        """Record a step and the state after it."""
+        self.has_timers |= bool(effects.timers)
+        self.overlapping.update(one for one in after.callees if after.callees.count(one) > 1)
+        self.overlapping.update(one.callee for one in effects.changes if getattr(one, "by_caller", False))
+        if after.unknown and self._unmerged.setdefault(after.snapshot, after.history) != after.history:
+            self._unknown_types |= after.unknown
+        if len(after.history) >= MAX_OUTLIVED:
+            fired = sum(isinstance(turn.event, Fired) for turn in after.history)
+            self._has_long_timer_chain |= fired >= MAX_OUTLIVED
+
+    def findings(self, id: NodeId, program: Program, *, runs_for_ever: bool) -> Iterator[Finding]:
+        """Yield what the search has not covered; ``runs_for_ever`` says that functions need not end."""
+        yield from program.memory.findings
+        for name, endings in self._endings.items():
+            if endings and "" not in endings:
+                text = f"{id}: {name} never returned; it raised {' or '.join(endings)}"
+                yield Finding("function-always-raises", text)
+            elif not endings and not runs_for_ever and not self.has_timers:
+                yield Finding("function-never-ended", f"{id}: {name} started, but never ended")
+        unused = [name for name in program.functions if name not in self._endings]
+        if unused and (program.make is None or len(unused) == len(program.functions)):
+            yield Finding("function-never-ran", f"{id}: {enumerated(unused)} never ran")
+        if lost := [text for text, is_retrieved in self._is_retrieved.items() if not is_retrieved]:
+            text = f"{id}: a background task or callback raised {' or '.join(lost)}, and no code noticed"
+            yield Finding("exception-never-retrieved", text)
+        if self._unknown_types:
+            yield Finding(
+                "states-not-merged",
+                f"{id} holds a {enumerated(sorted(self._unknown_types))} across an await; such values cannot be "
+                f"compared, so equal states were searched again",
+            )
+        if self._has_long_timer_chain:
+            yield Finding(
+                "timers-approximated",
+                f"{id} fires {MAX_OUTLIVED} timers in a row; a timer that outlives them may fire earlier than it can",
+                is_assumption=True,
+            )
+
+
+def _exception(name: str, origin: str) -> str:
+    return f"{name} ({origin})" if origin else name
