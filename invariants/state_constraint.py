@@ -53,11 +53,13 @@ def unless_at_a_bound(formula: Formula, system: Any) -> Formula:
 def _constraint_of(system: Any) -> Predicate | None:
     if isinstance(system, System) and system.protocol.declares_state_constraint():
         model: Any = system.protocol
+        constraint = model._effective_constraint()
     elif isinstance(system, Shared) and callable(getattr(system, "state_constraint", None)):
         model = system
+        constraint = model.state_constraint
     else:
         return None
-    place, constraint = f"{type(model).__name__}.state_constraint", model.state_constraint
+    place = f"{type(model).__name__}.state_constraint"
 
     def checked(world: Any) -> bool:
         answer = constraint(world)

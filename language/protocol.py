@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import inspect
 import warnings
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ClassVar, Literal, get_args
 
 from attrs import frozen
 
 from .assumption import Assumption
+from .deprecation import warn
 from .faults import Timeouts
+from .has_room import SEEN, bind, is_assigned_later, takes_world
 from .message import Envelope, NodeId
 from .model import Model
 from .network import Network
@@ -95,7 +96,7 @@ class Protocol(Model):
     @classmethod
     def declares_state_constraint(cls) -> bool:
         """Return whether the protocol defines ``state_constraint``."""
-        return cls.state_constraint is not Protocol.state_constraint
+        return cls.state_constraint is not Protocol.state_constraint or is_assigned_later(cls, Protocol)
 
     # Deprecated names.
 
@@ -104,20 +105,30 @@ class Protocol(Model):
         super().__init_subclass__(**options)
         own = next(vars(kind) for kind in cls.__mro__ if {"has_room", "state_constraint"} & vars(kind).keys())
         method = own.get("has_room")
-        if "state_constraint" not in own and inspect.isfunction(method) and method.__code__.co_argcount == 2:
-            warnings.warn(
-                f"{cls.__name__}.has_room is deprecated: call it state_constraint.", DeprecationWarning, 2
-            )
-            override = Protocol.state_constraint if method is Protocol.has_room else method
+        if method is vars(Protocol)["has_room"] and "state_constraint" in own:
+            return
+        if not takes_world(method, cls):
+            return
+        setattr(cls, SEEN, method)
+        if "state_constraint" not in own:
+            warn(f"{cls.__name__}.has_room is deprecated: call it state_constraint.")
+            override: Any = Protocol.state_constraint if method is Protocol.has_room else method
             cls.state_constraint = override  # type: ignore[method-assign]
+
+    def _effective_constraint(self) -> Callable[[World], bool]:
+        """Return ``state_constraint``, or a ``has_room`` that was assigned to the class later and overrides it."""
+        if not is_assigned_later(type(self), Protocol):
+            return self.state_constraint
+        warn(f"{type(self).__name__}.has_room is deprecated: call it state_constraint.")
+        return self.has_room
 
     def has_room(self, world: World) -> bool:
         """Deprecated: use ``state_constraint``."""
         warnings.warn("Protocol.has_room is deprecated: use state_constraint.", DeprecationWarning, 2)
         # An override may call this through super(), and its own state_constraint is that override.
-        own = (vars(kind) for kind in type(self).__mro__ if "has_room" not in vars(kind))
+        own = (vars(kind) for kind in type(self).__mro__ if SEEN not in vars(kind))
         method = next((one["state_constraint"] for one in own if "state_constraint" in one), None)
-        return method is None or method(self, world)
+        return method is None or bind(method, self, type(self))(world)
 
     @classmethod
     def declares_room(cls) -> bool:

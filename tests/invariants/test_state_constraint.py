@@ -1,5 +1,7 @@
 """A bound of the model that is used up does not pass for the protocol being stuck."""
 
+from functools import partialmethod
+
 import pytest
 from attrs import frozen
 
@@ -140,3 +142,56 @@ def test_has_room_overrides_and_calls_an_inherited_state_constraint():
 
     assert check(Extended(), can_win).statistics.premises["can win"] == 6
     assert check(Removed(), can_win).outcome is Outcome.VIOLATED
+
+
+def has_tosses_left(world):
+    return world["G"].tossed < world["G"].tosses
+
+
+ROOM_METHODS = {
+    "function": lambda self, world: has_tosses_left(world),
+    "static": staticmethod(has_tosses_left),
+    "class": classmethod(lambda cls, world: has_tosses_left(world)),
+    "wrapper": lambda *args: has_tosses_left(args[-1]),
+    "default": lambda self, world, slack=0: has_tosses_left(world),
+    "partial": partialmethod(lambda self, slack, world: has_tosses_left(world), 0),
+}
+
+
+def with_has_room(method, place):
+    if place == "body":
+        return type("Former", (Unbounded,), {"has_room": method})
+    if place == "mixin":
+        return type("Former", (type("Mixin", (), {"has_room": method}), Unbounded), {})
+    body = {"state_constraint": lambda self, world: True} if place == "over a constraint" else {}
+    base = type("Base", (Unbounded,), body)
+    kind = type("Derived", (base,), {}) if place == "later in a base" else base
+    base.has_room = method
+    return kind
+
+
+@pytest.mark.parametrize("place", ["body", "mixin", "later", "later in a base", "over a constraint"])
+@pytest.mark.parametrize("form", ROOM_METHODS)
+def test_has_room_counts_however_it_is_defined(form, place):
+    with pytest.warns(DeprecationWarning, match="has_room is deprecated: call it state_constraint"):
+        report = check(with_has_room(ROOM_METHODS[form], place)(), can_win)
+    assert report.outcome is Outcome.HOLDS
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_a_patched_has_room_counts_until_it_is_undone(monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(
+            Bounded, "has_room", lambda self, world: Protocol.has_room(self, world) or world["G"].has_won
+        )
+        assert check(Bounded(), can_win).statistics.premises["can win"] == 6
+        patch.setattr(Unbounded, "has_room", ROOM_METHODS["static"])
+        assert check(Unbounded(), can_win).outcome is Outcome.HOLDS
+    assert check(Unbounded(), can_win).outcome is Outcome.VIOLATED
+
+
+@pytest.mark.parametrize(
+    "other", [True, property(lambda self: False), lambda self: False, lambda self, a, b: False]
+)
+def test_an_unrelated_has_room_is_no_constraint(other):
+    assert not type("Unrelated", (Unbounded,), {"has_room": other}).declares_state_constraint()
