@@ -8,6 +8,7 @@ from fractions import Fraction
 
 from attrs import frozen
 
+from .deprecation import warn
 from .message import Call, Envelope, NodeId
 from .naming import enumerated
 from .variables import Entry
@@ -37,6 +38,13 @@ class Kind(Enum):
     HEAL = "heal"
     OTHER = "step"
     """A step of a plain transition system, which has no nodes."""
+
+    @classmethod
+    def _missing_(cls, value: object) -> Kind | None:
+        if value != "time-out":
+            return None
+        warn("Kind('time-out') is deprecated: use Kind.TIMEOUT, whose value is 'timeout'.")
+        return cls.TIMEOUT
 
 
 _FAULTS = frozenset({Kind.CRASH, Kind.LOSS, Kind.DUPLICATION, Kind.PARTITION})

@@ -14,12 +14,13 @@ from typing import TYPE_CHECKING, Any, TypeVar
 F = TypeVar("F", bound=Callable[..., Any])
 Call = tuple[tuple[Any, ...], dict[str, Any]]
 """The positional and the keyword arguments of a call."""
+_INTERNAL_PACKAGES = ("everyway", "importlib", "contextlib", "attr", "enum")
 
 
 def warn(message: str) -> None:
     """Issue a ``DeprecationWarning`` at the innermost caller outside everyway."""
     level, frame = 2, sys._getframe(1)
-    while frame.f_back is not None and _package_of(frame) in ("everyway", "importlib", "contextlib", "attr"):
+    while frame.f_back is not None and _package_of(frame) in _INTERNAL_PACKAGES:
         level += _package_of(frame) != "importlib"  # the warnings module does not count those frames
         frame = frame.f_back
     warnings.warn(message, DeprecationWarning, level)

@@ -13,6 +13,7 @@ from typer.testing import CliRunner
 from everyway import Limits, Node, Protocol, Report, UsageError, always, check, explorer, parameter, simulate
 from everyway.cli.program import app
 from everyway.counterexamples import terminal, trace
+from everyway.language.action import Kind
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.proofs import language as theories
@@ -172,3 +173,11 @@ def test_a_parameter_of_a_model_keeps_its_option(words, threads, strict):
 def test_a_parameter_called_threads_is_allowed_in_the_automatic_search():
     done = everyway("check", f"{__file__}:Pool", "--threads", "3", "--within", "1s", "--on", "1")
     assert json.loads(done.stdout)["model"]["parameters"]["threads"] == 3
+
+
+def test_the_old_word_for_a_timeout_resolves():
+    with pytest.warns(DeprecationWarning, match="use Kind.TIMEOUT") as caught:
+        assert Kind("time-out") is Kind.TIMEOUT
+    assert caught[0].filename == __file__
+    with pytest.raises(ValueError, match="not a valid Kind"):
+        Kind("time out")
