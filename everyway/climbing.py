@@ -17,7 +17,7 @@ from everyway.explorer.deadline import try_until
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.language import Fairness, Faults, Model, Network, Timeouts, UsageError
 from everyway.language.errors import exits_refused
-from everyway.language.quantity import Duration, Size, parse_duration, parse_size
+from everyway.language.quantity import Duration, Size, parse_count, parse_duration, parse_size
 
 from .cli.interruption import interruptible
 
@@ -217,6 +217,8 @@ def _begun(
     others = {name: value for name, value in options.items() if name != "faults" and value is not None}
     question = Question(None if asked is None else tuple(asked), tuple(others.items()))
     deadline = time.monotonic() + seconds(within)
+    if isinstance(workers, float) or (isinstance(workers, str) and workers.strip()[:1].isdigit()):
+        workers = parse_count(workers, "workers")
     workers, memory = plan_workers(workers, parse_size(max_memory, "max_memory"))
     try:
         with _watched(on_progress) as watch, executor_at(workers, (model, question)) as executor:

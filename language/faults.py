@@ -10,7 +10,7 @@ import attrs
 from attrs import field, frozen
 
 from .errors import UsageError
-from .quantity import parse_count
+from .quantity import Count, parse_count
 
 
 class Timeouts(Enum):
@@ -60,18 +60,22 @@ class Budget:
         return f"{self.count} ({', '.join(self.only)} only)" if self.only and self.count else str(self.count)
 
 
-def at_most(count: int, *only: str | type) -> Budget:
+def at_most(count: Count, *only: str | type) -> Budget:
     """Return a budget of ``count`` faults, restricted to the named nodes, roles or message classes.
 
     >>> str(at_most(1, "C"))
     '1 (C only)'
     """
-    return Budget(count, tuple(one.__name__ if isinstance(one, type) else one for one in only))
+    return Budget(
+        parse_count(count, "the first argument of at_most"),
+        tuple(one.__name__ if isinstance(one, type) else one for one in only),
+    )
 
 
 def _budget(value: Any) -> Any:
     if isinstance(value, str):
         return Budget.parsed(value)
+    value = parse_count(value, "a budget")
     return Budget(value) if isinstance(value, int) and not isinstance(value, bool) else value
 
 

@@ -1,7 +1,7 @@
 """Parsers for durations, counts and sizes, shared by the command line and the Python API.
 
-Each parser takes the name of the option or argument for its error messages. It converts text, and returns numbers and
-None unchanged, so that a function can apply it to an argument of either kind.
+Each parser takes the name of the option or argument for its error messages. It converts text, and keeps the value of
+numbers and None, so that a function can apply it to an argument of either kind.
 """
 
 from __future__ import annotations
@@ -10,14 +10,14 @@ import math
 import re
 from datetime import timedelta
 from fractions import Fraction
-from typing import overload
+from typing import cast, overload
 
 from .errors import UsageError
 
 Duration = float | str | timedelta
 """Seconds, a ``timedelta``, or text such as ``"30s"``."""
-Count = int | str
-"""A number, or text such as ``"10k"``."""
+Count = int | float | str
+"""A whole number such as ``500`` or ``1e6``, or text such as ``"10k"``."""
 Size = int | str
 """Bytes, or text such as ``"4G"``."""
 
@@ -115,8 +115,10 @@ def parse_count(value: Count | None, name: str) -> int | None:
 
     Raises ``UsageError`` for text that is not a whole number, or is ambiguous.
     """
+    if isinstance(value, float) and value.is_integer():
+        return int(value)
     if not isinstance(value, str):
-        return value
+        return cast("int | None", value)  # the caller refuses other floats, or takes infinity for no limit
     sign, text = _split_sign(value)
     if re.fullmatch(r"[1-9]\d{0,2}\.\d{3}", text):
         raise UsageError(

@@ -537,7 +537,7 @@ def test_a_bare_predicate_is_no_property():
         (lambda: Faults(losses=1.5), "losses must be a whole number"),
         (lambda: Faults(losses=True), "losses must be a whole number"),
         (lambda: Faults(losses=None), "losses must be a whole number"),
-        (lambda: Faults(losses=at_most("P1")), "losses must be a whole number"),
+        (lambda: Faults(losses=at_most("P1")), "the first argument of at_most needs a whole number"),
     ],
 )
 def test_senseless_budgets_are_refused(faults, description):
