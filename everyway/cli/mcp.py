@@ -38,11 +38,11 @@ def mcp() -> None:
     Programs start it by themselves; `everyway learn` shows what to write into their settings.
     """
     try:
-        from mcp.server import MCPServer
+        server_class = _server_class()
     except ImportError as error:
         raise UsageError("the package mcp is not installed, or too old: pip install 'mcp>=2'.") from error
 
-    server = MCPServer(
+    server = server_class(
         "everyway",
         version=__version__,
         instructions="Read the page of the tool learn before you write a model.",
@@ -53,15 +53,52 @@ def mcp() -> None:
         server.run("stdio")
 
 
+def _server_class() -> Any:
+    """Return a server that also reports unknown tools and invalid arguments as error objects."""
+    from mcp.server import MCPServer
+    from mcp.server.mcpserver.exceptions import ToolError
+
+    class Server(MCPServer[Any]):
+        async def call_tool(self, name: str, *args: Any, **kwargs: Any) -> Any:
+            try:
+                return await super().call_tool(name, *args, **kwargs)
+            except ToolError as error:
+                return _error_result(_serialize(_rejection(name, error)))
+
+    return Server
+
+
+def _rejection(tool: str, error: Exception) -> dict[str, Any]:
+    """Return the error object for a call that the MCP library could not complete."""
+    from pydantic import ValidationError
+
+    cause = error.__cause__
+    if cause is None:
+        return _error("usage", f"{error}.", "The request tools/list names the tools.")
+    if not isinstance(cause, ValidationError):
+        return _error("internal", f"{tool} failed: {type(cause).__name__}: {cause}", None)
+    problems = {
+        str(one["loc"][0]): "is missing" if one["type"] == "missing" else f"is invalid ({one['msg']})"
+        for one in cause.errors()
+    }
+    text = "; ".join(f"the argument '{name}' {problem}" for name, problem in problems.items())
+    return _error("usage", f"{tool}: {text}.", "The tool's input schema lists its arguments.")
+
+
+def _error_result(text: str) -> Any:
+    from mcp.types import CallToolResult, TextContent
+
+    return CallToolResult(content=[TextContent(type="text", text=text)], is_error=True)
+
+
 def _flag_errors(tool: Callable[..., Any]) -> Callable[..., Any]:
     """Set ``isError`` on a tool's error objects. An exception would do so too, but prefix the JSON with text."""
-    from mcp.types import CallToolResult, TextContent
 
     @functools.wraps(tool)
     async def call(**arguments: Any) -> Any:
         text = await tool(**arguments) if inspect.iscoroutinefunction(tool) else tool(**arguments)
         if (_parse_object(text) or {}).get("schema") == ERROR_SCHEMA:
-            return CallToolResult(content=[TextContent(type="text", text=text)], is_error=True)
+            return _error_result(text)
         return text
 
     return call

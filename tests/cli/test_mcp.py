@@ -114,6 +114,10 @@ def test_an_assistant_learns_the_language_and_checks_models(tmp_path):
 def test_errors_are_json_objects_with_is_error_set():
     calls = [
         ("usage", "learn", {"name": "no-such-page"}),
+        ("usage", "no-such-tool", {}),
+        ("usage", "check", {}),
+        ("usage", "conform", {"model": "2pc"}),
+        ("usage", "check", {"model": "2pc", "options": 3}),
         ("import", "check", {"model": "import everyway\n1 +\n"}),
         ("usage", "check", {"model": "2pc", "options": ["--crashes"]}),
         ("usage", "check", {"model": "2pc", "seconds": 0}),
