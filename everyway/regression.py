@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import ast
 import json
+import keyword
 import math
+import os
 import re
 import sys
 import textwrap
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from enum import Enum
 from pathlib import Path
 from typing import Any
@@ -24,18 +27,27 @@ from everyway.language import Fairness, Model, System, UsageError
 from everyway.language.printable import printable
 
 from .checking import Report
+from .loading import MODULE_PREFIX
 from .schedules import spell
 
 
-def as_test(report: Report, verdict: Verdict, trace: Trace) -> str:
-    """Return a test that replays the run of a violation.
+def as_test(report: Report, verdict: Verdict, trace: Trace, *, folder: Path | None = None) -> str:
+    """Return a test that replays the run of a violation; ``folder`` is where it will be saved, if known.
 
     Raises ``UsageError`` if the model cannot be imported by a test, or the run depends on time bounds.
     """
     if report.check.timing is not None:
         raise UsageError("a run under time bounds cannot be written as a test: schedules have no times.")
     steps = [spell(step.action) for step in trace.steps]
-    return source(report.system, verdict.property.name, steps, trace.sentence, trace.loop, check=report.check)
+    return source(
+        report.system,
+        verdict.property.name,
+        steps,
+        trace.sentence,
+        trace.loop,
+        check=report.check,
+        folder=folder,
+    )
 
 
 def source(
@@ -46,6 +58,7 @@ def source(
     loop: int | None = None,
     *,
     check: Check | None = None,
+    folder: Path | None = None,
 ) -> str:
     """Return a test that follows a schedule and asserts that a promise is kept.
 
@@ -56,6 +69,7 @@ def source(
         sentence: what is wrong, for a comment.
         loop: after how many steps the rest repeats for ever.
         check: the check that found the schedule, for its limits.
+        folder: where the test will be saved; by default the current directory.
 
     Raises ``UsageError`` if no test can import the model.
     """
@@ -73,15 +87,13 @@ def source(
         *([] if check is None else _search_options(check)),
     ]
     name = re.sub(r"\W+", "_", promise.lower()).strip("_")
-    imports = {
-        "everyway.testing": "assert_kept",
-        _module(kind): kind.__qualname__.partition(".")[0],
-    }
+    imports, definitions = _imports(kind, folder or Path.cwd())
     if any(argument.startswith("limits=") for argument in arguments):
         imports["everyway"] = "Limits"
     return "\n".join(
         [
             *(f"from {module} import {what}" for module, what in sorted(imports.items())),
+            *definitions,
             "",
             "",
             f"def test_{name or 'it'}():",
@@ -99,11 +111,29 @@ def _quoted(text: str) -> str:
     return json.dumps(text, ensure_ascii=False) if text.isprintable() else ascii(text)
 
 
-def _module(kind: type) -> str:
-    """Return the module that a test imports a model from: that of a file that was given by its path is its name."""
-    if "." in kind.__module__:
-        return kind.__module__
-    return Path(getattr(sys.modules.get(kind.__module__), "__file__", None) or kind.__module__).stem
+def _imports(kind: type, folder: Path) -> tuple[dict[str, str], list[str]]:
+    """Return what a test in a folder imports from each module, and further lines that it needs to get the model."""
+    name, module = kind.__qualname__.partition(".")[0], kind.__module__
+    file = getattr(sys.modules.get(module), "__file__", None)
+    if file and (module == "__main__" or module.startswith(MODULE_PREFIX)):
+        module = Path(file).stem
+    if not file or _is_importable(module, Path(file)):
+        return {"everyway.testing": "assert_kept", module: name}, []
+    path = Path(file).resolve()
+    with suppress(ValueError):  # on another drive
+        path = Path(os.path.relpath(path, folder.resolve()))
+    definition = f"{name} = load_module(Path(__file__).parent / {_quoted(path.as_posix())}).{name}"
+    return {"everyway.testing": "assert_kept, load_module", "pathlib": "Path"}, ["", definition]
+
+
+def _is_importable(module: str, file: Path) -> bool:
+    """Return whether an import statement with this module name can mean the file."""
+    parts = module.split(".")
+    return (
+        all(part.isidentifier() and not keyword.iskeyword(part) for part in parts)
+        and file.name in (f"{parts[-1]}.py", "__init__.py")
+        and parts[0] not in {*sys.stdlib_module_names, "__init__", "__main__"}
+    )
 
 
 def _constructed(model: Any) -> str:

@@ -15,6 +15,7 @@ import warnings
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING, Any, Unpack
 
 from everyway import conforms as conforms
@@ -28,7 +29,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
 from everyway.language.errors import exits_refused
 from everyway.language.printable import printable_lines
-from everyway.language.quantity import Duration, parse_duration
+from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 if TYPE_CHECKING:
     from everyway.accounting import Account
@@ -102,7 +103,11 @@ def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[
 
 
 def assert_violated(
-    subject: Any, properties: Properties = None, *, length: int | None = None, **options: Unpack[CheckOptions]
+    subject: Any,
+    properties: Properties = None,
+    *,
+    length: Count | None = None,
+    **options: Unpack[CheckOptions],
 ) -> Report:
     """Assert that every one of these properties is violated, and return the report.
 
@@ -118,6 +123,7 @@ def assert_violated(
         EverywayError: if the model or the arguments are wrong.
     """
     __tracebackhide__ = True
+    length = parse_count(length, "length")
     if length is not None and options.get("search", "bfs") != "bfs":
         raise UsageError("length pins the shortest counterexample, which only search='bfs' finds.")
     if options.get("deadlock") is None and properties is not None:
@@ -327,6 +333,17 @@ def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof:
     elif first.why:
         how = f"{first.name}: {first.why}"
     raise CounterexampleFound(f"{title(theory)} {headline(proof)}; {how}")
+
+
+def load_module(path: Path | str) -> ModuleType:
+    """Import a model's file by its path, for names that ``import`` cannot take, such as ``my-model.py``.
+
+    Raises:
+        UsageError: if there is no such file, or it cannot be imported.
+    """
+    from .loading import file_module
+
+    return file_module(str(path))
 
 
 def _checked(subject: Any, properties: Properties, options: CheckOptions) -> Report:

@@ -15,6 +15,7 @@ from .errors import ModelError, UsageError, did_you_mean
 from .fairness import Fairness
 from .naming import spaced
 from .quantity import parse_count
+from .spelling import match_case
 
 T = TypeVar("T")
 
@@ -91,6 +92,7 @@ class Parameter:
             )
         try:
             if self.choices:
+                text = match_case(text, self.choices)
                 if text not in self.choices:
                     raise ValueError
                 return self.kind[text.upper().replace("-", "_")] if issubclass(self.kind, Enum) else text

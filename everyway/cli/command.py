@@ -16,7 +16,7 @@ from everyway.language import EverywayError
 from everyway.language.errors import exits_refused, place_in_model
 from everyway.language.printable import printable_lines
 
-from .options import refuse_nonsense
+from .options import normalize_choices, refuse_nonsense
 from .quantities import as_quantity
 from .terminal import discard_output, print_json, results_kept_apart
 
@@ -116,7 +116,7 @@ def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., No
     def run(*, debug: bool, **options: Any) -> None:
         try:
             with exits_refused(), results_kept_apart(), _recording_if_stored(options):
-                options = {name: parsers[name](value) for name, value in options.items()}
+                options = {name: parsers[name](value) for name, value in normalize_choices(options).items()}
                 refuse_nonsense(options)
                 code = function(**options)
         except (typer.Exit, typer.Abort):

@@ -12,6 +12,7 @@ import typer
 from attrs import field, frozen
 
 from everyway.language import UsageError, did_you_mean
+from everyway.language.spelling import match_case
 
 _FAULTS, _TIME, _SEARCH, _OUTPUT = "Faults", "Time bounds", "Search", "Output"
 
@@ -339,6 +340,15 @@ _LEAST = {
     "walks": 1,
 }
 """The options that take a number, and the least that makes sense."""
+
+
+def normalize_choices(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options with choices such as ``FIFO`` in their own letter case."""
+    choices = {**_CHOICES, "engine": ("auto", "reference")}
+    return {
+        name: match_case(value, choices[name]) if name in choices and isinstance(value, str) else value
+        for name, value in options.items()
+    }
 
 
 def refuse_nonsense(options: Mapping[str, Any]) -> None:

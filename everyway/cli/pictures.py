@@ -74,7 +74,7 @@ def save_test(report: Report, path: Path | None, *, silent: bool) -> None:
         typer.echo("no test to write: no counterexample was found.", err=True)
         return
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(as_test(report, verdict, report.trace(verdict)), encoding="utf-8")
+    path.write_text(as_test(report, verdict, report.trace(verdict), folder=path.parent), encoding="utf-8")
     if not silent:
         typer.echo(
             printable(f"saved {path}: it fails until '{verdict.property.name}' is kept"), file=results()

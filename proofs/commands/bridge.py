@@ -24,11 +24,12 @@ from everyway.cli.options import (
 from everyway.cli.pictures import refuse_unsavable, save_pictures
 from everyway.cli.preparation import ThreadsOption, environment_of, subject_with_words, warn_of_threads
 from everyway.cli.progress import progress
-from everyway.cli.target import file_module, named_module, variant_of
+from everyway.cli.target import variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.json_report import exit_code
 from everyway.language import UsageError
-from everyway.language.spelling import is_python_file
+from everyway.language.spelling import is_python_file, match_case
+from everyway.loading import file_module, named_module
 from everyway.proofs.bridge import Bridge
 from everyway.proofs.bridges import bridge_from, protocol_of
 from everyway.proofs.crossing import cross
@@ -110,6 +111,7 @@ def found_bridge(word: str) -> Any:
         for name, found in vars(module).items()
         if inspect.isclass(found) and issubclass(found, Bridge) and found.__module__ == module.__name__
     }
+    kind = match_case(kind, bridges)
     if kind in bridges or (not kind and len(bridges) == 1):
         return bridges[kind] if kind else next(iter(bridges.values()))
     known = ", ".join(bridges) or "none"

@@ -11,10 +11,10 @@ from typer.core import TyperCommand
 from everyway.cli.command import INTERRUPTED, command
 from everyway.cli.options import FormatOptions
 from everyway.cli.preparation import options_of
-from everyway.cli.target import file_module, named_module
 from everyway.cli.terminal import console, print_json, say
 from everyway.language import UsageError, did_you_mean
 from everyway.language.spelling import is_python_file, match_case
+from everyway.loading import file_module, named_module
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.language import Theory
 from everyway.proofs.picture import checked_suffix
@@ -144,6 +144,7 @@ def _found(name: str) -> tuple[Any, str]:
         if inspect.isclass(found) and issubclass(found, Theory) and found.__module__ == module.__name__
     }
     if kind:
+        kind = match_case(kind, theories)
         if kind not in theories:
             known = ", ".join(theories) or "none"
             raise UsageError(f"{place} has no theory '{kind}'. It has: {known}.")

@@ -52,3 +52,21 @@ def test_names_of_models_and_variants_ignore_case(everyway):
 def test_the_ending_of_a_model_file_ignores_case(everyway, counting):
     file = counting.rename(counting.with_name("Shouting.PY"))
     assert everyway("check", file, "--max-states", 5).exit_code == 3
+
+
+def test_choices_ignore_case(everyway):
+    words = ("--network", "FIFO", "--timeouts", "Early", "--search", "DFS", "--engine", "Reference")
+    report = json.loads(everyway("check", "2pc", *words, "--max-states", 1, "--json").stdout)
+    assert (report["bounds"]["network"], report["bounds"]["timeouts"], report["search"]) == (
+        "fifo",
+        "early",
+        "dfs",
+    )
+
+
+def test_the_name_of_a_class_ignores_case_unless_it_is_ambiguous(everyway, counting):
+    counting.write_text(f"{counting.read_text()}\ncounting = Counting()\n")
+    assert everyway("check", f"{counting}:counting", "--max-states", 5).exit_code == 3
+    counting.write_text(f"{counting.read_text()}\nclass COUNTING(Counting): pass\n")
+    assert everyway("check", f"{counting}:COUNTING", "--max-states", 5).exit_code == 3
+    assert "has no class 'CountinG'" in everyway.complaint("check", f"{counting}:CountinG")

@@ -1,0 +1,131 @@
+"""Imports a user's module by its path or name, and reports a failure as a usage error."""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import linecache
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from importlib.machinery import PathFinder, SourceFileLoader
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Any
+
+from everyway.language import ModelError, UsageError, did_you_mean
+from everyway.language.errors import place_in_model
+
+MODULE_PREFIX = "everyway_model_"
+"""Begins the module name of a file whose own name is taken, or is not an identifier."""
+
+
+def file_module(place: str) -> ModuleType:
+    """Return the module in a file; raise ``UsageError`` if it cannot be imported."""
+    path = Path(place).resolve()
+    if not path.is_file():
+        folder = path.parent
+        near = (
+            did_you_mean(path.name, [other.name for other in folder.glob("*.py")]) if folder.is_dir() else ""
+        )
+        raise UsageError(f"there is no file {place}.{near}")
+    # Not under the name of another module, or whoever imports that later would get the model instead.
+    is_taken = path.stem in sys.modules or not path.stem.isidentifier() or _hides_another(path.stem, path)
+    name = MODULE_PREFIX + path.stem if is_taken else path.stem
+    loader = _FromSource(name, str(path))
+    specification = importlib.util.spec_from_file_location(name, path, loader=loader)
+    assert specification is not None  # as it has a loader
+    module = importlib.util.module_from_spec(specification)
+    sys.modules[name] = module
+    linecache.checkcache(str(path))  # it may have been edited since it was imported before
+    try:
+        with _first_on_the_path(path.parent):
+            _import(lambda: loader.exec_module(module), place)
+    except UsageError:
+        del sys.modules[name]
+        raise
+    return module
+
+
+class _FromSource(SourceFileLoader):
+    """Compiles a file as it is now: bytecode that Python keeps is taken for right if it is of the same second."""
+
+    def get_code(self, fullname: str) -> CodeType:
+        return self.source_to_code(self.get_data(self.path), self.path)
+
+
+def named_module(place: str) -> ModuleType:
+    """Return the module of a name; raise ``UsageError`` if it cannot be imported."""
+    found: list[ModuleType] = []
+    with _first_on_the_path(Path.cwd()):
+        _import(lambda: found.append(importlib.import_module(place)), place)
+    return found[0]
+
+
+@contextmanager
+def _first_on_the_path(folder: Path) -> Iterator[None]:
+    """Let a model import what lies in a folder, as when Python runs it there.
+
+    Afterwards the folder stands behind all others, and what the model got there under the name of another module no
+    longer has that name, or everyway would get it as well when it needs the other.
+    """
+    place, loaded = str(folder), set(sys.modules)
+    sys.path.insert(0, place)
+    try:
+        yield
+    finally:
+        sys.path.remove(place)
+        for name in [name for name in sys.modules if name not in loaded and "." not in name]:
+            file = Path(getattr(sys.modules[name], "__file__", None) or "")
+            if folder in file.parents and _hides_another(name, file):
+                del sys.modules[name]
+    if place not in sys.path:
+        sys.path.append(place)
+
+
+def _hides_another(name: str, path: Path) -> bool:
+    """Return whether others mean another module by the name of a file: one of Python's own, or an installed one."""
+    found = PathFinder.find_spec(name)
+    return found is not None and found.origin is not None and Path(found.origin).resolve() != path.resolve()
+
+
+def _import(run: Any, place: str) -> None:
+    """Import a module; tell in one line what is wrong with it if that fails."""
+    try:
+        run()
+    except UsageError:
+        raise
+    except ModelError as error:
+        raise UsageError(f"{place_in_model(error) or place}: {error}", code=error.code) from error
+    except ModuleNotFoundError as error:
+        if error.name and (error.name == place or place.startswith(f"{error.name}.")):
+            raise UsageError(
+                f"there is no module '{error.name}'. Give a model of `everyway list`, path/to/file.py:Class, or "
+                f"package.module:Class."
+            ) from error
+        raise UsageError(
+            f"{place} needs the module '{error.name}', which is not installed{_line(error)}.", code="import"
+        ) from error
+    except SyntaxError as error:
+        where = place
+        if error.filename and Path(error.filename).resolve() != Path(place).resolve():
+            where = Path(error.filename).name  # a module that it imports
+        raise UsageError(
+            f"{where} has a syntax error in line {error.lineno}: {error.msg}.", code="import"
+        ) from error
+    except ImportError as error:
+        hint = ""
+        if "relative import" in str(error):
+            hint = " It belongs to a package: name it as package.module:Class, from the folder above."
+        raise UsageError(
+            f"{place} cannot be imported: {error}{_line(error)}.{hint}", code="import"
+        ) from error
+    except (Exception, SystemExit) as error:
+        raise UsageError(
+            f"{place} cannot be imported: {type(error).__name__}: {error}{_line(error)}.", code="import"
+        ) from error
+
+
+def _line(error: BaseException) -> str:
+    place = place_in_model(error)
+    return f" ({place})" if place else ""
