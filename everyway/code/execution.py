@@ -462,7 +462,7 @@ def _accepted(function: Callable[..., Any], given: Mapping[str, Any]) -> dict[st
 
 
 def _where(job: _Job) -> tuple[str, int]:
-    """Return a function that runs, and the line of its file at which it waits."""
+    """Return a function that runs, and the line of its file at which it waits; 0 if it has not started."""
     running: Any = job.task.get_coro() if job.task else None
     frames = []
     while (frame := getattr(running, "cr_frame", None)) is not None:

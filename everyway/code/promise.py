@@ -35,7 +35,7 @@ class ReportsMistakes:
 
 @every_step
 def no_mistakes(_before: World, action: Action, after: World) -> bool | Broken:
-    """No code raises a programming error, such as an ``AttributeError``, unless it handles that error by name."""
+    """No code raises a programming error, such as an AttributeError, unless it catches that error by name."""
     if action.node is None:
         return True
     node = after[action.node]

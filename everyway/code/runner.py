@@ -72,10 +72,11 @@ class Progress:
 
     def __str__(self) -> str:
         if len(self.lines) == 1:
-            return "{} at line {}".format(*self.lines[0])
+            [(name, line)] = self.lines
+            return f"{name} at line {line}" if line else f"{name} queued"
         lines: dict[str, list[str]] = {}
         for name, line in self.lines:
-            lines.setdefault(name, []).append(f"{line}")
+            lines.setdefault(name, []).append(f"{line or 'queued'}")
         return ", ".join(f"{name} {' + '.join(some)}" for name, some in lines.items()) or "-"
 
 

@@ -14,7 +14,7 @@ from everyway import Protocol
 from everyway.code import client, process, sqlite
 
 SCHEMA = "CREATE TABLE notes (text TEXT)"
-SIMPLE = ("read", "write", "write", "yield", "sleep", "insert", "count", "raise")
+SIMPLE = ("read", "write", "update", "update", "update", "yield", "sleep", "insert", "count", "raise")
 NESTED = ("gather", "group", "locked", "timeout", "wait for", "cancel", "finally", "first")
 
 
@@ -59,6 +59,11 @@ async def interpret(script, seen, db, memory, lock):
             case "write":
                 seen.append(memory["value"])
                 memory["value"] = 3 * memory["value"] + number
+            case "update":  # a lost update, if another task comes in between
+                value = memory["value"]
+                await asyncio.sleep(0)
+                memory["value"] = 3 * value + number
+                seen.append(value)
             case "yield":
                 await asyncio.sleep(0)
             case "sleep":
