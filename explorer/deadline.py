@@ -6,14 +6,14 @@ stopping points, such as replaying, explaining and drawing. Whatever the aborted
 
 from __future__ import annotations
 
-import ctypes
 import math
 import sys
 import threading
 import time
-import traceback
 from collections.abc import Callable
 from typing import Any, TypeVar
+
+from .watchdog import Watchdog
 
 T = TypeVar("T")
 
@@ -56,31 +56,31 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
     class Abort(Interruption):
         """One class for each call, so that a nested deadline does not catch the abort of an outer one."""
 
-    thread, is_finished, lock = threading.get_ident(), threading.Event(), threading.Lock()
+    thread, aborted_at = threading.get_ident(), -math.inf
 
-    def watch() -> None:
-        pause = POLL_SECONDS
-        while not is_finished.wait(pause):
-            is_due = time.monotonic() >= deadline or (must_abort is not None and must_abort())
-            if is_due and not _is_importing(thread):
-                with lock:
-                    if not is_finished.is_set():
-                        raise_in(thread, Abort)
-                pause = REPEAT_SECONDS
+    def poll() -> bool:
+        nonlocal aborted_at
+        now = time.monotonic()
+        is_due = now >= deadline or (must_abort is not None and must_abort())
+        if is_due and now >= aborted_at + REPEAT_SECONDS and raise_in(thread, Abort, watchdog):
+            aborted_at = time.monotonic()
+        return True
 
-    watchdog = threading.Thread(target=watch, name="deadline", daemon=True)
+    watchdog = Watchdog("deadline", POLL_SECONDS, poll)
     try:
         try:
             watchdog.start()
             return work()
         finally:
-            with lock:
-                is_finished.set()
-            watchdog.join()  # an abort that is still pending is raised here at the latest
+            watchdog.stop()  # an abort that is still pending is raised here at the latest
     except Abort:
         raise AbortedError from None
+    except Exception:
+        if aborted_at == -math.inf:
+            raise
+        raise AbortedError from None  # caused by the abort: ctypes, for one, turns it into an ArgumentError
     finally:
-        is_finished.set()
+        watchdog.stop()
 
 
 def overtime(deadline: float) -> Callable[[], bool]:
@@ -99,14 +99,11 @@ def try_until(
         return None
 
 
-def raise_in(thread: int, exception: type[Interruption]) -> None:
-    """Raise an exception in a thread as soon as it runs Python code.
-
-    Never cancel it: CPython 3.11 then keeps its "pending" flag set, and loops for ever under ``sys.settrace``.
-    """
+def raise_in(thread: int, exception: type[Interruption], watchdog: Watchdog) -> bool:
+    """Raise an exception in a thread as soon as it runs Python code; return False if it must be tried again later."""
     if not isinstance(sys.unraisablehook, _UnraisableHook):
         sys.unraisablehook = _UnraisableHook(sys.unraisablehook)
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(exception))
+    return watchdog.interrupt(thread, exception)
 
 
 def receive_pending() -> None:
@@ -124,13 +121,3 @@ class _UnraisableHook:
             lost_interruptions.add(threading.get_ident())
         else:
             self._previous(unraisable)
-
-
-def _is_importing(thread: int) -> bool:
-    """Return whether a thread is importing a module for ``run_until``; a half-imported extension stays broken."""
-    for frame, _ in traceback.walk_stack(sys._current_frames().get(thread)):
-        if frame.f_code is run_until.__code__:
-            return False
-        if frame.f_code.co_filename.startswith("<frozen importlib"):
-            return True
-    return False

@@ -12,10 +12,13 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import TypeVar
 
 from .deadline import Interruption, lost_interruptions, raise_in, receive_pending
 from .statistics import Statistics
+from .stuck_calls import CallSampler
+from .watchdog import Watchdog
 
 T = TypeVar("T")
 ProgressCallback = Callable[[Statistics, int], None]
@@ -30,6 +33,18 @@ TICK = 0.1
 
 UNDECIDED = "there was no time left to decide it"
 """Reason for an unknown verdict although every state was visited."""
+
+_reserved_seconds = ContextVar("reserved_seconds", default=0.0)
+
+
+@contextmanager
+def reserving(seconds: float) -> Iterator[None]:
+    """Make searches that have found a counterexample stop this long before their limit, to leave time to draw it."""
+    token = _reserved_seconds.set(seconds)
+    try:
+        yield
+    finally:
+        _reserved_seconds.reset(token)
 
 
 class Ended(Interruption):
@@ -63,6 +78,11 @@ class TimeLimit:
         """Seconds spent before the checkpoint that the search was resumed from."""
         self.spent = 0.0
         """Seconds of the limit already used by an abandoned search that this one replaces."""
+        self.stuck_call = ""
+        """Says which function of the model did not return before the limit; empty if all did."""
+        self.is_shortened = False
+        """Whether the search stopped early to leave the time that ``reserving`` asked for."""
+        self._reserved = _reserved_seconds.get()
         self._is_over = False
         """Whether the search has been interrupted; no new call into the model may start."""
         self._busy: dict[int, int] = {}
@@ -110,14 +130,13 @@ class TimeLimit:
         if self._until == math.inf and self._on_progress is None:
             yield
             return
-        is_done = threading.Event()
-        other = threading.Thread(target=self._supervise, args=(is_done,), name="time_limit", daemon=True)
-        other.start()
+        thread, sampler = threading.get_ident(), CallSampler()
+        watchdog: Watchdog = Watchdog("time_limit", TICK, lambda: self._supervise(watchdog, sampler, thread))
         try:
+            watchdog.start()
             yield
         finally:
-            is_done.set()
-            other.join()
+            watchdog.stop()
             self._is_over = False
             self._busy.clear()
             self._interrupted.clear()
@@ -135,6 +154,11 @@ class TimeLimit:
         if not self.reason and now - self._reported > TICK:
             self._report(now)
         return self.reason
+
+    def stop_for_reserve(self, has_counterexample: Callable[[], bool]) -> None:
+        """Give the search a reason to stop if only the reserved time is left and there is something to draw."""
+        if self._reserved and not self.reason and 0 < self.left < self._reserved and has_counterexample():
+            self.reason, self.is_shortened = "max_seconds", True
 
     @property
     def left(self) -> float:
@@ -180,29 +204,35 @@ class TimeLimit:
             except KeyboardInterrupt:
                 self.reason = self.reason or "interrupt"
 
-    def _supervise(self, is_done: threading.Event) -> None:
-        """Interrupt the search when time is up or the callback stops it; runs in a thread."""
-        while not is_done.wait(TICK):
-            now = time.monotonic()
-            if now > self._until + GRACE:
-                self.reason = self.reason or "max_seconds"
-                self._end()
-            elif now > self._reported + GRACE:
-                try:
-                    self._report(now)
-                except Exception:
-                    return  # raised again when the search itself calls the callback
-                if self.reason:
-                    self._end()
+    def _supervise(self, watchdog: Watchdog, sampler: CallSampler, thread: int) -> bool:
+        """Interrupt the search if time is up or the callback stops it; return whether to keep supervising."""
+        now = time.monotonic()
+        stuck_call = sampler.sample(watchdog.frames(thread) if thread in self._busy else (), now)
+        if now > self._until + GRACE:
+            if not self.reason:
+                self.reason, self.stuck_call = "max_seconds", stuck_call
+            self._end(watchdog)
+        elif self._is_over:
+            self._end(watchdog)  # the interruption may have been deferred
+        elif now > self._reported + GRACE:
+            try:
+                self._report(now)
+            except Exception:
+                return False  # raised again when the search itself calls the callback
+            if self.reason:
+                self._end(watchdog)
+        return True
 
-    def _end(self) -> None:
+    def _end(self, watchdog: Watchdog) -> None:
         with self._ending:
             self._is_over = True
             lost = self._interrupted & lost_interruptions
-            lost_interruptions.difference_update(lost)
             for thread in set(self._busy) - (self._interrupted - lost):
-                self._interrupted.add(thread)
-                raise_in(thread, Ended)
+                lost_interruptions.discard(thread)
+                if raise_in(thread, Ended, watchdog):
+                    self._interrupted.add(thread)
+                elif thread in lost:
+                    lost_interruptions.add(thread)
 
     def __enter__(self) -> None:
         """Enter a block that may be interrupted at any point by ``Ended``, or at once if time is up."""
@@ -225,5 +255,5 @@ class TimeLimit:
                 receive_pending()
             finally:
                 self._interrupted.discard(thread)
-            if was_interrupted and raised is None:
-                raise Ended  # the model may have caught it, and then its answer is not to be trusted
+            if was_interrupted and (raised is None or issubclass(raised, Exception)):
+                raise Ended  # the model may have caught it, and then neither its answer nor its error counts

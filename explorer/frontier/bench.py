@@ -70,6 +70,8 @@ class Result:
     """What happened in the check; None if that is not known, as in a journal that does not record it."""
     inputs: Mapping[str, str] = field(factory=dict, eq=False)
     """Digests of the files and environment variables that the model read."""
+    stuck_call: str = field(default="", eq=False)
+    """Says which function of the model did not return before the time limit; empty if all did."""
 
     @classmethod
     def aborted(cls, stopped_by: str) -> Result:
@@ -167,6 +169,7 @@ class Bench:
             broken,
             frozenset(held if is_pure else ()),
             measure_coverage(system, asked, search.statistics, actions, purity.findings() if purity else ()),
+            stuck_call=search.time_limit.stuck_call,
         )
 
     def _confirm(self, purity: Purity, search: _Search) -> None:

@@ -118,6 +118,8 @@ class Climb:
         self.coverage = TotalCoverage()
         self.stopped_by: set[str] = set()
         """The limits that ended a check: "max_seconds" and "max_memory"."""
+        self.stuck_call = ""
+        """Says which function of the model did not return before the time limit; empty if all did."""
         self.journal: Journal | None = None
         """Has the results of an earlier climb, and keeps those of this one."""
         self._meet(self.check.properties)
@@ -281,6 +283,7 @@ class Climb:
             raise KeyboardInterrupt
         if result.stopped_by in ("max_seconds", "max_memory"):
             self.stopped_by.add(result.stopped_by)
+            self.stuck_call = self.stuck_call or result.stuck_call
             if not result.states:
                 return
         self._asked.add(self.parameters_of(rung))

@@ -1,0 +1,40 @@
+"""Finds the function of a model that does not return, from samples of the stack."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from types import FrameType
+
+STUCK_SECONDS = 1.0
+"""A call is stuck if it has run this long, or for half of the time since the first sample."""
+_NOT_MODELS = frozenset({"everyway", "attr", "attrs", "numpy", *sys.stdlib_module_names})
+
+
+class CallSampler:
+    """Measures how long the current call into the model has been running."""
+
+    def __init__(self) -> None:
+        self._call: FrameType | None = None
+        self._first: float | None = None
+        self._since = 0.0
+
+    def sample(self, frames: Sequence[FrameType], now: float) -> str:
+        """Take a sample of the stack, innermost frame first; describe the call if it is stuck, else return ""."""
+        call = next(filter(_is_of_model, reversed(frames)), None)
+        if self._first is None:
+            self._first = now
+        if call is None or call is not self._call:
+            self._call, self._since = call, now
+            return ""
+        if now - self._since < min(STUCK_SECONDS, (now - self._first) / 2):
+            return ""
+        code = call.f_code
+        name = code.co_qualname.rpartition("<locals>.")[2]
+        return f"{name} ({Path(code.co_filename).name}:{code.co_firstlineno}) did not return"
+
+
+def _is_of_model(frame: FrameType) -> bool:
+    module = str(frame.f_globals.get("__name__"))
+    return module.startswith("everyway.models.") or module.partition(".")[0] not in _NOT_MODELS
