@@ -82,7 +82,8 @@ class TimeLimit:
         """Says which function of the model did not return before the limit; empty if all did."""
         self.is_shortened = False
         """Whether the search stopped early to leave the time that ``reserving`` asked for."""
-        self._reserved = _reserved_seconds.get()
+        self.reserved = _reserved_seconds.get()
+        """Seconds at the end of the limit that are for drawing a counterexample."""
         self._is_over = False
         """Whether the search has been interrupted; no new call into the model may start."""
         self._busy: dict[int, int] = {}
@@ -157,7 +158,7 @@ class TimeLimit:
 
     def stop_for_reserve(self, has_counterexample: Callable[[], bool]) -> None:
         """Give the search a reason to stop if only the reserved time is left and there is something to draw."""
-        if self._reserved and not self.reason and 0 < self.left < self._reserved and has_counterexample():
+        if self.reserved and not self.reason and 0 < self.left < self.reserved and has_counterexample():
             self.reason, self.is_shortened = "max_seconds", True
 
     @property

@@ -15,6 +15,7 @@ from everyway.checking import Report, run
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.deadline import AbortedError, overtime, run_until
 from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.time_limit import reserving
 from everyway.json_report import exit_code
 from everyway.language import UsageError
 from everyway.language.printable import printable
@@ -39,7 +40,14 @@ from .options import (
     TimeOptions,
     limit,
 )
-from .pictures import refuse_other_pages, refuse_unsavable, save_page, save_pictures, save_test
+from .pictures import (
+    drawing_seconds,
+    refuse_other_pages,
+    refuse_unsavable,
+    save_page,
+    save_pictures,
+    save_test,
+)
 from .preparation import (
     WORDS,
     ModelCommand,
@@ -174,7 +182,8 @@ def check(
     if ranks is not None and not on:  # so that it has the same limits if it goes on without MPI
         request["words"] = [*request["words"], "--on", f"{SEVERAL}1"]
     with interruptible() as heeding:
-        with progress(is_wanted=not report.quiet) as shower:
+        reserved = drawing_seconds(max_seconds) if pictures.diagram or pictures.graph or page else 0
+        with progress(is_wanted=not report.quiet) as shower, reserving(reserved):
             found = run(
                 asked,
                 on_progress=heeding(shower),

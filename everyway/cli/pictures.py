@@ -5,6 +5,7 @@ What draws them is imported only if there is something to draw: most checks draw
 
 from __future__ import annotations
 
+import math
 import shlex
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -19,6 +20,16 @@ from everyway.language.printable import printable
 
 from .options import PictureOptions
 from .terminal import results
+
+MIN_DRAWING_SECONDS, DRAWING_SHARE, MAX_DRAWING_SHARE = 4.0, 0.05, 2 / 3
+"""Drawing gets these seconds plus a share of the time limit, but no more than the maximum share."""
+
+
+def drawing_seconds(max_seconds: float | None) -> float:
+    """Return how much of a time limit is reserved for drawing a counterexample."""
+    if max_seconds is None or max_seconds == math.inf:
+        return 0
+    return min(MIN_DRAWING_SECONDS + DRAWING_SHARE * max_seconds, MAX_DRAWING_SHARE * max_seconds)
 
 
 def refuse_unsavable(options: PictureOptions) -> None:
