@@ -30,6 +30,8 @@ class Interruption(BaseException):
 
 lost_interruptions: set[int] = set()
 """The threads in which an ``Interruption`` hit a finalizer. Python discards it there, so it must be raised again."""
+_deferred: dict[int, tuple[type[Interruption], Watchdog]] = {}
+"""For each thread, the abort that was due at an unsafe point, and its watchdog."""
 
 
 class AbortedError(Exception):
@@ -50,6 +52,7 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
     """
     if deadline == math.inf and must_abort is None:
         return work()
+    raise_deferred()
     if time.monotonic() >= deadline or (must_abort is not None and must_abort()):
         raise AbortedError
 
@@ -62,8 +65,12 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
         nonlocal aborted_at
         now = time.monotonic()
         is_due = now >= deadline or (must_abort is not None and must_abort())
-        if is_due and now >= aborted_at + REPEAT_SECONDS and raise_in(thread, Abort, watchdog):
-            aborted_at = time.monotonic()
+        if is_due and now >= aborted_at + REPEAT_SECONDS:
+            if raise_in(thread, Abort, watchdog):
+                aborted_at = time.monotonic()
+                _deferred.pop(thread, None)
+            else:
+                _deferred[thread] = Abort, watchdog
         return True
 
     watchdog = Watchdog("deadline", POLL_SECONDS, poll)
@@ -104,6 +111,16 @@ def raise_in(thread: int, exception: type[Interruption], watchdog: Watchdog) -> 
     if not isinstance(sys.unraisablehook, _UnraisableHook):
         sys.unraisablehook = _UnraisableHook(sys.unraisablehook)
     return watchdog.interrupt(thread, exception)
+
+
+def raise_deferred() -> None:
+    """Raise the abort that had to wait for a safe point in this thread, if any.
+
+    It is called before a watchdog is started: a loop of short searches lets other threads run only at unsafe points.
+    """
+    deferred = _deferred.pop(threading.get_ident(), None)
+    if deferred is not None and deferred[1].is_running:
+        raise deferred[0]
 
 
 def receive_pending() -> None:

@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TypeVar
 
-from .deadline import Interruption, lost_interruptions, raise_in, receive_pending
+from .deadline import Interruption, lost_interruptions, raise_deferred, raise_in, receive_pending
 from .statistics import Statistics
 from .stuck_calls import CallSampler
 from .watchdog import Watchdog
@@ -114,6 +114,8 @@ class TimeLimit:
 
     def tried(self, work: Callable[[], T]) -> T | None:
         """Do some work after the search; return its result, or None if time ran out."""
+        if self.stuck_call:
+            return None  # the work may make the same call
         with self.extended():
             try:
                 with self:
@@ -131,6 +133,7 @@ class TimeLimit:
         if self._until == math.inf and self._on_progress is None:
             yield
             return
+        raise_deferred()
         thread, sampler = threading.get_ident(), CallSampler()
         watchdog: Watchdog = Watchdog("time_limit", TICK, lambda: self._supervise(watchdog, sampler, thread))
         try:

@@ -61,6 +61,11 @@ class Watchdog:
             self._thread.join()
         self._callers.clear()
 
+    @property
+    def is_running(self) -> bool:
+        """Whether it has been started and not stopped."""
+        return self._thread.is_alive()
+
     def _run(self) -> None:
         while not self._running.acquire(timeout=self._seconds) and self._poll():
             pass

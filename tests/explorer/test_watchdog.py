@@ -149,3 +149,22 @@ def test_a_time_limit_whose_exit_was_aborted_leaves_no_thread():
     TimeLimit(1000).begun().__enter__()
     gc.collect()
     assert set(threading.enumerate()) <= before
+
+
+def short_search():
+    with TimeLimit(1000).begun():
+        pass
+
+
+@pytest.mark.parametrize("short_work", [short_search, lambda: run_until(math.inf, bool, bool)])
+def test_a_loop_that_is_never_found_at_a_safe_point_is_aborted(short_work, monkeypatch):
+    monkeypatch.setattr(Watchdog, "interrupt", lambda *_: False)
+
+    def loop():
+        while True:
+            short_work()
+
+    due = iter([False])
+    with pytest.raises(AbortedError):
+        run_until(math.inf, loop, lambda: next(due, True))
+    short_work()
