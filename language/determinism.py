@@ -21,7 +21,7 @@ import time
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from pathlib import Path
 from types import BuiltinFunctionType, CodeType, FunctionType
 from typing import Any, NoReturn
@@ -32,6 +32,7 @@ from .declaration import constructor_fields
 from .dropped_steps import check_discarded as check_discarded
 from .dropped_steps import discarded_expressions
 from .errors import ModelError
+from .factories import default_factories, omitted_factories
 from .naming import order_key
 
 PURE = (
@@ -175,17 +176,34 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
 
     Raises ``ModelError`` for clocks, random number generators and the like.
     """
-    callee = function
-    while type(callee) is partial:
-        callee = callee.func
-    if is_nondeterministic(callee) or (not named and _has_nondeterministic_default(function, arguments)):
-        _refuse(callee)
+    if (found := _nondeterministic_callee(function, arguments, named)) is not None:
+        _refuse(*found)
     if _Current.before_call is not None:
         _Current.before_call(function, arguments, named)
     if HOOKS in getattr(function, "__globals__", ()) or _may_store_arguments(function):
         return function(*arguments, **named)
     function = _REPLACEMENTS.get(function, function) if function in (id, hash) else function
     return function(*map(_argument, arguments), **{name: _argument(value) for name, value in named.items()})
+
+
+def _nondeterministic_callee(
+    function: Any, arguments: tuple[Any, ...], named: dict[str, Any]
+) -> tuple[Any, str] | None:
+    """Return the clock or the like that a call reaches without instrumented code, and by which default, if by one."""
+    while type(function) is partial:
+        function, arguments, named = function.func, (*function.args, *arguments), function.keywords | named
+    if is_nondeterministic(function) or (not named and _has_nondeterministic_default(function, arguments)):
+        return function, ""
+    if issubclass(type(function), type) and _has_nondeterministic_factory(function):
+        for name, factory in omitted_factories(function, arguments, named).items():
+            if (found := _nondeterministic_callee(factory, (), {})) is not None:
+                return found[0], f" for the default of {function.__name__}.{name}"
+    return None
+
+
+@lru_cache(maxsize=1024)
+def _has_nondeterministic_factory(kind: type) -> bool:
+    return any(_nondeterministic_callee(factory, (), {}) for factory in default_factories(kind).values())
 
 
 def _argument(value: Any) -> Any:
@@ -238,13 +256,13 @@ def _has_nondeterministic_default(function: Any, arguments: tuple[Any, ...]) -> 
     return function is time.strftime and len(arguments) < 2
 
 
-def _refuse(function: Any) -> NoReturn:
+def _refuse(function: Any, purpose: str) -> NoReturn:
     frame = sys._getframe(2)
     owner = getattr(function, "__self__", None)
     place = owner.__name__ if isinstance(owner, type) else getattr(function, "__module__", None) or "random"
     line = f"{Path(frame.f_code.co_filename).name}, line {frame.f_lineno}"
     raise ModelError(
-        f"{line}, calls {place}.{function.__name__}(), which returns something else each time.\n"
+        f"{line}, calls {place}.{function.__name__}(){purpose}, which returns something else each time.\n"
         f"Model time and chance as a choice: return several steps, or use @timeout. Production code gets them passed "
         f"in, such as process(pay, now=...).",
         code="impure",

@@ -28,6 +28,7 @@ from .contents import ATOMS, MAX_PARTS, CachedFunction, attributes_of, is_code, 
 from .determinism import SetOrder, instrumented_code, using_order
 from .dropped_steps import check_methods
 from .errors import ModelError
+from .factories import default_factories
 from .model import Model
 from .naming import enumerated
 from .node import Node
@@ -396,9 +397,10 @@ def _wrapped_functions(thing: Any) -> list[Any]:
 
 
 def _field_functions(kind: type) -> Iterator[Any]:
-    """Yield the factories, converters and validators of an attrs class."""
+    """Yield the factories, converters and validators of an attrs class or a dataclass."""
+    yield from default_factories(kind).values()
     for declared in vars(kind).get("__attrs_attrs__", ()):
-        yield from (getattr(declared.default, "factory", None), declared.converter, declared.validator)
+        yield from (declared.converter, declared.validator)
 
 
 def _added_attributes(kind: type, declared: frozenset[str]) -> tuple[tuple[str, Any], ...]:
