@@ -204,7 +204,11 @@ def survived(standing: Standing, kinds: Collection[str]) -> str:
             names[alone.index("crashes")] += " (with or without restart)"
         parts.append(f"{f'any {number} ' if number > 1 else ''}{enumerated(names, 'or')}")
     most = {kind: standing.budgets.most_occurred(kind) for kind in alone}
-    if fewer := [counted_faults(count, kind) for kind, count in most.items() if count < number]:
+    fewer = [counted_faults(count, kind) for kind, count in most.items() if count < number]
+    down = standing.budgets.max_down
+    if down is not None and down < min(number, most.get("crashes", 0)):
+        fewer.append(f"{counted_faults(down, 'crashes')} without restart")
+    if fewer:
         parts[0] += f", though no run has more than {enumerated(fewer, 'or')}"
     beyond = [one for one in standing.survived if _is_beyond(one, number, alone)]
     parts += [_describe_survived(standing, one, kinds) for one in beyond[:MOST_BEYOND]]

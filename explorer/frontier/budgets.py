@@ -46,6 +46,8 @@ class Survival:
     checked: tuple[CheckedBudget, ...] = ()
     restarts_repair: bool = False
     """Whether fewer restarts can break the property."""
+    max_down: int | None = None
+    """How many nodes can crash, which bounds the crashes without restart in one run; None if that is unknown."""
 
     def holds(self, wanted: Counts) -> bool:
         """Return whether the property is known to hold under these budgets."""

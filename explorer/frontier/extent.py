@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from functools import cached_property
+from typing import Any
 
 from attrs import evolve
 
+from everyway.explorer.check import as_system
 from everyway.invariants.property import PropertyKind
-from everyway.language import EverywayError
+from everyway.language import EverywayError, System
 
 from .budgets import CheckedBudget, Counts, Survival
 from .climb import REPAIRABLE, Climb, Rung, is_below, moved
@@ -27,6 +30,7 @@ class Extent:
         self._checked = {rung: self._checked_budget(rung) for rung in climb.whole}
         self._survivals: dict[tuple[str, Rung], Survival] = {}
         self._decided: dict[Rung, bool] = {}
+        self._crashable: dict[Rung, int | None] = {}
         self._names = [
             name for name, prop in climb.properties.items() if prop.kind is not PropertyKind.POSSIBLE
         ]
@@ -39,6 +43,7 @@ class Extent:
             self._survivals[name, parameters] = Survival(
                 tuple(self._checked[one] for one in held if climb.parameters_of(one) == parameters),
                 climb.properties[name].kind in REPAIRABLE,
+                self._max_down(rung) if parameters == climb.parameters_of(climb.usual) else None,
             )
         return self._survivals[name, parameters]
 
@@ -57,6 +62,27 @@ class Extent:
             for d, axis in enumerate(climb.axes)
             for rung in [moved(climb.usual, d, 0 if axis.usual else 1)]
             if axis.is_fault and rung in self._checked and self._checked[rung].occurred.get(axis.name)
+        )
+
+    def _max_down(self, rung: Rung) -> int | None:
+        """Return how many nodes can crash with the parameters of a rung; None if the model refuses these."""
+        climb, parameters = self._climb, self._climb.parameters_of(rung)
+        if parameters not in self._crashable:
+            self._crashable[parameters] = None
+            if isinstance(first := climb.check.system, System):
+                budget = next(
+                    (one.values[0] for one in climb.axes if one.name == "crashes"), first.faults.crashes
+                )
+                with suppress(EverywayError, ValueError):
+                    is_usual = parameters == climb.parameters_of(climb.usual)
+                    system = first if is_usual else as_system(self._model_at(rung))
+                    self._crashable[parameters] = sum(system._concerns(budget, name) for name in system.start)
+        return self._crashable[parameters]
+
+    def _model_at(self, rung: Rung) -> Any:
+        at = zip(self._climb.axes, rung, strict=True)
+        return evolve(
+            self._climb.model, **{axis.name: axis.value(level) for axis, level in at if not axis.is_fault}
         )
 
     def _counts(self, rung: Rung) -> Counts:
@@ -136,17 +162,24 @@ class Extent:
         for d, axis in enumerate(self._climb.axes):
             is_at_bound = axis.is_bounded and rung[d] + 1 == len(axis.values)
             if axis.kind != "narrows" and not is_at_bound:
-                counts = self._counts(above := moved(rung, d, 1))
+                above = moved(rung, d, 1)
                 is_possible = set(self._impossible).isdisjoint(self._raised(above))
-                if is_possible and counts.get("restarts", 0) <= counts.get("crashes", 0):
+                if is_possible and self._can_crash(above):
                     yield above
+
+    def _can_crash(self, rung: Rung) -> bool:
+        """Return whether each restart of a rung has a crash, and each crash without restart a node of its own."""
+        counts = self._counts(rung)
+        down = counts.get("crashes", 0) - counts.get("restarts", 0)
+        if down <= 1:
+            return down >= 0
+        most = self._max_down(rung)
+        return most is None or down <= most
 
     def _is_valid(self, rung: Rung) -> bool:
         """Return whether the model accepts the parameters of a rung."""
-        climb = self._climb
-        at = zip(climb.axes, rung, strict=True)
         try:
-            evolve(climb.model, **{axis.name: axis.value(level) for axis, level in at if not axis.is_fault})
+            self._model_at(rung)
         except (EverywayError, ValueError):
             return False
         return True

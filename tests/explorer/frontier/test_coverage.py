@@ -84,7 +84,9 @@ def test_faults_without_anything_to_strike_are_reported_and_searched_once():
     assert found.impossible == dict.fromkeys(
         ["losses", "duplicates", "partitions"], "no node sends a message"
     )
-    assert said(found, "anything") == ["survives any 3 crashes (with or without restart)"]
+    assert said(found, "anything") == [
+        "survives any 3 crashes (with or without restart), though no run has more than 2 crashes without restart"
+    ]
     assert found.findings == ()
     assert {kind for one in (*found.covered, *found.not_covered) for kind in one.faults} == {
         "crashes",
