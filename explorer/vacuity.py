@@ -13,12 +13,15 @@ from everyway.language.action import Kind
 from everyway.language.faults import Timeouts
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
-from everyway.language.naming import enumerated, hyphenated
+from everyway.language.naming import enumerated, hyphenated, spaced
 from everyway.language.network import Network
 from everyway.language.node import Process, Server, role_of
+from everyway.language.shared import Shared, action_names
 from everyway.language.system import System
 
+from .implicit import is_implicit
 from .statistics import CountedAction, Statistics
+from .unused_names import declared_unused
 
 _SPENT_BY: dict[str, Callable[[CountedAction], bool]] = {
     "losses": lambda action: action.kind is Kind.LOSS,
@@ -35,6 +38,15 @@ AT_LEAST_ONCE_ADVICE = (
     "If a caller may deliver twice, as webhooks and queues do, declare that on the protocol: "
     "links = {('caller', 'callee'): 'at-least-once'}"
 )
+
+NOTHING_PROMISED = Finding(
+    "nothing-promised", "nothing was promised: list the properties to check in promises()"
+)
+START_OUTSIDE_BOUNDARY = Finding(
+    "start-outside-boundary", "within_boundary excludes every initial state, so no step was taken"
+)
+DEAD_ACTION = "action-never-happened"
+"""The code of the notice that an action of a ``Shared`` model was never enabled."""
 
 
 @frozen
@@ -55,7 +67,7 @@ def assumptions(findings: Iterable[Finding]) -> tuple[Finding, ...]:
 def vacuity(
     system: Any, statistics: Statistics, properties: Sequence[Property], *, is_complete: bool = True
 ) -> tuple[Finding, ...]:
-    """Return the messages, handlers, faults, timeouts and premises that never occurred, and the assumptions.
+    """Return the messages, handlers, actions, faults, timeouts and premises that never occurred, and the assumptions.
 
     What the bounds exclude is not reported, such as restart handlers without restarts. Only a complete search shows
     that a fault cannot occur.
@@ -65,10 +77,17 @@ def vacuity(
         *unused_promises(system, properties),
         *_premises(statistics, properties),
     ]
+    expected = declared_unused(system)
+    if all(map(is_implicit, properties)):
+        found.append(NOTHING_PROMISED)
+    if 0 < statistics.states <= statistics.pruned:
+        found.append(START_OUTSIDE_BOUNDARY)
+    if isinstance(system, Shared):
+        found += [_about(expected, *found) for found in _actions(system, statistics)]
     if isinstance(system, System):
         found += [
-            *(_about(system, *found) for found in _messages(system, statistics)),
-            *(_about(system, *found) for found in _handlers(system, statistics)),
+            *(_about(expected, *found) for found in _messages(system, statistics)),
+            *(_about(expected, *found) for found in _handlers(system, statistics, expected)),
             *_faults(system, statistics, is_complete=is_complete and not statistics.pruned),
             *dict.fromkeys(one for node in system.start.values() for one in node._findings(system.start)),
         ]
@@ -83,6 +102,14 @@ def _premises(statistics: Statistics, properties: Sequence[Property]) -> Iterato
             yield Finding(
                 "premise-never-true", f"the premise of '{prop.name}' was never true, so it says nothing"
             )
+
+
+def _actions(model: Shared, statistics: Statistics) -> Iterator[tuple[str, Finding]]:
+    """Yield the actions that happened for none of their arguments."""
+    happened = {action.label.partition("(")[0] for action in statistics.action_counts}
+    for name in action_names(type(model)):
+        if spaced(name) not in happened:
+            yield name, Finding(DEAD_ACTION, f"action {name} never happened")
 
 
 def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Finding]]:
@@ -119,7 +146,9 @@ def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Fi
             yield message, Finding("message-never-received", f"message {name} was sent, but never received")
 
 
-def _handlers(system: System, statistics: Statistics) -> Iterator[tuple[type | str, Finding]]:
+def _handlers(
+    system: System, statistics: Statistics, unused: Container[type | str]
+) -> Iterator[tuple[type | str, Finding]]:
     faults = system.faults
     ran = {
         (system.roles.get(action.node or "", ""), action.handler)
@@ -148,7 +177,7 @@ def _handlers(system: System, statistics: Statistics) -> Iterator[tuple[type | s
                 if expected and not any(issubclass(message, expected) for message in sent):
                     continue  # reported as message-never-sent
                 text = f"{role}: handler {handler.name} never did anything"
-                is_for_unused = expected and all(_may_be_unused(system, message) for message in expected)
+                is_for_unused = expected and all(_is_listed(unused, message) for message in expected)
                 yield expected[0] if is_for_unused else handler.name, Finding("handler-never-ran", text)
     if has_timeouts and not timeouts_fired and system.timeouts is not Timeouts.NEVER:
         late = (
@@ -260,13 +289,11 @@ def _assumptions(system: Any, statistics: Statistics) -> Iterator[Finding]:
         )
 
 
-def _about(system: System, subject: type | str, finding: Finding) -> Finding:
-    """Return a finding about a message class, a handler or "timeouts"; as ``Unused`` if the protocol expects it."""
-    return Unused(finding.code, finding.text) if _may_be_unused(system, subject) else finding
+def _about(unused: Container[type | str], subject: type | str, finding: Finding) -> Finding:
+    """Return a finding about a message class, a handler, an action or "timeouts"; as ``Unused`` if it is listed."""
+    return Unused(finding.code, finding.text) if _is_listed(unused, subject) else finding
 
 
-def _may_be_unused(system: System, subject: type | str) -> bool:
-    declared: Any = getattr(system.protocol, "may_be_unused", ())
-    names = [declared] if isinstance(declared, (str, type)) else list(declared)
+def _is_listed(names: Container[type | str], subject: type | str) -> bool:
     spellings = (subject, subject.__name__) if isinstance(subject, type) else (subject,)
     return any(one in names for one in spellings)

@@ -182,6 +182,9 @@ class Webhook(Protocol):
     def nodes(self):
         return {"caller": Hook(self.also_sends), "callee": Hook(False)}
 
+    def promises(self):
+        return [always(lambda world: True, name="anything")]
+
 
 def test_calls_that_are_never_repeated_are_reported_with_a_declaration_that_works():
     (notice,) = check(Webhook(), duplicates=1).notices

@@ -10,8 +10,17 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
+from everyway.explorer.implicit import is_implicit
 from everyway.explorer.statistics import CountedAction, Statistics
-from everyway.explorer.vacuity import assumptions, faults_that_never_struck, notices, vacuity
+from everyway.explorer.vacuity import (
+    DEAD_ACTION,
+    NOTHING_PROMISED,
+    START_OUTSIDE_BOUNDARY,
+    assumptions,
+    faults_that_never_struck,
+    notices,
+    vacuity,
+)
 from everyway.invariants.fair_runs import asked_of
 from everyway.invariants.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
@@ -200,20 +209,30 @@ class TotalCoverage:
             properties: the properties of all checks.
         """
         if not self._checks:
-            return ()
+            return (NOTHING_PROMISED,) if all(map(is_implicit, properties)) else ()
         system = self._with_allowed_faults(check.system) if isinstance(check.system, System) else check.system
         of_code = {*_node_findings(system), *(one for each in self._checks for one in each.code_findings)}
         found = [
             one
             for one in vacuity(system, self._statistics(system, properties), list(properties))
-            if one in self._notices and one not in of_code and one.code != UNUSED_BUDGET
+            if self._is_established(one) and one not in of_code and one.code != UNUSED_BUDGET
         ]
         first, *others = self._checks
+        if (
+            START_OUTSIDE_BOUNDARY in first.findings
+        ):  # the statements of a frontier are about the first parameters
+            found.append(START_OUTSIDE_BOUNDARY)
         common = set(first.code_findings).intersection(*(each.code_findings for each in others))
         found += [one for one in first.code_findings if one in common and self._has_complete_check]
         for each in self._checks:
             found += assumptions([*each.findings, *each.code_findings])
         return tuple(dict.fromkeys(found))
+
+    def _is_established(self, notice: Finding) -> bool:
+        """Return whether the checks confirm a notice that was derived from their merged statistics."""
+        if notice.code == DEAD_ACTION and not all(notice in each.findings for each in self._checks):
+            return False  # the merged statistics do not list the actions of ``Shared`` models
+        return notice == NOTHING_PROMISED or notice in self._notices
 
     def _statistics(self, system: Any, properties: Iterable[Property]) -> Statistics:
         """Return statistics in which everything that happened in any check is counted once."""

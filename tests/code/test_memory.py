@@ -290,7 +290,7 @@ def test_a_value_of_an_unknown_type_keeps_histories_apart_and_is_named():
         return held.hexdigest()[:2]
 
     assert ends(digest) == {("0c", 1), ("92", 1)}
-    [finding] = check(Trade((digest,))).findings
+    [finding] = check(Trade((digest,)), always(lambda world: True, name="anything")).findings
     assert finding.code == "states-not-merged"
     assert finding.text.startswith("customer holds a _hashlib.HASH across an await")
 

@@ -92,7 +92,8 @@ async def anyio_task_group(shop):
 @pytest.mark.parametrize("function", [task_group, as_completed, wait, background, anyio_task_group])
 def test_tasks_that_refer_to_each_other_are_compared(function):
     assert ends(function) == {(3, 2)}
-    codes = [finding.code for finding in check(Trade((function,))).findings]
+    report = check(Trade((function,)), always(lambda world: True, name="anything"))
+    codes = [finding.code for finding in report.findings]
     assert codes == (["task-order-assumed"] if function is background else [])
 
 

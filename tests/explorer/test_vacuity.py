@@ -61,8 +61,11 @@ class Pair(Protocol):
     def nodes(self):
         return {"A": self.kind(), "B": self.kind()}
 
+    def promises(self):
+        return [always(lambda world: True, name="anything")]
 
-def words(kind=Actor, properties=(), **options):
+
+def words(kind=Actor, properties=None, **options):
     """Return the findings of a check, as (code, text)."""
     return [(finding.code, finding.text) for finding in check(Pair(kind), properties, **options).findings]
 

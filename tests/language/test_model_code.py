@@ -260,7 +260,7 @@ def chain(length):
     ids=lambda value: type(value).__name__,
 )
 def test_constant_objects_with_caches_are_accepted(kept, use):
-    report = check(asking(lambda name: use(kept)))
+    report = check(asking(lambda name: use(kept)), always(lambda world: True, name="anything"))
     assert (report.statistics.states, report.findings) == (4, ())
 
 

@@ -1,0 +1,65 @@
+"""The names that a model lists in ``may_be_unused``, checked against what it defines."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+from everyway.language.errors import ModelError, did_you_mean
+from everyway.language.handler import handlers_of, message_types
+from everyway.language.message import Message
+from everyway.language.node import Node
+from everyway.language.shared import Shared, action_names
+from everyway.language.system import System
+
+
+def declared_unused(system: Any) -> list[type | str]:
+    """Return the entries of a model's ``may_be_unused``.
+
+    Raises ``ModelError`` for an entry that is neither a class nor the name of something that the model defines.
+    """
+    if not isinstance(system, (System, Shared)):
+        return []
+    model = system.protocol if isinstance(system, System) else system
+    declared: Any = getattr(model, "may_be_unused", ())
+    entries = list(declared) if isinstance(declared, (tuple, list, set, frozenset)) else [declared]
+    names = [one for one in entries if not isinstance(one, type)]
+    known = sorted(set(_known_names(system))) if names else []
+    for name in names:
+        if name not in known:
+            kinds = "message class or handler" if isinstance(system, System) else "action"
+            advice = did_you_mean(name, known) if isinstance(name, str) else " Give its name as a string."
+            raise ModelError(
+                f"{type(model).__name__}.may_be_unused lists {name!r}, but no {kinds} has that name.{advice}"
+            )
+    return entries
+
+
+def _known_names(system: System | Shared) -> Iterator[str]:
+    """Yield the names that may be listed, including those that only other parameters or variants use."""
+    if isinstance(system, Shared):
+        for kind in type(system).__mro__:
+            yield from action_names(kind) if issubclass(kind, Shared) else ()
+        return
+    yield "timeouts"
+    messages = message_types(system.node_classes)
+    used = (type(system.protocol), *system.node_classes, *messages)
+    classes = {base for kind in used for base in kind.__mro__}
+    modules = {kind.__module__ for kind in classes} - {"builtins"}
+    for module in modules & sys.modules.keys():
+        classes.update(one for one in vars(sys.modules[module]).values() if issubclass(type(one), type))
+    classes.update(one for one in (*_subclasses(Node), *_subclasses(Message)) if one.__module__ in modules)
+    for kind in classes:
+        if issubclass(kind, Node):
+            with suppress(ModelError):  # reported by a check that uses the class
+                yield from (handler.name for handler in handlers_of(kind))
+        elif issubclass(kind, (Message, *messages)):
+            yield kind.__name__
+
+
+def _subclasses(kind: type) -> Iterator[type]:
+    for below in type.__subclasses__(kind):
+        yield below
+        yield from _subclasses(below)
