@@ -60,6 +60,7 @@ def _known_names(system: System | Shared) -> Iterator[str]:
 
 
 def _subclasses(kind: type) -> Iterator[type]:
-    for below in type.__subclasses__(kind):
+    direct: list[type] = kind.__subclasses__()
+    for below in direct:
         yield below
         yield from _subclasses(below)
