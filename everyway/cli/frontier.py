@@ -264,16 +264,29 @@ def _worth(found: Strength | None) -> Iterator[str]:
 
 def commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
     """Yield commands that show other counterexamples, and what the promises are worth."""
+    network, timeouts = _environment(frontier.check.system)
+    words = [*words, *network]
     shown = frontier.mistakes[:1]
     others = [one for standing in frontier.standings for one in standing.breaks if one not in shown]
     for one in others[: MOST_LISTED - 1]:
-        yield shlex.join(["everyway", "check", *words, *_options(one)])
+        yield shlex.join(["everyway", "check", *words, *timeouts, *_options(one)])
     timed = _timed(frontier)
     if timed is not None:
         promise = timed.verdict.property.name.replace(" ", "-")
         yield shlex.join(["everyway", "timing", *words, "-p", promise])
     if not frontier.mistakes and frontier.standings:  # then they may be weak
-        yield shlex.join(["everyway", "strength", *words])
+        yield shlex.join(["everyway", "strength", *words, *timeouts])
+
+
+def _environment(system: Any) -> tuple[list[str], list[str]]:
+    """Return the options for the network and for the timeouts, where they differ from the protocol's own."""
+    if not isinstance(system, System):
+        return [], []
+    own = System(system.protocol)
+    return (
+        [] if system.network is own.network else ["--network", system.network.value],
+        [] if system.timeouts is own.timeouts else ["--timeouts", system.timeouts.value],
+    )
 
 
 def long_enough(frontier: Frontier, seconds: float) -> tuple[str, tuple[str, ...]] | None:

@@ -6,6 +6,10 @@ import json
 
 import pytest
 import transfer as accounts
+from attrs import frozen
+
+from everyway import Node, Protocol, always, climb
+from everyway.cli.frontier import commands
 
 
 @pytest.fixture
@@ -94,3 +98,22 @@ def test_a_memory_limit_applies_to_a_climb(everyway, transfer):
     result = everyway("check", transfer, "--within", "100s", "--memory", "2M")
     assert result.exit_code == 3
     assert "the memory limit ended some checks" in result.stdout
+
+
+@frozen
+class Rock(Node):
+    can_fail = False
+
+
+class Idle(Protocol):
+    def nodes(self):
+        return {"a": Rock()}
+
+    def promises(self):
+        return [always(lambda world: True, name="anything")]
+
+
+def test_suggested_commands_keep_the_network_and_the_timeouts():
+    found = climb(Idle(), within=60, workers=1, network="fifo", timeouts="early")
+    assert list(commands(found, ["idle.py"])) == ["everyway strength idle.py --network fifo --timeouts early"]
+    assert list(commands(climb(Idle(), within=60, workers=1), ["idle.py"])) == ["everyway strength idle.py"]
