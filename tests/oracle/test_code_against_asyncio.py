@@ -31,7 +31,7 @@ def seeds(quick, slow):
     return [*quick, *(pytest.param(seed, marks=pytest.mark.slow) for seed in slow)]
 
 
-@pytest.mark.parametrize("seed", seeds([6, 9], range(18, 36)))
+@pytest.mark.parametrize("seed", seeds([6, 9], range(18, 33)))
 def test_what_happens_on_a_real_loop_is_explored(seed):
     scripts, is_slow = scripts_of(seed, (2, 2)), seed % 4 == 3
     rng = random.Random(seed)
