@@ -203,6 +203,8 @@ class Report(OldReportAttributes):
         if limit is None:
             return usual
         left = limit - max(spent, self._created - self.began)  # deciding properties takes time too
+        if self.search is not None:
+            left -= self.search.time_limit.reserved
         return min(usual, max(left / 3, MIN_STAGE_SHARE * limit + MIN_STAGE_SECONDS))
 
     @property

@@ -6,7 +6,7 @@ import time
 from collections.abc import Sequence
 from typing import Any, Self
 
-from everyway.invariants.property import Property
+from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import ModelError
 
 from .implicit import is_implicit
@@ -101,12 +101,20 @@ class BoundedSearch:
         """
         if not self.stopped_by and self._stop_when_decided and self._is_decided():
             self.stopped_by = "decided"
+        if not self.stopped_by:
+            self.time_limit.stop_for_reserve(self._has_counterexample)
         self.stopped_by = self.stopped_by or self.time_limit.reason_to_stop(frontier)
         now = time.monotonic()
         if not self.stopped_by and now - self._memory_checked > MEMORY_CHECKED_EVERY:
             self._memory_checked = now
             self.stopped_by = "max_memory" if self.memory.left < 0 else ""
         return bool(self.stopped_by)
+
+    def _has_counterexample(self) -> bool:
+        return any(
+            prop.kind is not PropertyKind.POSSIBLE and (at in self.found or prop in self.found)
+            for at, prop in enumerate(self.properties)
+        )
 
     def _is_decided(self) -> bool:
         """Return whether all that was asked for is decided; ``found`` is keyed by properties or by their positions."""
@@ -122,4 +130,9 @@ class BoundedSearch:
     @property
     def limit_description(self) -> str:
         """Why the search was incomplete, as text; empty if it was complete."""
-        return describe_limit(self.stopped_by, self.limits, self.statistics)
+        if self.stopped_by == "max_seconds" and self.time_limit.is_shortened:
+            return f"stopped at {self.statistics.states:,} states, to leave time for drawing"
+        text = describe_limit(self.stopped_by, self.limits, self.statistics)
+        if self.stopped_by == "max_seconds" and self.time_limit.stuck_call:
+            return f"{text}: {self.time_limit.stuck_call}"
+        return text

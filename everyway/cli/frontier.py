@@ -168,6 +168,8 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
         return
     if standing.survived:
         yield survived(standing, frontier.kinds), False
+    elif frontier.stuck_call and not standing.breaks:
+        yield f"not decided: {frontier.stuck_call}", False
     elif not frontier.checks:
         yield "not decided: no check finished within the limits", False
     elif not standing.breaks:
@@ -248,6 +250,8 @@ def _visited(frontier: Frontier) -> Iterator[str]:
     if frontier.grown and frontier.mistakes:  # otherwise the sizes are listed as covered
         sizes = [f"{name.replace('_', ' ')} = {value}" for name, value in frontier.grown.items()]
         yield f"with nothing failing also all states of {enumerated(sizes, 'and')}"
+    if frontier.stuck_call:
+        yield f"{frontier.stuck_call} in time: look for an endless loop"
     if frontier.is_out_of_memory:
         yield "the memory limit ended some checks: --memory sets another limit"
     if frontier.is_interrupted:

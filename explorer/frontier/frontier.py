@@ -162,6 +162,8 @@ class Frontier:
     """Whether the memory limit ended a check."""
     is_strict: bool = False
     """Whether a notice is a failure."""
+    stuck_call: str = ""
+    """Says which function of the model did not return before the time limit; empty if all did."""
 
     @property
     def assumptions(self) -> tuple[str, ...]:
@@ -238,6 +240,7 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         tuple(combination(climb, rung) for rung in extent.covered()),
         tuple(combination(climb, rung) for rung in extent.not_covered()),
         "max_memory" in climb.stopped_by,
+        stuck_call=climb.stuck_call,
     )
 
 

@@ -280,7 +280,7 @@ def _facts(result: Result) -> tuple[int, bool, frozenset[str]]:
 
 
 def _stored(result: Result) -> dict[str, Any]:
-    return {name: value for name, value in asdict(result).items() if name != "inputs"}
+    return {name: value for name, value in asdict(result).items() if name not in ("inputs", "stuck_call")}
 
 
 def _line(values: Any) -> str:
