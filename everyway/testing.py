@@ -189,7 +189,9 @@ def assert_survives(
         trace, steps = trace_of(one), f"{one.length} step{'' if one.length == 1 else 's'}"
         reason = f": {trace.sentence}" if trace is not None else ""
         name = one.verdict.property.name
-        raise CounterexampleFound(f"{name} is broken by {one.combination} in {steps}{reason}", trace)
+        raise CounterexampleFound(
+            f"{name} is broken by {one.combination.describe()} in {steps}{reason}", trace
+        )
     if not found.is_done:
         raise CounterexampleFound(
             f"nothing is broken so far, but not all states could be visited within {within}: {found.check.system}"

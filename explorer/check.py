@@ -38,6 +38,7 @@ from everyway.language.timing import Timing
 
 from .implicit import implicit_promises, promises_of_nodes
 from .limits import Limits
+from .unused_names import declared_unused
 
 Search = Literal["bfs", "dfs", "walks"]
 """Breadth-first, for shortest counterexamples; depth-first; or random walks (``everyway.simulate``)."""
@@ -171,6 +172,7 @@ class Check:
             )  # a late one fires when nothing else can happen, whatever the time
         semantics = {name: given.pop(name) for name in SystemOptions.__annotations__ if name in given}
         system = as_system(subject, **semantics)
+        declared_unused(system)  # an unknown name is reported before the search
         return cls(system, _asked(system, properties, given.pop("deadlock", None)), **given)
 
     def with_implicit_promises(self) -> Check:

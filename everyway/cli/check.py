@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import shlex
 from collections.abc import Callable
 from pathlib import Path
 from typing import Annotated, Any
@@ -57,6 +56,7 @@ from .preparation import (
     engine_of,
     environment_of,
     memory_of,
+    named_model,
     request_of,
     subject_of,
     words_of,
@@ -66,6 +66,7 @@ from .ranks import SEVERAL, is_started_by_mpi, ranks_of_search, run_on_several
 from .summary import print_report
 from .terminal import results
 from .time_bounds import timing_of
+from .trust import resume_command
 
 
 @command(
@@ -155,7 +156,8 @@ def check(
     on = climbing.on
     run_on_several(on)
     # With --on mpi the other processes wait for the checks of a climb.
-    ranks = ranks_of_search(checkpoint) if is_started_by_mpi() and on != "mpi" else None
+    again = "" if checkpoint is None else resume_command(checkpoint, named_model(context, model))
+    ranks = ranks_of_search(again) if is_started_by_mpi() and on != "mpi" else None
     subject = subject_of(context, model)
     options: Any = {**environment_of(environment), "fairness": fairness or None}
     is_asked = climb or bool(climbing.within or (on and not on.startswith(SEVERAL)))
@@ -203,7 +205,7 @@ def check(
             words = context.meta.get(WORDS, [])
             _draw_in_time(is_over, "page", lambda: save_page(found, page, words, silent=silent))
         if checkpoint is not None and not (report.json or report.quiet):
-            _tell_how_to_go_on(found, checkpoint)
+            _tell_how_to_go_on(found, again)
     return exit_code(found)
 
 
@@ -215,13 +217,12 @@ def _draw_in_time(must_abort: Callable[[], bool], what: str, draw: Callable[[], 
         typer.echo(f"there was no time left to draw the {what}: raise --max-seconds.", err=True)
 
 
-def _tell_how_to_go_on(report: Report, checkpoint: Path) -> None:
+def _tell_how_to_go_on(report: Report, again: str) -> None:
     """Say that a search was kept, if it was stopped and has more to find."""
     has_failed = (
         "no checkpoint could be written" in report.statistics.checkpoint_error
     )  # it also explains a restart
     if report.stopped_by in RAN_OUT and not has_failed:
-        again = shlex.join(["everyway", "resume", str(checkpoint)])
         # These limits remain, and would stop it again at once; the time begins anew.
         option = {"max_states": "--max-states", "max_memory": "--memory"}.get(report.stopped_by)
         how = f", add a greater {option} to" if option else ""

@@ -118,6 +118,12 @@ def subject_with_words(context: typer.Context, kind: type, words: Sequence[str],
     return build(kind, words, pairs, options_of(context.command))
 
 
+def named_model(context: typer.Context, options: ModelOptions) -> str:
+    """Return the word that names the model in a further command."""
+    named, _ = _model_and_parameters(context, options.model)
+    return named if context.obj is None else str(context.obj.located(named))
+
+
 def request_of(context: typer.Context) -> dict[str, Any]:
     """Return how a check was asked for, to be kept with it: the words of the command, and where it was started."""
     place = os.getcwd() if context.obj is None else context.obj.place

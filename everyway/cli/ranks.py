@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import atexit
 import os
-import shlex
 import shutil
 import signal
 import subprocess
@@ -65,11 +64,11 @@ def run_on_several(on: str) -> None:
     raise typer.Exit(started.returncode if started.returncode in EXIT_CODES else MISUSE)
 
 
-def ranks_of_search(checkpoint: Path | None) -> Ranks | None:
+def ranks_of_search(again: str) -> Ranks | None:
     """Return the processes that search together, if MPI has started several.
 
     Args:
-        checkpoint: the folder in which the search is kept, if it is.
+        again: the command that resumes the search; empty without a checkpoint.
     """
     from everyway.explorer.large.ranks import Ranks
 
@@ -82,7 +81,7 @@ def ranks_of_search(checkpoint: Path | None) -> Ranks | None:
     if ranks.count == 1:
         return None
     if ranks.is_first:
-        _leave_last_words(checkpoint, may_be_lost=ranks.here < ranks.count or "SLURM_STEP_ID" in os.environ)
+        _leave_last_words(again, may_be_lost=ranks.here < ranks.count or "SLURM_STEP_ID" in os.environ)
         return ranks
     # What all would say is said once, and the first decides what to do about Ctrl-C.
     for stream in (1, 2):
@@ -92,16 +91,16 @@ def ranks_of_search(checkpoint: Path | None) -> Ranks | None:
     return ranks
 
 
-def _leave_last_words(checkpoint: Path | None, *, may_be_lost: bool) -> None:
+def _leave_last_words(again: str, *, may_be_lost: bool) -> None:
     """Say what to do if this process is killed, as MPI kills all when one dies.
 
     Args:
-        checkpoint: the folder in which the search is kept, if it is.
+        again: the command that resumes the search; empty without a checkpoint.
         may_be_lost: say it now, too. Launchers on clusters stop passing output on before they kill.
     """
     advice = "With --checkpoint DIR it could go on."
-    if checkpoint is not None:
-        advice = f"Go on with any number of processes:\neveryway resume {shlex.quote(str(checkpoint))}"
+    if again:
+        advice = f"Go on with any number of processes:\n{again}"
     if may_be_lost:
         typer.echo(f"If one process dies, the search ends. {advice}", err=True)
     words = f"error: a process died, perhaps for want of memory, and the search with it.\n{advice}"

@@ -31,6 +31,10 @@ class Resumption:
     given: str
     """The model that was named on the command line; empty if none was."""
 
+    def located(self, named: str) -> str:
+        """Return the model as it is named from here, given the name that the folder has for it."""
+        return self.given or (str(Path(self.place, named)) if _is_file(named) else named)
+
     def agreed(self, named: str) -> str:
         """Return the model to go on with, in place of the one that the folder names.
 
@@ -38,13 +42,12 @@ class Resumption:
         """
         if self.given or named.lower() in PLACES:
             return self.given or named
-        is_file = is_python_file(named.rpartition(":")[0]) or is_python_file(named)
-        model = str(Path(self.place, named)) if is_file else named
-        where = "" if is_file else f", from {self.place}"
+        model = self.located(named)
+        where = "" if _is_file(named) else f", from {self.place}"
         if not somebody_is_there():
             raise UsageError(
                 f"{self.kept} holds a check of {model}{where}, which is code that would be run. If you trust it, name "
-                f"it:\neveryway resume {shlex.quote(str(self.kept))} {shlex.quote(model)}"
+                f"it:\n{resume_command(self.kept, model)}"
             )
         typer.echo(printable(f"{self.kept} holds a check of {model}{where}."), err=True)
         try:
@@ -56,6 +59,15 @@ class Resumption:
         if os.path.isdir(self.place):
             os.chdir(self.place)  # where the model found whatever it reads
         return model
+
+
+def _is_file(model: str) -> bool:
+    return is_python_file(model.rpartition(":")[0]) or is_python_file(model)
+
+
+def resume_command(folder: Path, model: str) -> str:
+    """Return the command that continues a check; it names the model, unless that is one of the library."""
+    return shlex.join(["everyway", "resume", str(folder), *([] if model.lower() in PLACES else [model])])
 
 
 def somebody_is_there() -> bool:

@@ -51,6 +51,16 @@ def test_a_model_of_the_library_needs_no_question(everyway, tmp_path, asked, cou
     assert (done.exit_code, states(done), done.stderr) == (0, count, "")
 
 
+def test_the_hint_names_a_model_that_is_not_of_the_library(everyway, tmp_path):
+    model, folder = tmp_path / "own_commit.py", tmp_path / "kept"
+    model.write_text(
+        "from everyway.models import two_phase_commit as base\nclass Own(base.TwoPhaseCommit): pass\n"
+    )
+    hint = f"everyway resume {folder} {model}\n"
+    assert everyway("check", model, "--crashes", 1, STATES, 20, "--checkpoint", folder).stdout.endswith(hint)
+    assert everyway("resume", folder, model, STATES, 40).stdout.endswith(hint)
+
+
 def test_a_search_that_is_stopped_tells_how_to_go_on(everyway, tmp_path):
     folder = tmp_path / "kept here"
     stopped = everyway("check", "gray-lamport", STATES, 20, "--checkpoint", folder)
