@@ -192,7 +192,7 @@ def _nondeterministic_callee(
     """Return the clock or the like that a call reaches without instrumented code, and by which default, if by one."""
     while type(function) is partial:
         function, arguments, named = function.func, (*function.args, *arguments), function.keywords | named
-    if is_nondeterministic(function) or (not named and _has_nondeterministic_default(function, arguments)):
+    if _is_nondeterministic(function) or (not named and _has_nondeterministic_default(function, arguments)):
         return function, ""
     if issubclass(type(function), type) and _has_nondeterministic_factory(function):
         for name, factory in omitted_factories(function, arguments, named).items():
@@ -236,7 +236,7 @@ _NONDETERMINISTIC = {
 """Nondeterministic functions by module."""
 
 
-def is_nondeterministic(function: Any) -> bool:
+def _is_nondeterministic(function: Any) -> bool:
     """Return whether a function is a clock, a source of randomness or the like."""
     name, owner = str(getattr(function, "__name__", "")), getattr(function, "__self__", None)
     if owner is not None and owner is getattr(sys.modules.get("numpy.random.mtrand"), "_rand", None):

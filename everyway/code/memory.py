@@ -27,7 +27,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language import ModelError
-from everyway.language.determinism import is_nondeterministic
+from everyway.language.determinism import _is_nondeterministic
 from everyway.language.finding import Finding
 from everyway.language.model_code import ModelCode
 
@@ -203,7 +203,7 @@ class Memory:
         """Notice a clock that native code calls for a class, as pydantic does for ``default_factory``."""
         attributes = list(vars(kind).values()) if owner_of_class(kind) is Owner.USER else []
         for one in gc.get_referents(*[one for one in attributes if not is_known_type(type(one))]):
-            if isinstance(one, BuiltinFunctionType) and is_nondeterministic(one):
+            if isinstance(one, BuiltinFunctionType) and _is_nondeterministic(one):
                 self.impure_default = f"a default of {kind.__name__} calls {one.__qualname__}()"
                 text = f"{self.impure_default}; only one result of that was explored"
                 self.findings[Finding("library-impure", text, is_assumption=True)] = None

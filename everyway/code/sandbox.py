@@ -22,7 +22,7 @@ from types import FrameType
 from typing import Any, NoReturn, TypeVar
 
 from everyway.language import ModelError
-from everyway.language.determinism import is_nondeterministic
+from everyway.language.determinism import _is_nondeterministic
 from everyway.language.finding import Finding
 
 from . import task_sets
@@ -204,7 +204,7 @@ class Sandbox:
 
     def _on_native_call(self, frame: FrameType, event: str, function: Any) -> None:
         """Notice clocks and sources of randomness that cannot be replaced, such as ``datetime.now``."""
-        if event != "c_call" or function.__name__ not in _IMPURE_NAMES or not is_nondeterministic(function):
+        if event != "c_call" or function.__name__ not in _IMPURE_NAMES or not _is_nondeterministic(function):
             return
         owner = function.__self__
         module = owner.__name__ if isinstance(owner, type) else function.__module__ or "random"
