@@ -89,7 +89,7 @@ FINDERS = ("vacuity.py", "purity.py", "../everyway/checking.py", "../invariants/
 def test_every_code_of_a_finding_is_documented():
     explorer = DOCUMENT.parent.parent / "explorer"
     source = "".join((explorer / name).read_text(encoding="utf-8") for name in FINDERS)
-    codes = set(re.findall(r'Finding\(\s*"([a-z-]+)"', source))
+    codes = set(re.findall(r'(?:Finding\(\s*|DEAD_ACTION = )"([a-z-]+)"', source))
     assert codes
     assert codes == set(re.findall(r'`"([a-z]+-[a-z-]+)"`', sections()["A finding"]))
 
