@@ -243,7 +243,7 @@ class _WatchedWorld(World):
 
     @property
     def clock(self) -> Clock | None:
-        return self._note("clock").clock
+        return None if self._seen[2].clock is None else self._note("clock").clock
 
     # What methods read less of.
 
