@@ -74,7 +74,7 @@ ALIAS = filled_at_import()
 
 
 def imported():
-    from test_memory import IMPORTED as found  # noqa: N811
+    from test_process_memory import IMPORTED as found  # noqa: N811
 
     return found
 
@@ -149,7 +149,7 @@ def only_a_knows(world):
 
 
 @pytest.mark.parametrize("place", PLACES.values(), ids=PLACES)
-def test_memory_belongs_to_one_process_and_is_restored(place):
+def test_process_memory_belongs_to_one_process_and_is_restored(place):
     assert check(sessions_in(place), only_a_knows).outcome is Outcome.HOLDS
     assert "ann" not in place()
     assert COUNTER == {"bob": 1}
@@ -243,7 +243,7 @@ def sessions_of(name):
     return {}
 
 
-def test_memory_that_cannot_be_restored_is_refused_by_name():
+def test_process_memory_that_cannot_be_restored_is_refused_by_name():
     async def count(shop):
         return next(IDS)
 
@@ -252,7 +252,7 @@ def test_memory_that_cannot_be_restored_is_refused_by_name():
 
     sessions_of("bob")
     with pytest.raises(
-        ModelError, match=r"variable 'IDS' of test_memory.py changed, but a count in it cannot"
+        ModelError, match=r"variable 'IDS' of test_process_memory.py changed, but a count in it cannot"
     ):
         check(Trade((count,)))
     with pytest.raises(ModelError, match=r"Call sessions_of.cache_clear\(\) before the check"):
@@ -277,7 +277,9 @@ def test_a_service_may_not_keep_state_outside_of_its_object():
     async def buy(shop):
         await shop.sell()
 
-    with pytest.raises(ModelError, match=r"'bounded' of test_memory.py changed, but the state of a service"):
+    with pytest.raises(
+        ModelError, match=r"'bounded' of test_process_memory.py changed, but the state of a service"
+    ):
         check(Nodes(lambda: {"user": client(buy, shop="shop"), "shop": service(Forgetful)}))
 
 
@@ -335,7 +337,7 @@ def test_a_connection_that_was_open_before_the_check_is_never_used(user, tmp_pat
             (lambda: sqlite(Jobs, "CREATE TABLE jobs (id)")) if user == "adapter" else (lambda: service(Shop))
         )
         with pytest.raises(
-            ModelError, match=r"'CONNECTION' of test_memory.py holds an open database connection"
+            ModelError, match=r"'CONNECTION' of test_process_memory.py holds an open database connection"
         ):
             check(Nodes(lambda: {"user": client(purge, db="db"), "db": db()}))
         assert connection.execute("SELECT id FROM jobs").fetchall() == [(1,)]
