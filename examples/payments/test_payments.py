@@ -23,7 +23,7 @@ def test_neither_a_crash_nor_a_lost_answer_costs_money():
 @pytest.mark.parametrize(
     ("mistake", "promise", "faults", "length"),
     [
-        (WithoutKey(), "charged once", {"crashes": 1, "restarts": 1}, 13),
+        (WithoutKey(), "charged once", {"crashes": 1, "restarts": 1}, 11),
         (Refund(), "refused leads to no money kept", {"crashes": 1}, 15),
         (Update(), "answered", {}, 5),
     ],

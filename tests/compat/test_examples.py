@@ -10,6 +10,17 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
+CORRECTED = {
+    "ed677c3": [
+        # A client function that had not started held back a timer, which hid the shortest counterexample.
+        (
+            "payments/test_payments.py",
+            '{"crashes": 1, "restarts": 1}, 13)',
+            '{"crashes": 1, "restarts": 1}, 11)',
+        )
+    ]
+}
+"""The wrong results that examples of a release assert, with the right ones; see docs/upgrading.md."""
 
 
 def extract_examples(commit, folder):
@@ -34,6 +45,11 @@ def is_unchanged(example):
 def test_the_examples_of_a_release_pass(commit, tmp_path):
     extract_examples(commit, tmp_path)
     examples = [one for one in sorted((tmp_path / "examples").iterdir()) if not is_unchanged(one)]
+    for name, wrong, right in CORRECTED.get(commit, ()):
+        path = tmp_path / "examples" / name
+        text = path.read_text(encoding="utf-8")
+        assert text.count(wrong) == 1
+        path.write_text(text.replace(wrong, right), encoding="utf-8")
     (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = slow\n", encoding="utf-8")
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", *examples], cwd=tmp_path, capture_output=True, text=True
