@@ -48,6 +48,15 @@ def enumerated(words: list[str] | tuple[str, ...], last: str = "and") -> str:
     return f"{', '.join(words[:-1])} {last} {words[-1]}"
 
 
+def counted(number: int, singular: str, plural: str | None = None) -> str:
+    """Return a number followed by its noun. The plural defaults to the singular plus "s".
+
+    >>> counted(1, "state"), counted(1234, "state"), counted(2, "loss", "losses")
+    ('1 state', '1,234 states', '2 losses')
+    """
+    return f"{number:,} {singular if number == 1 else plural or singular + 's'}"
+
+
 def shown(value: Any) -> str:
     """Return a value as text for reports: enum members by name, sets sorted.
 
