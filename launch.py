@@ -38,6 +38,7 @@ STATE = "everyway-launcher.json"
 BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/tables/kernel.c")
 MAX_TEST_PROCESSES = 8
 LONG_SUITES = (
+    "tests/claims",
     "tests/models",
     "tests/oracle",
     "tests/proofs",

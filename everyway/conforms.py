@@ -32,7 +32,15 @@ from unittest import SkipTest
 import attrs
 
 from everyway.explorer.check import SystemOptions
-from everyway.explorer.conformance import MOST_STATES, NOT_COVERED, Case, Input, Reaction, Suite, suite_of
+from everyway.explorer.implementations.conformance import (
+    MOST_STATES,
+    NOT_COVERED,
+    Case,
+    Input,
+    Reaction,
+    Suite,
+    suite_of,
+)
 from everyway.language import EverywayError, Kind, Protocol, UsageError, did_you_mean
 from everyway.language.declaration import signature_of
 from everyway.language.naming import enumerated, shown

@@ -21,7 +21,6 @@ from everyway.explorer import (
     Statistics,
     engine,
 )
-from everyway.explorer.check import promised
 from everyway.explorer.searching import BoundedSearch
 from everyway.language import Timing, UsageError
 from everyway.language.deprecation import (
@@ -35,7 +34,7 @@ from everyway.language.deprecation import (
 )
 
 if TYPE_CHECKING:
-    from everyway.checking import Report
+    from everyway.api.check import Report
 
 THREADS_ADVICE = "it has no effect. A search runs on one thread; --on mpi:N spreads it over N processes"
 _EXPLORE_KEYWORDS = {
@@ -125,8 +124,6 @@ def _report_arguments(report: Any, /, *args: Any, **kwargs: Any) -> Call:
 
 def install(reports: Sequence[type[Report]]) -> None:
     """Add the old names to ``everyway.explorer`` and to the classes of reports; ``everyway/__init__.py`` calls this."""
-    from everyway import checking
-
     for report in reports:
         kind: Any = report
         kind.__init__ = with_old_arguments(
@@ -148,5 +145,3 @@ def install(reports: Sequence[type[Report]]) -> None:
     aliases = {"Deed": ("CountedAction", CountedAction), "Watcher": ("ProgressCallback", ProgressCallback)}
     vars(explorer)["__getattr__"] = module_aliases(explorer.__name__, aliases)
     explorer.__all__ += aliases
-    moved = {"promised": ("everyway.explorer.check.promised", promised)}
-    vars(checking)["__getattr__"] = module_aliases(checking.__name__, moved)

@@ -19,7 +19,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any, Unpack
 
 from everyway import conforms as conforms
-from everyway.checking import Report, run
+from everyway.api.check import Report, run
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
 from everyway.explorer.check import Properties
 from everyway.explorer.implicit import is_implicit
@@ -32,11 +32,11 @@ from everyway.language.printable import printable_lines
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 if TYPE_CHECKING:
-    from everyway.accounting import Account
+    from everyway.api.trace_validation import Account
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
     from everyway.explorer.frontier.frontier import Frontier
-    from everyway.proofs.induction import Proof
+    from everyway.proofs.induction.prover import Proof
     from everyway.proofs.language import Theory
 
 
@@ -176,7 +176,7 @@ def assert_survives(
         EverywayError: if the model or the arguments are wrong.
     """
     __tracebackhide__ = True
-    from everyway.climbing import survival, trace_of
+    from everyway.api.frontier import survival, trace_of
 
     budgets: Any = faults
     try:
@@ -229,7 +229,7 @@ def assert_kept(
         EverywayError: if the model or the arguments are wrong.
     """
     __tracebackhide__ = True
-    from .schedules import replay_schedule, unknown_name
+    from everyway.api.schedules import replay_schedule, unknown_name
 
     if isinstance(schedule, str) or not all(isinstance(step, str) for step in schedule):
         raise UsageError(f"a schedule is a list of steps as text, such as ['C crashes'], not {schedule!r}.")
@@ -281,7 +281,7 @@ def assert_explained(
         EverywayError: if the model or a log is wrong.
     """
     __tracebackhide__ = True
-    from everyway.accounting import explain_logs
+    from everyway.api.trace_validation import explain_logs
 
     try:
         account = explain_logs(
@@ -315,9 +315,9 @@ def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof:
         EverywayError: if the theory is wrong.
     """
     __tracebackhide__ = True
-    from everyway.proofs.induction import Outcome, prove
+    from everyway.proofs.induction.prover import Outcome, prove
+    from everyway.proofs.reports.wording import headline, title
     from everyway.proofs.solver import SolverLimits
-    from everyway.proofs.wording import headline, title
 
     try:
         proof = prove(theory.specification(), SolverLimits(parse_duration(timeout, "timeout")))
@@ -343,7 +343,7 @@ def load_module(path: Path | str) -> ModuleType:
     Raises:
         UsageError: if there is no such file, or it cannot be imported.
     """
-    from .loading import file_module
+    from everyway.api.loading import file_module
 
     return file_module(str(path))
 

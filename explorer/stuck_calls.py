@@ -37,4 +37,7 @@ class CallSampler:
 
 def _is_of_model(frame: FrameType) -> bool:
     module = str(frame.f_globals.get("__name__"))
-    return module.startswith("everyway.models.") or module.partition(".")[0] not in _NOT_MODELS
+    return (
+        module.startswith(("everyway.models.", "everyway.claims."))
+        or module.partition(".")[0] not in _NOT_MODELS
+    )

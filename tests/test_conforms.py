@@ -10,7 +10,7 @@ from attrs import frozen
 
 from everyway import Message, Node, Process, Protocol, UsageError, choice, on, timeout, volatile
 from everyway.conforms import as_json, play
-from everyway.explorer.conformance import suite_of
+from everyway.explorer.implementations.conformance import suite_of
 from everyway.models.two_phase_commit import Abort, Commit, Inquire, No, Prepare, TwoPhaseCommit, Yes
 
 NAMES = {Prepare: "can you commit?", Commit: "commit", Abort: "abort"}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import doctest
 import importlib
-import pkgutil
 import re
 import sys
 import types
@@ -23,30 +22,18 @@ README = (ROOT / "README.md").read_text(encoding="utf-8")
 MODELS = (ROOT / "docs" / "models.md").read_text(encoding="utf-8")
 
 
-PACKAGES = (
-    "",
-    ".cli",
-    ".code",
-    ".counterexamples",
-    ".explorer",
-    ".explorer.frontier",
-    ".explorer.liveness",
-    ".invariants",
-    ".invariants.consistency",
-    ".models",
-    ".language",
-    ".proofs",
-    ".proofs.language",
-    ".proofs.theories",
-)
+TOP_FOLDERS = ("counterexamples", "explorer", "invariants", "language", "models", "proofs")
 
 
 def modules() -> list[str]:
-    found = set()
-    for suffix in PACKAGES:
-        package = importlib.import_module(f"everyway{suffix}")
-        found |= {f"everyway{suffix}.{module.name}" for module in pkgutil.iter_modules(package.__path__)}
-    return sorted(found - {"everyway.__main__", "everyway.pytest_plugin"})
+    """Return the modules that have a doctest."""
+    package = ROOT / "everyway"
+    folders = [package, *(ROOT / name for name in TOP_FOLDERS)]
+    files = [path for folder in folders for path in folder.rglob("*.py") if ">>>" in path.read_text("utf-8")]
+    names = [
+        ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__") for path in files
+    ]
+    return sorted({name if name.startswith("everyway") else f"everyway.{name}" for name in names})
 
 
 @contextmanager

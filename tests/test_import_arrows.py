@@ -13,9 +13,9 @@ import pytest
 ROOT = Path(__file__).resolve().parent.parent
 FOLDERS = {
     "everyway.language": "language",
-    "everyway.models.claims": "models/claims",
+    "everyway.claims": "models/claims",
     "everyway.models": "models",
-    "everyway.proofs.commands": "proofs/commands",
+    "everyway.cli.proofs": "proofs/commands",
     "everyway.proofs.language": "proofs/language",
     "everyway.proofs": "proofs",
     "everyway.invariants": "invariants",

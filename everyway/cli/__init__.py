@@ -45,7 +45,8 @@ def _show_deprecations() -> None:
 
 
 def _run() -> None:
-    from .interruption import interrupt
+    from everyway.api.signals import interrupt
+
     from .program import app
     from .terminal import discard_output
 

@@ -141,8 +141,8 @@ def run_climb(
         page: where the page of the frontier is saved.
         report: how to print it.
     """
-    from everyway.climbing import climb, strength
-    from everyway.json_frontier import exit_code
+    from everyway.api.frontier import climb, strength
+    from everyway.reports.frontier_json import exit_code
 
     from .frontier import long_enough, print_frontier
 
@@ -170,7 +170,7 @@ def run_climb(
     _replay_breaks(found, is_over)
     runs = None
     if page is not None:
-        from everyway.frontier_page import draw_runs
+        from everyway.reports.frontier_page import draw_runs
 
         runs = draw_runs(found, is_over)
     times = long_enough(found, _seconds_until(deadline) / 2)
@@ -184,7 +184,7 @@ def run_climb(
     found = evolve(found, seconds=time.monotonic() - begun)
     print_frontier(found, report, words_of(context, model), worth, times, base)
     if page is not None:
-        from everyway.frontier_page import frontier_page
+        from everyway.reports.frontier_page import frontier_page
 
         save_as_page(
             lambda command: frontier_page(found, command=command, runs=runs),
@@ -201,8 +201,8 @@ def _seconds_until(deadline: float) -> float:
 
 def _base_check(subject: Any, options: dict[str, Any], seconds: float) -> dict[str, Any]:
     """Run the single check at which the climb begins; return the fields that it contributes to the JSON."""
-    from everyway.checking import check
-    from everyway.json_frontier import base_check_as_json
+    from everyway.api.check import check
+    from everyway.reports.frontier_json import base_check_as_json
 
     shared = {name: value for name, value in options.items() if name != "max_memory"}
     limits = Limits(max_seconds=None if seconds == math.inf else seconds, max_memory=options["max_memory"])
@@ -211,7 +211,7 @@ def _base_check(subject: Any, options: dict[str, Any], seconds: float) -> dict[s
 
 def _replay_breaks(found: Frontier, must_abort: Callable[[], bool]) -> None:
     """Replay the counterexamples, the most important first. Those for which there is no time are not shown."""
-    from everyway.climbing import trace_of
+    from everyway.api.frontier import trace_of
 
     for one in (*found.mistakes, *(one for standing in found.standings for one in standing.breaks)):
         trace_of(one, must_abort)

@@ -148,7 +148,7 @@ def _tell(error: Exception, *, as_json: bool) -> None:
     """Print what was wrong: to a person on stderr, to a program as JSON on stdout."""
     words = printable_lines(_explained(error))
     if as_json:
-        from everyway.json_error import error_as_json
+        from everyway.reports.error_json import error_as_json
 
         print_json(error_as_json(error, words))
         return

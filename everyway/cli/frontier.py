@@ -8,7 +8,7 @@ import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from everyway.climbing import trace_of
+from everyway.api.frontier import trace_of
 from everyway.explorer import Outcome
 from everyway.explorer.deadline import try_until
 from everyway.explorer.frontier.extent import is_single
@@ -22,11 +22,11 @@ from everyway.explorer.frontier.frontier import (
     plural,
 )
 from everyway.invariants.property import PropertyKind
-from everyway.json_frontier import as_json
 from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.naming import enumerated
+from everyway.reports.brief_json import frontier_in_brief
+from everyway.reports.frontier_json import as_json
 
-from .brief import frontier_in_brief
 from .options import ReportOptions
 from .summary import ASCII_MARKS, MARKS, STYLES, counted, print_section, subject
 from .terminal import can_show_all, console, print_json, say
@@ -34,7 +34,7 @@ from .terminal import can_show_all, console, print_json, say
 if TYPE_CHECKING:
     from rich.console import Console
 
-    from everyway.explorer.frontier.strength import Strength
+    from everyway.explorer.mutation.strength import Strength
 
 MOST_LISTED = 4
 """So many combinations that break a promise are listed."""
@@ -303,7 +303,7 @@ def long_enough(frontier: Frontier, seconds: float) -> tuple[str, tuple[str, ...
         return None
 
     def solve() -> tuple[str, ...]:
-        from everyway.proofs.commands.timing import condition
+        from everyway.cli.commands.timing import condition
 
         return condition(timed.check.system, timed.verdict.property, seconds)
 

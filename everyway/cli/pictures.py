@@ -13,7 +13,7 @@ from typing import Any
 
 import typer
 
-from everyway.checking import Report
+from everyway.api.check import Report
 from everyway.explorer import Outcome
 from everyway.language import UsageError
 from everyway.language.printable import printable
@@ -58,7 +58,7 @@ def save_page(report: Report, page: Path | None, words: Sequence[str], *, silent
     """Save the page of a report; ``words`` are those that the check was asked for with."""
     if page is None:
         return
-    from everyway.run_page import run_page
+    from everyway.reports.run_page import run_page
 
     save_as_page(lambda command: run_page(report, command=command), page, words, silent=silent)
 
@@ -78,7 +78,7 @@ def save_test(report: Report, path: Path | None, *, silent: bool) -> None:
     """Write the shortest counterexample as a test."""
     if path is None:
         return
-    from everyway.regression import as_test
+    from everyway.reports.regression import as_test
 
     verdict = report.shown()
     if verdict is None or verdict.outcome is not Outcome.VIOLATED:

@@ -7,17 +7,17 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from everyway.checking import Report
+from everyway.api.check import Report
 from everyway.explorer import CountedAction, Outcome, Path, Verdict
 from everyway.explorer.memory import format_size
 from everyway.explorer.searching import RAN_OUT
 from everyway.explorer.vacuity import Unused
 from everyway.invariants.property import PropertyKind
-from everyway.json_report import as_json
 from everyway.language import Kind, System
 from everyway.language.naming import hyphenated, spaced
 from everyway.language.printable import printable
 from everyway.language.timing import Bounds
+from everyway.reports.check_json import as_json
 
 from .options import ReportOptions
 from .terminal import PLAIN, can_show_all, console, print_json, say
@@ -48,7 +48,7 @@ def print_report(
         sections: what stands below the verdicts, if that is not what it is for a check.
     """
     if options.brief:
-        from .brief import report_in_brief
+        from everyway.reports.brief_json import report_in_brief
 
         print_json(report_in_brief(report, model), ascii_only=options.ascii)
         return

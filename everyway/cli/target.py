@@ -7,9 +7,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from everyway.api.loading import file_module, named_module
 from everyway.language import Model, Protocol, Shared, UsageError, did_you_mean
 from everyway.language.spelling import is_python_file, match_case
-from everyway.loading import file_module, named_module
 from everyway.models.catalogue import PLACES, model
 
 

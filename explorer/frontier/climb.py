@@ -21,6 +21,7 @@ from attrs import evolve
 
 from everyway.explorer.check import Check
 from everyway.explorer.deadline import AbortedError
+from everyway.explorer.executors.pool import Job, Workers
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import Limits
 from everyway.invariants.property import Property, PropertyKind
@@ -31,7 +32,6 @@ from .bench import Fall, Result
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
 from .journal import Journal
 from .rungs import ABORT_AFTER_SECONDS, Failure, Question, Task, run
-from .workers import Job, Workers
 
 Rung = tuple[int, ...]
 """A level of each axis."""

@@ -10,9 +10,9 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.dice import all_chosen, kind_of, steps_taken
-from everyway.explorer.run_ends import Ends, Followed
-from everyway.explorer.walks import MOST_DISTINCT, Sighting, Walks
+from everyway.explorer.simulation.rng import all_chosen, kind_of, steps_taken
+from everyway.explorer.simulation.run_ends import Ends, Followed
+from everyway.explorer.simulation.walks import MOST_DISTINCT, Sighting, Walks
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.system import System
 

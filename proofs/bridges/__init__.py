@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from everyway.language import Protocol
 from everyway.language.errors import UsageError, did_you_mean
 from everyway.language.spelling import match_case
-from everyway.proofs.bridge import Bridge
+from everyway.proofs.bridge.mapping import Bridge
 from everyway.proofs.language import Theory
 
 BRIDGES: Mapping[str, str] = {

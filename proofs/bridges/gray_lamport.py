@@ -17,8 +17,8 @@ from everyway.models.gray_lamport import (
     TransactionManager,
     TwoPhase,
 )
-from everyway.proofs.bridge import Bridge, Fact
-from everyway.proofs.evaluation import Element
+from everyway.proofs.bridge.evaluation import Element
+from everyway.proofs.bridge.mapping import Bridge, Fact
 from everyway.proofs.language.sort import Sort
 from everyway.proofs.theories.two_phase_commit import Manager, TwoPhaseCommit
 

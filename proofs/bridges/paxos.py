@@ -10,8 +10,8 @@ from attrs import frozen
 from everyway.invariants.consistency import EverSeen
 from everyway.language import Envelope, Event, Node, NodeId, Observer
 from everyway.models.paxos import Accept, Acceptor, Learner, Paxos, Prepare, Proposal
-from everyway.proofs.bridge import Bridge, Fact, majorities, memberships
-from everyway.proofs.evaluation import Element
+from everyway.proofs.bridge.evaluation import Element
+from everyway.proofs.bridge.mapping import Bridge, Fact, majorities, memberships
 from everyway.proofs.language.sort import Sort
 from everyway.proofs.theories import paxos as theory
 

@@ -11,8 +11,8 @@ from everyway.invariants.consistency import EverSeen
 from everyway.language import Envelope, Event, Node, NodeId, Observer
 from everyway.models.raft import Raft
 from everyway.models.raft_server import RequestVote, Server, Vote
-from everyway.proofs.bridge import Bridge, Fact, majorities, memberships
-from everyway.proofs.evaluation import Element
+from everyway.proofs.bridge.evaluation import Element
+from everyway.proofs.bridge.mapping import Bridge, Fact, majorities, memberships
 from everyway.proofs.language.sort import Sort
 from everyway.proofs.theories import raft_election as theory
 

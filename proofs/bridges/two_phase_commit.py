@@ -11,8 +11,8 @@ from everyway.invariants.atomic_commit import Decision, Vote
 from everyway.invariants.consistency import EverSeen
 from everyway.language import Event, Node, NodeId, Observer
 from everyway.models.two_phase_commit import Coordinator, Participant, Phase, TwoPhaseCommit, Yes
-from everyway.proofs.bridge import Bridge, Fact
-from everyway.proofs.evaluation import Element
+from everyway.proofs.bridge.evaluation import Element
+from everyway.proofs.bridge.mapping import Bridge, Fact
 from everyway.proofs.language.sort import Sort
 from everyway.proofs.theories import two_phase_commit as theory
 

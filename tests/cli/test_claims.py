@@ -8,9 +8,9 @@ import attrs
 import pytest
 
 from everyway import always
-from everyway.models.claims import claims_of
-from everyway.models.claims.claim import holds
-from everyway.models.claims.deciding import judge
+from everyway.claims import claims_of
+from everyway.claims.claim import holds
+from everyway.claims.deciding import judge
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -61,7 +61,7 @@ def test_ascii_is_ascii(everyway):
 def test_a_missed_expectation_is_told_and_leaves_with_1(everyway, monkeypatch):
     claim = claims_of("2pc.blocking")[0]
     wrong = attrs.evolve(claim, cases=(holds(TwoPhaseCommit(2), nothing),))
-    monkeypatch.setattr("everyway.models.claims.CLAIMS", (wrong,))
+    monkeypatch.setattr("everyway.claims.CLAIMS", (wrong,))
     result = everyway("claims", "2pc.blocking", "--on", "1")
     assert result.exit_code == 1
     assert "✗ 2PC breaks “nothing”" in result.stdout
@@ -75,7 +75,7 @@ def test_ctrl_c_keeps_what_was_decided(everyway, monkeypatch):
         yield from judge(claims[:1], workers=1)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("everyway.models.claims.command.judge", interrupted)
+    monkeypatch.setattr("everyway.cli.commands.claims.judge", interrupted)
     result = everyway("claims", "2pc.blocking", "2pc.stable")
     assert result.exit_code == 130
     assert "[2pc.blocking]" in result.stdout

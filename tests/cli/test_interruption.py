@@ -12,8 +12,8 @@ from functools import partial
 import pytest
 
 from everyway import Outcome, check, recoverable, simulate
-from everyway.cli import interruption
-from everyway.cli.interruption import interrupt, interruptible
+from everyway.api import signals as interruption
+from everyway.api.signals import interrupt, interruptible
 from everyway.explorer import Statistics, memory
 from everyway.explorer.tables.states import Growing
 

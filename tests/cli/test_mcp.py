@@ -12,8 +12,8 @@ from contextlib import suppress
 import psutil
 import pytest
 
-from everyway.cli import mcp as server
 from everyway.cli.child_process import CommandResult
+from everyway.cli.commands import mcp as server
 
 pytest.importorskip("mcp")
 
@@ -161,9 +161,7 @@ def test_a_cancelled_call_leaves_no_process(tmp_path):
 def test_a_killed_server_leaves_no_process(tmp_path):
     model = tmp_path / "hangs.py"
     model.write_text(HANGS_WITH_A_CHILD.format(path=str(tmp_path / "pids")))
-    script = (
-        f"import asyncio; from everyway.cli.mcp import check; asyncio.run(check({str(model)!r}, [], 300))"
-    )
+    script = f"import asyncio; from everyway.cli.commands.mcp import check; asyncio.run(check({str(model)!r}, [], 300))"
     with subprocess.Popen([sys.executable, "-c", script]) as parent:
         try:
             processes = asyncio.run(asyncio.wait_for(started_processes(tmp_path / "pids"), 300))

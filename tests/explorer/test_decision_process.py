@@ -7,7 +7,7 @@ import pytest
 from hypothesis import strategies as st
 from random_cases import tried
 
-from everyway.explorer.decision_process import Alternative, DecisionProcess
+from everyway.explorer.mdp.solver import Alternative, DecisionProcess
 
 
 @st.composite

@@ -27,17 +27,17 @@ from everyway import (
     until,
     volatile,
 )
-from everyway.explorer import walks as walks_module
+from everyway.api.simulate import simulate
 from everyway.explorer.check import promised
-from everyway.explorer.dice import KINDS, all_chosen, chosen, keys, step_taken, steps_taken
+from everyway.explorer.simulation import walks as walks_module
+from everyway.explorer.simulation.rng import KINDS, all_chosen, chosen, keys, step_taken, steps_taken
+from everyway.explorer.simulation.walks import walk
 from everyway.explorer.tables import walks as table_walks
-from everyway.explorer.walks import walk
 from everyway.invariants.refinement import implements
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.ring_election import RingElection
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
-from everyway.simulating import simulate
 
 ENGINES = ["reference", "auto"]
 WHATEVER_HAPPENS = Faults(losses=1, duplicates=1, crashes=1, restarts=1)

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from random_cases import tried
 
 from everyway import Action, Faults, Kind, System
-from everyway.explorer.reconstruction import Line, Reconstruction
+from everyway.explorer.implementations.log_search import Line, Reconstruction
 from everyway.language.plain import plain_fields
 
 DOWN = frozenset({Kind.RESTART}), frozenset({Kind.CRASH})

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from test_translation import WORLD, Node, Rank, a, b, done, has, likes, m, n
 
-from everyway.proofs.blame import blame
+from everyway.proofs.induction.blame import blame
 from everyway.proofs.language import any_of, exists, for_all, given
 
 VALUES = {n: "x", m: "y", a: 3, b: 5}

@@ -7,20 +7,20 @@ from functools import cache
 import pytest
 
 from everyway import check
+from everyway.cli.proofs.refinement_report import as_report
 from everyway.explorer import Limits, Outcome
 from everyway.language import Faults, System
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.paxos import Paxos
 from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.proofs.bridge.refinement import NAME
+from everyway.proofs.bridge.refinement_check import Crossing, cross
 from everyway.proofs.bridges import BRIDGES, bridge_from, bridges_to, protocol_of
 from everyway.proofs.bridges.gray_lamport import GrayLamportBridge
 from everyway.proofs.bridges.paxos import PaxosBridge
 from everyway.proofs.bridges.raft import RaftBridge
 from everyway.proofs.bridges.two_phase_commit import TwoPhaseCommitBridge
-from everyway.proofs.commands.crossing_report import as_report
-from everyway.proofs.crossing import Crossing, cross
-from everyway.proofs.refinement import NAME
 from everyway.proofs.theories.two_phase_commit import TwoPhaseCommit as TwoPhaseCommitTheory
 
 FAILING = {"crashes": 1, "restarts": 1}

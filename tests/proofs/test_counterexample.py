@@ -8,8 +8,8 @@ import pytest
 from proved import proof, refuted
 
 from everyway.proofs.catalogue import THEOREMS, theory_variant
-from everyway.proofs.counterexample import Disagreement, confirmed
 from everyway.proofs.induction import Outcome, Part, prove
+from everyway.proofs.induction.counterexample import Disagreement, confirmed
 from everyway.proofs.language import Specification, Structure, after, steps
 from everyway.proofs.solver import SolverLimits
 from everyway.proofs.theories.outbox import Message

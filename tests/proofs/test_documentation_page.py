@@ -13,7 +13,7 @@ from test_induction import INDUCTIVE, PROVABLE_VARIANTS
 
 from everyway.proofs.catalogue import THEOREMS
 from everyway.proofs.induction import Outcome, prove
-from everyway.proofs.report_json import as_json
+from everyway.proofs.reports.report_json import as_json
 from everyway.proofs.solver import SolverLimits
 
 PAGE = (Path(__file__).resolve().parent.parent.parent / "docs" / "proofs.md").read_text(encoding="utf-8")

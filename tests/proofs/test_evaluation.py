@@ -10,12 +10,12 @@ from random_cases import tried
 from sample_theory import ELEMENTS, SPECIFICATION, THEORY, Level, Node, formulas, structures
 
 from everyway.language import UsageError
-from everyway.proofs.evaluation import compiled
-from everyway.proofs.grounding import Grounding
+from everyway.proofs.bridge.evaluation import compiled
+from everyway.proofs.bridge.grounding import Grounding
+from everyway.proofs.bridge.refinement import side_by_side
+from everyway.proofs.induction.translation import Translation
 from everyway.proofs.language import exists, for_all, steps
 from everyway.proofs.language.formula import ForAll
-from everyway.proofs.refinement import side_by_side
-from everyway.proofs.translation import Translation
 
 TRANSLATION = Translation(SPECIFICATION)
 

@@ -6,7 +6,7 @@ import pytest
 from test_solver import Endless
 
 from everyway.proofs.catalogue import THEOREMS
-from everyway.proofs.fragment import leaves_fragment
+from everyway.proofs.induction.fragment import leaves_fragment
 
 CYCLES = {
     "raft": "majority -> server -> majority, in the consecution of granted-was-voted under stand-for-election",

@@ -11,12 +11,14 @@ from mutated import mutated
 
 from everyway.language import UsageError
 from everyway.models.paxos import Paxos
+from everyway.proofs.bridge.seen_states import SeenStates
 from everyway.proofs.bridges.gray_lamport import GrayLamportBridge
 from everyway.proofs.bridges.paxos import PaxosBridge
 from everyway.proofs.bridges.raft import RaftBridge
 from everyway.proofs.houdini import find_invariant
+from everyway.proofs.houdini.invariant import Stage
+from everyway.proofs.houdini.template import Language, Template
 from everyway.proofs.induction import Outcome, Part, prove
-from everyway.proofs.invariant import Stage
 from everyway.proofs.language import (
     Conjunct,
     Formula,
@@ -34,9 +36,7 @@ from everyway.proofs.language import (
     lemma,
     when,
 )
-from everyway.proofs.seen_states import SeenStates
 from everyway.proofs.solver import SolverLimits
-from everyway.proofs.template import Language, Template
 
 
 @cache
@@ -109,7 +109,7 @@ def test_it_is_said_where_a_candidate_was_dropped():
 
 
 def _holds(conjunct, structures, elements):
-    from everyway.proofs.evaluation import compiled
+    from everyway.proofs.bridge.evaluation import compiled
 
     return compiled(conjunct.formula, elements)(structures)
 

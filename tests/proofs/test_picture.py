@@ -10,8 +10,8 @@ from proved import proof, refuted
 
 from everyway.counterexamples.theme import DARK, LIGHT
 from everyway.proofs.catalogue import THEOREMS
-from everyway.proofs.picture import save, to_svg
-from everyway.proofs.portrait import Mark, portrait
+from everyway.proofs.reports.picture import save, to_svg
+from everyway.proofs.reports.state_table import Mark, portrait
 
 SVG = "{http://www.w3.org/2000/svg}"
 

@@ -8,6 +8,7 @@ import random
 import pytest
 
 from everyway.proofs.catalogue import THEOREMS
+from everyway.proofs.induction.translation import Translation
 from everyway.proofs.language import (
     FALSE,
     TRUE,
@@ -27,7 +28,6 @@ from everyway.proofs.language import (
 )
 from everyway.proofs.language.substitution import named, substituted
 from everyway.proofs.solver import Answer, SolverLimits, ask, check, new_solver
-from everyway.proofs.translation import Translation
 
 
 class Node(Sort):

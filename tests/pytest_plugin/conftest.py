@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+import everyway.api.explanation
+
 # Imported once here, as each run within this process forgets what it imported.
 import everyway.counterexamples.replay
 import everyway.counterexamples.svg
 import everyway.counterexamples.terminal
-import everyway.explaining
 import everyway.models.two_phase_commit
 import everyway.testing  # noqa: F401
 

@@ -31,11 +31,11 @@ from everyway import (
 from everyway.cli.frontier import describe_standing, extent_sections
 from everyway.code import client, process, service
 from everyway.explorer import Check
-from everyway.explorer.frontier import strength as mutation
 from everyway.explorer.frontier.bench import Bench, Result
 from everyway.explorer.frontier.climb import enough
-from everyway.frontier_page import frontier_page, known
-from everyway.json_frontier import exit_code
+from everyway.explorer.mutation import strength as mutation
+from everyway.reports.frontier_json import exit_code
+from everyway.reports.frontier_page import frontier_page, known
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_survives
 
 anything = always(lambda world: True, name="anything")

@@ -28,11 +28,11 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.climbing import survival
+from everyway.api.frontier import survival
 from everyway.explorer import Check, explore
 from everyway.explorer.frontier.climb import enough
 from everyway.explorer.vacuity import faults_that_never_struck
-from everyway.frontier_page import known
+from everyway.reports.frontier_page import known
 
 PHASES = 3
 OCCASIONS = ("choice", "message", "timeout", "restart")

@@ -1,0 +1,1 @@
+"""The functions that ``everyway`` exports: they run searches and return results, and print nothing."""

@@ -1,0 +1,276 @@
+"""Explains a violation: which faults it took, and which other steps would have saved the run.
+
+What the promise looked at is known from the run alone (``counterexamples/blame.py``). The rest takes the engine: the
+graph that it has explored, and one more check for each thing that is taken away. All of it is bounded in time, and what
+there was no time for is said to be unknown.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import attrs
+from attrs import evolve
+
+from everyway.counterexamples.explanation import Explanation, Need
+from everyway.counterexamples.story import capitalized, told
+from everyway.counterexamples.trace import Trace
+from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict, explore
+from everyway.explorer.deadline import try_until
+from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, Dangers
+from everyway.explorer.vacuity import faults_that_never_struck
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol, System, Timeouts
+
+if TYPE_CHECKING:
+    from everyway.explorer.timed.search import TimedSearch
+
+    from .check import Report
+
+MOST_STATES = 2_000_000
+UNLIMITED_SLACK_SECONDS = 10.0
+"""By how much a part of an explanation may exceed its time if the check has no time limit."""
+_WORDS = {
+    "losses": "a lost message",
+    "duplicates": "a message that came twice",
+    "crashes": "a crash",
+    "restarts": "a restart",
+    "partitions": "a partition",
+    "suspicions": "a wrong suspicion",
+    "premature": "a timeout that fired too soon",
+}
+
+
+_ONE_MORE = ("losses", "crashes", "duplicates", "partitions")
+"""The faults of which one more is tried on promises that hold."""
+
+
+def explain(check: Check, verdict: Verdict, trace: Trace, dangers: Dangers, seconds: float) -> Explanation:
+    """Return why a run broke its promise.
+
+    Args:
+        check: what was asked.
+        verdict: the violation.
+        trace: its run.
+        dangers: what the search knows of the states; see ``everyway.explorer.distance``.
+        seconds: how long the further checks may take.
+    """
+    mistake, is_wrong = _mistake(getattr(check.system, "protocol", check.system))
+    if not trace.is_violation:
+        return Explanation(mistake, is_wrong)
+    return Explanation(
+        mistake,
+        is_wrong,
+        tuple(_needs(check, verdict, trace, seconds)),
+        _ways_out(check, verdict, trace, dangers, seconds)
+        if check.timing is None
+        else try_until(
+            _deadline(check, 2 * seconds), lambda: _timed_ways_out(verdict, dangers.search, 2 * seconds)
+        ),
+    )
+
+
+def _deadline(check: Check, seconds: float) -> float:
+    """Return when work that should stop by itself after some seconds is aborted."""
+    slack = UNLIMITED_SLACK_SECONDS if check.limits.max_seconds is None else ABORT_AFTER_SECONDS
+    return time.monotonic() + seconds + slack
+
+
+def _decide(check: Check, seconds: float) -> tuple[tuple[Verdict, ...], Statistics] | None:
+    """Return the verdicts of a further check and its statistics; None if it had to be aborted."""
+
+    def run() -> tuple[tuple[Verdict, ...], Statistics]:
+        search = explore(evolve(check, limits=_limits(check, seconds), spill=None))
+        return tuple(search.verdicts()), search.statistics
+
+    return try_until(_deadline(check, seconds), run)
+
+
+def _mistake(model: Any) -> tuple[str, bool]:
+    """Return what a variant does otherwise, and whether it is known to be wrong."""
+    if not isinstance(model, Model) or not type(model).variant:
+        return "", False
+    words = " ".join((type(model).__doc__ or "").split("\n\n")[0].replace("``", "").split())
+    wrong = re.match(r"Wrong(?: \([^)]*\))?[:,]? ", words)
+    return capitalized(words[wrong.end() :] if wrong else words), wrong is not None
+
+
+def _ways_out(
+    check: Check, verdict: Verdict, trace: Trace, dangers: Dangers, seconds: float
+) -> tuple[tuple[str, ...], ...] | None:
+    """Return the other steps that would have saved the run, before each of its steps."""
+    if trace.loop is not None or UNKNOWN in dangers.of(verdict, trace.states):
+        return None
+    found, deadline = [], _deadline(check, seconds)
+    for before, after in zip(trace.states, trace.states[1:], strict=False):
+        # Even the steps out of one state can take any time: late timeouts look for a livelock.
+        steps = try_until(deadline, partial(_steps, check.system, before))
+        if steps is None:
+            return None
+        others = [
+            (action, state)
+            for action, state in steps
+            if state not in (before, after)
+            and not _is_spending(action)
+            and not is_broken_by(verdict.property, before, action, state)
+        ]
+        fates = dangers.of(verdict, [state for _, state in others])
+        if UNKNOWN in fates:
+            return None
+        saving = [action for (action, _), danger in zip(others, fates, strict=True) if danger == NEVER]
+        found.append(tuple(dict.fromkeys(told(action) for action in saving)))
+    return tuple(found)
+
+
+def _steps(system: Any, state: Any) -> list[tuple[Any, Any]]:
+    return list(system.steps(state))
+
+
+def _timed_ways_out(
+    verdict: Verdict, search: TimedSearch, seconds: float
+) -> tuple[tuple[str, ...], ...] | None:
+    """Return the same under time bounds, where it is up to its clocks whether a state is safe."""
+    from everyway.explorer.timed.ways_out import ways_out
+
+    found = ways_out(search, verdict.property, seconds)
+    return None if found is None else tuple(tuple(dict.fromkeys(map(told, ways))) for ways in found)
+
+
+def _is_spending(action: Any) -> bool:
+    """Return whether a step could save a run only by being spent: a fault, or a message to a node that is down."""
+    return bool(getattr(action, "is_fault", False)) or getattr(action, "kind", None) is Kind.DROP
+
+
+def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
+    """Return whether a step breaks a property of steps."""
+    if prop.kind is not PropertyKind.EVERY_STEP:
+        return False
+    step = (before, action, after)
+    return prop.is_premise_met(*step) and prop.judge(*step) is not None
+
+
+def _limits(check: Check, seconds: float) -> Limits:
+    """Return the limits of a check that explains another."""
+    return Limits(max_states=MOST_STATES, max_seconds=seconds, max_memory=check.limits.max_memory)
+
+
+def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iterator[Need]:
+    """Yield what happens without each fault of the run, without early timeouts, and with the rule that was changed."""
+    asked = list(_questions(check, verdict, trace))
+    until, overtime = time.monotonic() + seconds, _deadline(check, seconds)
+    for number, (what, without, ask) in enumerate(asked):
+        left = max((until - time.monotonic()) / (len(asked) - number), 0.05)
+        is_late = time.monotonic() > overtime
+        try:
+            found = (
+                None if is_late else _decide(evolve(ask(), limits=check.limits, stop_when_decided=True), left)
+            )
+        except (
+            EverywayError
+        ):  # a protocol may lack the promise, or what is taken away may be what it is about
+            continue
+        if found is None:
+            yield Need(what, without, Outcome.UNKNOWN.value, 0, None)
+        else:
+            (decided,), statistics = found
+            yield Need(what, without, decided.outcome.value, statistics.states, decided.length)
+
+
+def margins(report: Report, seconds: float) -> dict[str, list[Need]]:
+    """Return how far promises that hold are from breaking: what one more fault of each kind does to them.
+
+    Only what was worked out in time is returned, by the name of the promise.
+    """
+    check, system = report.check, report.system
+    kept = tuple(verdict.property for verdict in report.verdicts if verdict.outcome is Outcome.HOLDS)
+    kept = tuple(prop for prop in kept if prop.kind is not PropertyKind.POSSIBLE)
+    found: dict[str, list[Need]] = {prop.name: [] for prop in kept}
+    if not kept or check.timing is not None or not isinstance(system, System):
+        return found
+    until = time.monotonic() + seconds
+    for number, kind in enumerate(_ONE_MORE):
+        left = (until - time.monotonic()) / (len(_ONE_MORE) - number)
+        if left <= 0:
+            break
+        budget = getattr(system.faults, kind)
+        harder = System(
+            system.protocol,
+            evolve(system.faults, **{kind: evolve(budget, count=budget.count + 1)}),
+            timeouts=system.timeouts,
+            network=system.network,
+            fairness=system.fairness,
+        )
+        try:
+            decided = _decide(evolve(check, system=harder, properties=kept), left)
+        except EverywayError:  # a model need not say what a fault does that it was not checked under
+            continue
+        if decided is None:
+            continue
+        verdicts, statistics = decided
+        # A fault that did not happen was not survived.
+        has_struck = statistics.spent[kind] and kind not in faults_that_never_struck(harder, statistics)
+        without = "with one more" if budget.count else "with one"
+        for verdict in verdicts:
+            if verdict.outcome is Outcome.VIOLATED or (verdict.outcome is Outcome.HOLDS and has_struck):
+                need = Need(_WORDS[kind], without, verdict.outcome.value, statistics.states, verdict.length)
+                found[verdict.property.name].append(need)
+    return found
+
+
+def _questions(
+    check: Check, verdict: Verdict, trace: Trace
+) -> Iterator[tuple[str, str, Callable[[], Check]]]:
+    """Yield what may be taken away, how that is said, and what makes the check without it."""
+    system, prop = check.system, verdict.property
+
+    def checked(**others: Any) -> Check:
+        given = {
+            "timeouts": system.timeouts,
+            "network": system.network,
+            "fairness": system.fairness,
+            **others,
+        }
+        faults = given.pop("faults", system.faults)
+        return evolve(check, system=System(system.protocol, faults, **given), properties=(prop,))
+
+    if isinstance(system, System):
+        spent = zip(FAULT_KINDS, trace.states[0].left, trace.states[-1].left, strict=True)
+        for kind, first, last in spent:
+            budget = getattr(system.faults, kind)
+            if kind in _WORDS and first != last and budget is not None:
+                fewer = evolve(system.faults, **{kind: evolve(budget, count=first - last - 1)})
+                without = "without one" if first - last == 1 else "with one fewer"
+                yield _WORDS[kind], without, partial(checked, faults=fewer)
+        fired = any(step.kind is Kind.TIMEOUT for step in trace.steps)
+        if fired and system.timeouts is Timeouts.EARLY and check.timing is None:
+            yield (
+                "early timeouts",
+                "with late ones",
+                lambda: checked(timeouts=Timeouts.LATE),
+            )
+    model = getattr(system, "protocol", system)
+    if isinstance(model, Model) and type(model).variant:
+        yield "the changed rule", "with the original one", lambda: _with_textbook(check, model, prop.name)
+
+
+def _with_textbook(check: Check, model: Model, name: str) -> Check:
+    """Return the same check of the protocol that a model is a variant of, in the same size."""
+    kind = type(model).textbook()
+    own = {field.name: field.default for field in attrs.fields(type(model))}
+    values = {
+        parameter.name: getattr(model, parameter.name)
+        for parameter in kind.parameters()
+        if parameter.name in own
+    }
+    textbook = kind(**{k: v for k, v in values.items() if type(v) is int or v != own[k]})
+    system: Any = textbook
+    if isinstance(check.system, System) and isinstance(textbook, Protocol):
+        old = check.system
+        system = System(
+            textbook, old.faults, timeouts=old.timeouts, network=old.network, fairness=old.fairness
+        )
+    return Check.of(system, name, timing=check.timing, deadlock=False)

@@ -1,0 +1,246 @@
+"""Climbing: finding out by itself which faults and sizes a model stands."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypedDict, Unpack
+
+import attrs
+
+from everyway.explorer import Statistics
+from everyway.explorer.check import Properties, as_system
+from everyway.explorer.deadline import try_until
+from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.language import Fairness, Faults, Model, Network, Timeouts, UsageError
+from everyway.language.errors import exits_refused
+from everyway.language.quantity import Duration, Size, parse_count, parse_duration, parse_size
+
+from .signals import interruptible
+
+if TYPE_CHECKING:
+    from everyway.counterexamples.trace import Trace
+    from everyway.explorer.executors.pool import Place
+    from everyway.explorer.frontier.climb import Climb
+    from everyway.explorer.frontier.frontier import Break, Frontier
+    from everyway.explorer.frontier.rungs import Question
+    from everyway.explorer.mutation.strength import Strength, Trial
+
+
+class ClimbOptions(TypedDict, total=False):
+    """The keywords of ``climb`` that say what all of its checks have in common; None is the default of each."""
+
+    faults: Faults | None
+    """What may fail at least; the climb begins there."""
+    timeouts: Timeouts | str | None
+    network: Network | str | None
+    fairness: Fairness | str | None
+    deadlock: bool | None
+
+
+@exits_refused()
+def climb(
+    subject: Any,
+    properties: Properties = None,
+    *,
+    within: Duration = DEFAULT_CLIMB,
+    workers: Place = None,
+    on_progress: Callable[[Climb], None] | None = None,
+    checkpoints: Path | str | None = None,
+    resumes: bool = False,
+    request: Mapping[str, Any] | None = None,
+    max_memory: Size | None = None,
+    strict: bool = False,
+    **options: Unpack[ClimbOptions],
+) -> Frontier:
+    """Find out which faults and sizes a model stands, without being told any bounds.
+
+    >>> from everyway.models.two_phase_commit import TwoPhaseCommit
+    >>> found = climb(TwoPhaseCommit(participants=1), "non-blocking", within="2s", workers=1)
+    >>> str(found["non-blocking"].breaks[0].combination)
+    '1 crash'
+
+    Args:
+        subject: a protocol, or a model with shared variables; or its class, for the default parameters.
+        properties: what to decide, as properties or by name; by default what it promises.
+        within: seconds, or a time such as ``"30s"``, after which it ends with what it knows.
+        workers: where the single checks run: a number of processes, by default one for each core; any executor; or a
+            cluster, such as ``"dask://host:8786"`` or ``"mpi"``. What is found does not depend on it, only how much
+            there is time for.
+        on_progress: called several times a second.
+        checkpoints: a folder in which the results are kept, so that another climb can go on with them.
+        resumes: go on with the climb that is kept in that folder.
+        request: stored there: how the climb was asked for.
+        max_memory: the memory limit of all its processes on this machine together, in bytes or as ``"4G"``; by
+            default most of what is free.
+        strict: whether a notice makes the outcome "violated".
+        options: what all checks have in common.
+
+    Raises:
+        ModelError: if the model breaks a rule of the language.
+        UsageError: if the arguments make no sense together.
+    """
+    from everyway.explorer.frontier.climb import Climb
+    from everyway.explorer.frontier.frontier import frontier_of
+    from everyway.explorer.frontier.journal import Journal
+
+    begun = time.monotonic()
+    with _begun(subject, properties, options, within, workers, on_progress, max_memory) as (asked, settings):
+        made = Climb(*asked, **settings)
+        if checkpoints is not None:
+            made.journal = Journal(Path(checkpoints), made.check, resumes, request or {})
+        made.run()
+    return attrs.evolve(frontier_of(made), seconds=time.monotonic() - begun, is_strict=strict)
+
+
+@exits_refused()
+def strength(
+    subject: Any,
+    properties: Properties = None,
+    *,
+    within: Duration = DEFAULT_CLIMB,
+    workers: Place = None,
+    on_progress: Callable[[Trial], None] | None = None,
+    frontier: Frontier | None = None,
+    max_memory: Size | None = None,
+    **options: Unpack[ClimbOptions],
+) -> Strength:
+    """Find out which mistakes in a model's code its promises would notice.
+
+    Each of its mutants has one small mistake, such as a field that is not written or a condition that is not checked.
+    Those that break no promise show where the promises are weak.
+
+    >>> from everyway.models.duel import Duel
+    >>> found = strength(Duel(), within="1s", workers=1)
+    >>> len(found.noticed) + len(found.unnoticed) <= len(found.attempts)
+    True
+
+    The arguments are those of ``climb``, and its result, if that is known: without it this takes a little longer, as
+    promises that are broken anyway are not asked.
+
+    Raises:
+        ModelError: if the model breaks a rule of the language.
+        UsageError: if the arguments make no sense together.
+    """
+    from everyway.explorer.mutation.strength import Trial
+
+    begun = time.monotonic()
+    broken = None if frontier is None else {one.verdict.property.name: None for one in frontier.mistakes}
+    with _begun(subject, properties, options, within, workers, on_progress, max_memory) as (asked, settings):
+        found = Trial(*asked, broken=None if broken is None else list(broken), **settings).run()
+    return attrs.evolve(found, seconds=time.monotonic() - begun)
+
+
+def survival(
+    subject: Any, properties: Properties, most: Faults, within: Duration, **options: Unpack[ClimbOptions]
+) -> Frontier:
+    """Return which combinations of faults, up to some, a model stands with its parameters; ``is_done`` tells whether
+    that is known of all. It runs in this process, as tests often do so beside others."""
+    from everyway.explorer.frontier.axes import box, top_of
+    from everyway.explorer.frontier.climb import Climb
+    from everyway.explorer.frontier.extent import Extent
+    from everyway.explorer.frontier.frontier import frontier_of
+
+    with _begun(subject, properties, options, within, 1, None, None) as ((model, question, _), settings):
+        axes = box(as_system(model), most)
+        least, goals = Faults(heals=most.heals), top_of(axes)
+        made = Climb(model, question, least, axes=axes, most_raises=math.inf, goals=goals, **settings)
+        made.run()
+    found = frontier_of(made, [kind for kind, budget in most if budget])
+    extent = Extent(made, found.impossible)
+    return attrs.evolve(
+        found, is_done=all(extent.holds(name, top) for name in made.properties for top in goals)
+    )
+
+
+def trace_of(found: Break, must_abort: Callable[[], bool] | None = None) -> Trace | None:
+    """Return the counterexample of a break, run again by the plain semantics.
+
+    None for something that never happens, or if ``must_abort`` ended the first replay.
+    """
+    if not found.replays:
+        found.replays.append(try_until(math.inf, lambda: _replay(found), must_abort))
+    trace: Trace | None = found.replays[0]
+    return trace
+
+
+def _replay(found: Break) -> Trace | None:
+    from everyway.counterexamples.replay import replayed
+
+    verdict = found.verdict
+    if verdict.path is None:
+        return None
+    return replayed(
+        found.check.system,
+        verdict.property,
+        [(visit.action, visit.state) for visit in verdict.path],
+        is_shortest=verdict.is_shortest,
+        loop=verdict.loop,
+    )
+
+
+def seconds(within: Duration) -> float:
+    """Return a time in seconds; it may be given as "30s".
+
+    Raises ``UsageError`` if it is none.
+    """
+    return parse_duration(within, "within")
+
+
+@contextmanager
+def _begun(
+    subject: Any,
+    properties: Properties,
+    options: ClimbOptions,
+    within: Duration,
+    workers: Place,
+    on_progress: Callable[[Any], None] | None,
+    max_memory: Size | None,
+) -> Iterator[tuple[tuple[Model, Question, Faults | None], dict[str, Any]]]:
+    """Yield what is asked of which model and under which faults at least; and until when, where, and who is told.
+
+    At the end all that was kept from check to check is let go.
+    """
+    from everyway.explorer.executors.pool import executor_at, plan_workers
+    from everyway.explorer.frontier.rungs import Question, forget
+
+    model = subject() if isinstance(subject, type) else subject
+    if not isinstance(model, Model):
+        raise UsageError(
+            f"{type(model).__name__} has neither parameters nor faults that could be raised; check it instead."
+        )
+    several = isinstance(properties, Iterable) and not isinstance(properties, str)
+    asked: Any = properties if several or properties is None else [properties]
+    others = {name: value for name, value in options.items() if name != "faults" and value is not None}
+    question = Question(None if asked is None else tuple(asked), tuple(others.items()))
+    deadline = time.monotonic() + seconds(within)
+    if isinstance(workers, float) or (isinstance(workers, str) and workers.strip()[:1].isdigit()):
+        workers = parse_count(workers, "workers")
+    workers, memory = plan_workers(workers, parse_size(max_memory, "max_memory"))
+    try:
+        with _watched(on_progress) as watch, executor_at(workers, (model, question)) as executor:
+            left = deadline - time.monotonic()
+            yield (
+                (model, question, options.get("faults")),
+                {"within": left, "max_memory": memory, "executor": executor, "on_progress": watch},
+            )
+    finally:
+        forget()
+
+
+@contextmanager
+def _watched(on_progress: Callable[[Any], None] | None) -> Iterator[Callable[[Any], None]]:
+    """Yield a progress callback that also ends what it reports on, once Ctrl-C was pressed."""
+    with interruptible() as heeding:
+        heed = heeding(None)
+
+        def watch(climb: Any) -> None:
+            if on_progress is not None:
+                on_progress(climb)
+            if heed is not None:
+                heed(Statistics(), 0)
+
+        yield watch

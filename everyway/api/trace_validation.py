@@ -1,0 +1,235 @@
+"""Accounting for logs: does a run of the model explain what a real system has recorded?"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+
+from attrs import evolve, field, frozen
+
+from everyway.api.check import Report
+from everyway.counterexamples.recording import record
+from everyway.counterexamples.story import calm
+from everyway.counterexamples.trace import Trace
+from everyway.explorer import Check, Outcome, Statistics, Verdict, Visit
+from everyway.explorer.frontier.axes import axes_of
+from everyway.explorer.implementations.log_search import Obstacle, Reconstruction
+from everyway.invariants.property import possible
+from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
+from everyway.language.handler import handlers_of, message_types
+from everyway.language.naming import enumerated, hyphenated, spaced
+from everyway.language.quantity import Duration, parse_duration
+
+from .log_reader import LogReader, read
+
+LONGEST = 160
+"""So much of a line is quoted."""
+MOST_LOST = 2
+"""So many steps may be missing from a log before each crash."""
+MOST_MISSING, HINT_SECONDS = 2, 2.0
+"""Where nothing explains the logs: how many steps of which no line tells are guessed at, and how long."""
+MOST_NODES = 30
+"""A size that the logs ask for is raised by no more than this."""
+
+
+@frozen
+class Account:
+    """What a protocol says of recorded logs."""
+
+    system: System
+    """The protocol, with the bounds that the logs need."""
+    outcome: Outcome
+    """Whether it explains the logs; unknown if a limit stopped the search."""
+    lines: int
+    explained: int
+    """How many of the lines the run explains: all, or as many as any run that was tried."""
+    run: tuple[tuple[Action | None, World], ...] = field(repr=False)
+    obstacle: Obstacle | None
+    """The line that nothing explains, if there is one."""
+    unlogged: Callable[[], list[Action]] = field(repr=False)
+    """Works out steps of nodes with which the logs are explained, though no line tells of them; it may find none."""
+    vague: int
+    """How many lines fitted several steps or messages."""
+    left_out: Mapping[str, int]
+    """What the protocol knows nothing of, with how often it was in the logs."""
+
+    def reached(self) -> dict[str, dict[str, bool]]:
+        """Return for each handler and each kind of message whether the run has it."""
+        actions = [action for action, _ in self.run if action is not None]
+        taken = {(self.system.roles[action.node], action.handler) for action in actions if action.node}
+        heard = tuple(
+            type(action.envelope.message) for action in actions if action.envelope and action.handler
+        )
+        handlers = [
+            (self.system.roles[node.id], handler.name)
+            for node in self.run[0][1]
+            for handler in handlers_of(type(node))
+        ]
+        return {
+            "handlers": {f"{role}: {spaced(name)}": (role, name) in taken for role, name in handlers},
+            "messages": {
+                hyphenated(one.__name__): any(issubclass(kind, one) for kind in heard)
+                for one in message_types(self.system.node_classes)
+                if one is not Message
+            },
+        }
+
+    def trace(self) -> Trace:
+        """Return the run, to be drawn; it ends where the logs do, or before the line that nothing explains."""
+        recording = record(self.system, self.run)
+        headline, promise = "The logs are explained", ""
+        if self.obstacle is not None:
+            line = self.obstacle.line
+            text = line.text if len(line.text) <= LONGEST else f"{line.text[: LONGEST - 1]}…"
+            headline = f"Nothing explains {line.place}"
+            if self.outcome is Outcome.UNKNOWN:
+                headline = f"Time was up; the best explanation ends before {line.place}"
+            promise = f"{text}. Before it, {calm(f'{line.node} is {self.obstacle.state}', [line.node])}."
+            if self.obstacle.is_waiting:
+                what = (
+                    enumerated([hyphenated(one.__name__) for one in line.messages or ()], "or") or "message"
+                )
+                promise += (
+                    f" There is no {what} on its way to it{f' from {line.sender}' if line.sender else ''}."
+                )
+        steps = f"{len(recording.steps):,} step{'' if len(recording.steps) == 1 else 's'}"
+        return Trace(
+            headline=headline,
+            subject=str(self.system),
+            summary=f"{steps} explain {self.explained:,} of {self.lines:,} lines",
+            sentence=headline,
+            promise=promise,
+            property="logs",
+            lifelines=recording.lifelines,
+            initial=recording.initial,
+            steps=recording.steps,
+            messages=recording.messages,
+            states=tuple(world for _, world in self.run),
+            tones=recording.tones,
+            is_violation=self.obstacle is not None,
+        )
+
+    def report(self) -> Report:
+        """Return the run as the report of a check, whose page shows all that could have happened instead."""
+        end = self.run[-1][1]
+        name = "the logs"
+        if self.obstacle is not None:
+            name = f"the last state before {self.obstacle.line.place}"
+            name += ", which nothing explains" if self.outcome is Outcome.VIOLATED else ""
+        goal = possible(lambda world: world == end, name=name)
+        path = tuple(Visit(action, world) for action, world in self.run)
+        verdict = Verdict(goal, Outcome.HOLDS, path, is_shortest=False)
+        return Report(Check(self.system, (goal,)), (verdict,), Statistics(), is_complete=False)
+
+
+def explain_logs(
+    protocol: Protocol,
+    paths: Iterable[Path | str],
+    *,
+    names: Mapping[str, NodeId] | None = None,
+    network: Network | str | None = None,
+    max_seconds: Duration = 60.0,
+) -> Account:
+    """Look for a run of a protocol that explains what its nodes have logged.
+
+    Crashes, losses and timeouts happen as the logs need them. Of the protocol's parameters, those that still have their
+    defaults are raised as far as the logs ask for.
+
+    Args:
+        protocol: the protocol.
+        paths: the files, for each node one or for all.
+        names: which node a name in the logs means, if it is called otherwise there; an empty one leaves it out.
+        network: the kind of network; by default the protocol's.
+        max_seconds: how long to search.
+
+    Raises:
+        ModelError: if the model breaks a rule of the language.
+        UsageError: if a log cannot be read, or tells of nodes that the protocol does not have.
+    """
+    max_seconds = parse_duration(max_seconds, "max_seconds")
+    until = time.monotonic() + max_seconds
+    records = [one for path in paths for one in read(Path(path))]
+    if not records:
+        raise UsageError("the logs are empty: there is nothing to explain.")
+    told = {str(name) for one in records for name in (one.node, one.values.get("from") or one.node)}
+    protocol = _with_nodes(protocol, {(names or {}).get(name, name) for name in told} - {""})
+    reader = LogReader(System(protocol, network=network), names or {})
+    logs = reader.lines(records)
+    roomy = _with_room(protocol, sum(map(len, logs.values())))
+    crashes = any(line.is_crash for lines in logs.values() for line in lines)
+    tries = [(protocol, 0)] if roomy == protocol else [(protocol, 0), (roomy, 0)]
+    tries += [(roomy, lost) for lost in range(1, MOST_LOST + 1) if crashes]
+    searches: list[Reconstruction] = []
+    for tried, lost in tries:
+        seconds = max(until - time.monotonic(), 0.0) / (len(tries) - len(searches))
+        search = Reconstruction(tried, logs, network=network, lost=lost, max_seconds=seconds).run()
+        searches.append(search)
+        if search.is_explained:
+            break
+    else:
+        search = searches[len(tries) - 1 - MOST_LOST * crashes]  # the plainest of those with room is shown
+    outcome = Outcome.HOLDS
+    if not search.is_explained:
+        # What a smaller bound leaves out is no fault of the system; only searches with room can tell.
+        with_room = searches[searches.index(search) :]
+        outcome = Outcome.UNKNOWN if any(one.gave_up for one in with_room) else Outcome.VIOLATED
+
+    def guess() -> list[Action]:
+        until = time.monotonic() + HINT_SECONDS
+        for missing in range(1, MOST_MISSING + 1):
+            seconds = until - time.monotonic()
+            guessed = Reconstruction(
+                roomy, logs, network=network, lost=missing, anywhere=True, max_seconds=seconds
+            )
+            if guessed.run().is_explained:
+                return guessed.unlogged()
+        return []
+
+    system, run = search.path()
+    return Account(
+        system,
+        outcome,
+        search.total,
+        search.done,
+        tuple(run),
+        search.obstacle(),
+        search.unlogged if search.is_explained else guess,
+        len(search.vague),
+        dict(reader.left_out),
+    )
+
+
+def _with_nodes(protocol: Protocol, names: set[NodeId]) -> Protocol:
+    """Return the protocol in the size that has the nodes of the logs, if its defaults are too small."""
+    kind = type(protocol)
+    sizes = [axis.name for axis in axes_of(System(protocol)) if axis.kind == "size"]
+    defaults = {one.name: one.default for one in kind.parameters()}
+    for name in sizes:
+        usual = getattr(protocol, name)
+        if usual != defaults[name]:
+            continue
+        for count in range(usual, usual + MOST_NODES):
+            missing = names - set(System(protocol).roster.names)
+            if not missing:
+                return protocol
+            try:
+                larger = evolve(protocol, **{name: count})
+                if len(names - set(System(larger).roster.names)) < len(missing):
+                    protocol = larger
+            except UsageError:  # there may be a most
+                break
+    return protocol
+
+
+def _with_room(protocol: Protocol, lines: int) -> Protocol:
+    """Return the protocol with its bounds, such as on terms, as the logs may need them, if these are defaults."""
+    parameters = {one.name: one for one in type(protocol).parameters()}
+    for axis in axes_of(System(protocol)):
+        if axis.kind not in ("wider", "helps"):
+            continue
+        usual, most = getattr(protocol, axis.name), parameters[axis.name].bounds[1]
+        if type(usual) is int and usual == parameters[axis.name].default:
+            more = usual + lines if most is None else min(usual + lines, int(most))
+            protocol = evolve(protocol, **{axis.name: more})
+    return protocol

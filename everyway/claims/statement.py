@@ -1,0 +1,112 @@
+"""What a case of a claim says, in words: what is true of which model, as in "2PC keeps agreement under 1 crash"."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from everyway.language import Budget, Protocol, Strength, Timeouts
+from everyway.language.naming import enumerated, spaced
+
+from .claim import Case, Expected
+
+_VERBS = {
+    Expected.HOLDS.value: "keeps",
+    Expected.VIOLATED.value: "breaks",
+    Expected.REACHABLE.value: "can reach",
+    Expected.UNREACHABLE.value: "never reaches",
+    "unknown": "was not decided on",
+}
+_FAULTS = {
+    "losses": ("loss", "losses"),
+    "duplicates": ("duplicate", "duplicates"),
+    "crashes": ("crash", "crashes"),
+    "restarts": ("restart", "restarts"),
+    "partitions": ("partition", "partitions"),
+    "suspicions": ("wrong suspicion", "wrong suspicions"),
+    "premature": ("premature timeout", "premature timeouts"),
+}
+_ACRONYMS = {"2pc", "3pc", "acid", "cap", "pn"}
+_NOUNS = {
+    "agreement",
+    "commit validity",
+    "decision stability",
+    "durability",
+    "election safety",
+    "eventual equality",
+    "leader completeness",
+    "log matching",
+    "partial commit",
+    "recovery",
+    "state machine safety",
+    "strong convergence",
+    "strong eventual consistency",
+    "validity",
+}
+"""The names of properties that read well as they are. Others are sentences or adjectives, and get quotation marks."""
+
+
+def statement(case: Case, found: str) -> str:
+    """Return what was found, e.g. "holds", as a sentence about the case's model.
+
+    Bounds that are the model's own are left out.
+
+    >>> from everyway.claims import claims_of
+    >>> statement(claims_of("2pc.commit-validity")[0].cases[0], "holds")
+    '2PC keeps commit validity under 1 crash and 1 restart'
+    """
+    name = case.property.name
+    promise = name if name in _NOUNS else f"“{name}”"
+    network = f" on a {case.network.value} network" if case.network else ""
+    circumstances = enumerated([*_circumstances(case)])
+    under = f" under {circumstances}" if circumstances else ""
+    return f"{describe_model(case.subject)} {_VERBS[found]} {promise}{network}{under}"
+
+
+def describe_model(subject: Any) -> str:
+    """Return a model as a sentence calls it: its name, its variant, and the parameters that are not the usual ones.
+
+    >>> from everyway.models.two_phase_commit import CommitOnMajority
+    >>> told_model(CommitOnMajority(5))
+    '2PC (commit-on-majority) with 5 participants'
+    """
+    if not isinstance(subject, Protocol):
+        return _capitalised(spaced(type(subject).__name__))
+    usual = str(type(subject)()).split(", ")
+    title, *parameters = str(subject).split(", ")
+    special = enumerated([words for words in parameters if words not in usual])
+    return _capitalised(title) + (f" with {special}" if special else "")
+
+
+def _capitalised(title: str) -> str:
+    name, space, variant = title.partition(" ")
+    parts = [part.upper() if part in _ACRONYMS else part for part in name.split("-")]
+    text = "-".join(parts)
+    return f"{text[:1].upper()}{text[1:]}{space}{variant}"
+
+
+def _circumstances(case: Case) -> Iterator[str]:
+    """Yield the faults and whatever else the case asks for."""
+    for kind, budget in case.faults:
+        if budget and kind in _FAULTS:
+            yield f"{budget.count} {_FAULTS[kind][budget.count > 1]}{_whose(budget)}"
+    if case.faults.heals is not None:
+        yield f"{case.faults.heals.count or 'no'} heals"
+    if case.timeouts is not None:
+        yield "no timeouts" if case.timeouts is Timeouts.NEVER else f"{case.timeouts.value} timeouts"
+    if case.fairness is not None and case.fairness.deliveries is Strength.STRONG:
+        yield "strong fairness"
+
+
+def _whose(budget: Budget) -> str:
+    """Return whom a budget is restricted to: nodes or messages by name, or roles."""
+    if not budget.only:
+        return ""
+    text = [name if name[0].isupper() else _one_of(name, budget.count) for name in budget.only]
+    return f" of {' or '.join(text)}"
+
+
+def _one_of(role: str, count: int) -> str:
+    if count > 1:
+        return f"{role}s"
+    return f"{'an' if role[0] in 'aeiou' else 'a'} {role}"

@@ -1,0 +1,118 @@
+"""``everyway bridge``: is an explored model what a theory is about?"""
+
+from __future__ import annotations
+
+import inspect
+from typing import Any
+
+import typer
+
+from everyway.api.loading import file_module, named_module
+from everyway.api.signals import interruptible
+from everyway.cli.command import command
+from everyway.cli.options import (
+    DiagramOption,
+    EnvironmentOptions,
+    FormatOptions,
+    MaxSecondsOption,
+    MaxStatesOption,
+    ModelArgument,
+    PictureOptions,
+    QuietOption,
+    ThemeOption,
+    VariantOption,
+)
+from everyway.cli.pictures import refuse_unsavable, save_pictures
+from everyway.cli.preparation import ThreadsOption, environment_of, subject_with_words, warn_of_threads
+from everyway.cli.progress import progress
+from everyway.cli.proofs.refinement_report import as_report, print_crossing
+from everyway.cli.target import variant_of
+from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.language import UsageError
+from everyway.language.spelling import is_python_file, match_case
+from everyway.proofs.bridge.mapping import Bridge
+from everyway.proofs.bridge.refinement_check import cross
+from everyway.proofs.bridges import bridge_from, protocol_of
+from everyway.reports.check_json import exit_code
+
+
+@command(
+    "bridge",
+    more_words=True,
+    examples=[
+        "everyway bridge paxos --proposers 3",
+        "everyway bridge 2pc --crashes 1 --restarts 1",
+        "everyway bridge paxos --variant ignore-highest --diagram step.svg",
+        "everyway bridge path/to/my_bridge.py:MyBridge",
+    ],
+    notes=[
+        "The model's own parameters are options after its name, as for `everyway check`.",
+        "Exit codes: 0 the model refines the theory, 1 it does not, 2 bad input, 3 unknown as a limit was reached, "
+        "130 interrupted by Ctrl-C or SIGTERM.",
+    ],
+)
+def bridge(
+    *,
+    context: typer.Context,
+    model: ModelArgument,
+    variant: VariantOption = "",
+    environment: EnvironmentOptions,
+    max_states: MaxStatesOption = None,
+    max_seconds: MaxSecondsOption = None,
+    threads: ThreadsOption = "",
+    diagram: DiagramOption = None,
+    theme: ThemeOption = "light",
+    quiet: QuietOption = False,
+    output: FormatOptions,
+) -> int:
+    """Make sure that what was proved is what was explored: compare a model with its theory in every state and step.
+
+    Every step that can be reached must be a step of the theory, or change nothing that it speaks of, and its lemmas
+    must hold in every state. Then what is proved for any number of nodes is about the model that is explored.
+    """
+    pictures = PictureOptions(diagram=diagram, theme=theme)
+    refuse_unsavable(pictures)
+    kind = found_bridge(model)
+    if variant or context.args:
+        chosen = variant_of(protocol_of(kind), variant, model)
+        protocol: Any = subject_with_words(context, chosen, context.args, [])
+    else:
+        warn_of_threads(threads)
+        protocol = kind.instance()
+    limits = Limits(None, DEFAULT_MAX_STATES if max_states is None else max_states, max_seconds)
+    with interruptible() as heeding:
+        with progress(is_wanted=not quiet) as shower:
+            crossing = cross(
+                kind(protocol),
+                limits=limits,
+                on_progress=heeding(shower),
+                **environment_of(environment),
+            )
+        report = as_report(crossing, limits)
+        print_crossing(crossing, report, output, quiet=quiet)
+        save_pictures(report, pictures, silent=output.json or quiet)
+    return exit_code(report)
+
+
+def found_bridge(word: str) -> Any:
+    """Return the bridge that a word means: one from a model of the library, or a class of one's own.
+
+    Raises ``UsageError`` if there is none.
+    """
+    place, colon, kind = word.rpartition(":")
+    if not colon or "/" in kind:
+        place, kind = word, ""
+    if not is_python_file(place) and not ("." in place or kind):
+        return bridge_from(word)
+    module = file_module(place) if is_python_file(place) else named_module(place)
+    bridges = {
+        name: found
+        for name, found in vars(module).items()
+        if inspect.isclass(found) and issubclass(found, Bridge) and found.__module__ == module.__name__
+    }
+    kind = match_case(kind, bridges)
+    if kind in bridges or (not kind and len(bridges) == 1):
+        return bridges[kind] if kind else next(iter(bridges.values()))
+    known = ", ".join(bridges) or "none"
+    missing = f"no bridge '{kind}'" if kind else "not one bridge"
+    raise UsageError(f"{place} has {missing} (a subclass of everyway.proofs.bridge.Bridge). It has: {known}.")

@@ -1,0 +1,228 @@
+"""The command ``everyway check``."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from pathlib import Path
+from typing import Annotated, Any
+
+import attrs
+import typer
+
+from everyway.api.check import Report, run
+from everyway.api.signals import interruptible
+from everyway.cli.climb import ClimbOption, ClimbOptions, climbs, run_climb
+from everyway.cli.command import command
+from everyway.cli.options import (
+    DeadlockOption,
+    EngineOption,
+    EnvironmentOptions,
+    MaxSecondsOption,
+    MaxStatesOption,
+    MemoryOption,
+    ModelOptions,
+    PageOption,
+    PictureOptions,
+    PropertyOption,
+    ReportOptions,
+    SpillOption,
+    TestOption,
+    TimeOptions,
+    limit,
+)
+from everyway.cli.pictures import (
+    drawing_seconds,
+    refuse_other_pages,
+    refuse_unsavable,
+    save_page,
+    save_pictures,
+    save_test,
+)
+from everyway.cli.preparation import (
+    WORDS,
+    ModelCommand,
+    StrictOption,
+    ThreadsOption,
+    check_of,
+    engine_of,
+    environment_of,
+    memory_of,
+    named_model,
+    request_of,
+    subject_of,
+    words_of,
+)
+from everyway.cli.progress import progress
+from everyway.cli.ranks import SEVERAL, is_started_by_mpi, ranks_of_search, run_on_several
+from everyway.cli.summary import print_report
+from everyway.cli.terminal import results
+from everyway.cli.time_bounds import timing_of
+from everyway.cli.trust import resume_command
+from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.explorer.deadline import AbortedError, overtime, run_until
+from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.time_limit import reserving
+from everyway.language import UsageError
+from everyway.language.printable import printable
+from everyway.reports.check_json import exit_code
+
+
+@command(
+    "check",
+    cls=ModelCommand,
+    more_words=True,
+    examples=[
+        "everyway check 2pc",
+        "everyway check 2pc --crashes 1",
+        "everyway check 2pc --participants 3 --losses 2:abort --diagram lost.svg",
+        "everyway check 3pc --timeouts early --property agreement --max-seconds 60",
+        "everyway check 3pc --variant as-noted --delay 1..10ms --timeout-of participant=50ms",
+        "everyway check path/to/my_model.py:MyProtocol --json",
+    ],
+    notes=[
+        "A fault budget is a number, or number:names to restrict it to nodes, roles or message types, as in "
+        "--crashes 1:C. A model's own parameters are options after its name; `everyway check 2pc --help` "
+        "lists those of 2pc.",
+        "Exit codes: 0 all promises hold, 1 one is violated, 2 bad input, 3 unknown as a limit was reached, "
+        "130 interrupted by Ctrl-C or SIGTERM before anything was found to be violated.",
+    ],
+)
+def check(
+    *,
+    context: typer.Context,
+    model: ModelOptions,
+    property: PropertyOption = [],  # noqa: B006
+    environment: EnvironmentOptions,
+    time: TimeOptions,
+    fairness: Annotated[
+        str,
+        typer.Option(
+            help="For promises over time: which steps may not be put off for ever. none, weak or strong; or by kind, "
+            "e.g. weak,restarts=strong,exempt=write.",
+            metavar="none|weak|strong|...",
+            show_default=False,
+        ),
+    ] = "",
+    search: Annotated[
+        str,
+        typer.Option(
+            help="bfs finds shortest counterexamples, dfs goes deep first.",
+            metavar="bfs|dfs",
+            rich_help_panel="Search",
+        ),
+    ] = "bfs",
+    max_depth: Annotated[int | None, limit("Longest schedule to look at, in steps.")] = None,
+    max_states: MaxStatesOption = None,
+    max_seconds: MaxSecondsOption = None,
+    memory: MemoryOption = "",
+    engine: EngineOption = "auto",
+    threads: ThreadsOption = "",
+    symmetry: Annotated[
+        bool,
+        typer.Option(
+            "--symmetry/--no-symmetry",
+            help="Count states that differ only in the names of interchangeable nodes as one.",
+            rich_help_panel="Search",
+        ),
+    ] = True,
+    checkpoint: Annotated[
+        Path | None,
+        typer.Option(
+            help="Keep the search in this folder, every few minutes and when it is stopped; `everyway resume` goes on.",
+            metavar="DIR",
+            show_default=False,
+            rich_help_panel="Search",
+        ),
+    ] = None,
+    spill: SpillOption = None,
+    deadlock: DeadlockOption = None,
+    strict: StrictOption = False,
+    climbing: ClimbOptions,
+    climb: ClimbOption = False,
+    pictures: PictureOptions,
+    page: PageOption = None,
+    as_test: TestOption = None,
+    report: ReportOptions,
+) -> int:
+    """Find out what breaks a protocol's promises, or decide them under given faults and bounds.
+
+    Without bounds it climbs: it tries ever more faults and greater sizes, and tells what each promise survives.
+    With a fault budget, a parameter of the model or any option of the search it makes exactly that one check.
+    """
+    refuse_unsavable(pictures)
+    refuse_other_pages(page)
+    on = climbing.on
+    run_on_several(on)
+    # With --on mpi the other processes wait for the checks of a climb.
+    again = "" if checkpoint is None else resume_command(checkpoint, named_model(context, model))
+    ranks = ranks_of_search(again) if is_started_by_mpi() and on != "mpi" else None
+    subject = subject_of(context, model)
+    options: Any = {**environment_of(environment), "fairness": fairness or None}
+    is_asked = climb or bool(climbing.within or (on and not on.startswith(SEVERAL)))
+    if climbs(context, subject, is_asked=is_asked):
+        if ranks is not None:
+            raise UsageError("several processes share a single search: give it bounds, such as --crashes 1.")
+        options["properties"] = property or None
+        options["deadlock"] = False if property and deadlock is None else deadlock
+        return run_climb(context, subject, model, options, climbing, checkpoint, page, report)
+    if max_states is None and not (spill or ranks or on):  # whoever asks for these expects more
+        max_states = DEFAULT_MAX_STATES
+    options |= {
+        "timing": timing_of(time),
+        "search": search,
+        "limits": Limits(max_depth, max_states, max_seconds, memory_of(memory)),
+        "engine": engine_of(engine),
+        "symmetry": symmetry,
+        "spill": spill,
+        "strict": bool(context.params.get("strict")),  # unless it is a parameter of the model
+    }
+    asked, request = check_of(subject, property, deadlock, options), request_of(context)
+    if spill is not None:
+        request["spill"] = str(spill.resolve())
+    if ranks is not None and not on:  # so that it has the same limits if it goes on without MPI
+        request["words"] = [*request["words"], "--on", f"{SEVERAL}1"]
+    with interruptible() as heeding:
+        reserved = drawing_seconds(max_seconds) if pictures.diagram or pictures.graph or page else 0
+        with progress(is_wanted=not report.quiet) as shower, reserving(reserved):
+            found = run(
+                asked,
+                on_progress=heeding(shower),
+                checkpoints=checkpoint,
+                resumes=context.obj is not None,
+                request=request,
+                ranks=ranks,
+            )
+        if found.stopped_by == "decided":
+            found = attrs.evolve(found, findings=found.assumptions)  # what never happened still might
+        print_report(found, report, words_of(context, model))
+        silent, is_over = report.json or report.quiet, overtime(found.drawing_deadline)
+        if pictures.diagram or pictures.graph:
+            _draw_in_time(is_over, "pictures", lambda: save_pictures(found, pictures, silent=silent))
+        save_test(found, as_test, silent=silent)
+        if page is not None:
+            words = context.meta.get(WORDS, [])
+            _draw_in_time(is_over, "page", lambda: save_page(found, page, words, silent=silent))
+        if checkpoint is not None and not (report.json or report.quiet):
+            _tell_how_to_go_on(found, again)
+    return exit_code(found)
+
+
+def _draw_in_time(must_abort: Callable[[], bool], what: str, draw: Callable[[], None]) -> None:
+    """Draw something, or say that the time limit left no time for it."""
+    try:
+        run_until(math.inf, draw, must_abort)
+    except AbortedError:
+        typer.echo(f"there was no time left to draw the {what}: raise --max-seconds.", err=True)
+
+
+def _tell_how_to_go_on(report: Report, again: str) -> None:
+    """Say that a search was kept, if it was stopped and has more to find."""
+    has_failed = (
+        "no checkpoint could be written" in report.statistics.checkpoint_error
+    )  # it also explains a restart
+    if report.stopped_by in RAN_OUT and not has_failed:
+        # These limits remain, and would stop it again at once; the time begins anew.
+        option = {"max_states": "--max-states", "max_memory": "--memory"}.get(report.stopped_by)
+        how = f", add a greater {option} to" if option else ""
+        typer.echo(f"saved the search; to go on{how}:\n{printable(again)}", file=results())

@@ -1,0 +1,215 @@
+"""``everyway claims``: decide what the study notes claim, and show the table."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from everyway.claims import CLAIMS, SYSTEMS, claims_of
+from everyway.claims.deciding import Decision, Judgement, judge
+from everyway.claims.page import as_html, as_json
+from everyway.cli.climb import place
+from everyway.cli.command import INTERRUPTED, command
+from everyway.cli.options import FormatOptions
+from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.language import UsageError
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+
+def _known(incomplete: str) -> list[str]:
+    words = dict.fromkeys([*(claim.system for claim in CLAIMS), *(claim.id for claim in CLAIMS)])
+    return [word for word in words if word.startswith(incomplete)]
+
+
+@command(
+    "claims",
+    examples=[
+        "everyway claims --quick",
+        "everyway claims paxos",
+        "everyway claims 2pc.blocking raft.election-safety",
+        "everyway claims --report claims.html",
+    ],
+    notes=[
+        "Exit codes: 0 everything is as expected, 1 something is not, 2 bad input, 130 interrupted by Ctrl-C.",
+    ],
+)
+def claims(
+    *,
+    which: Annotated[
+        list[str] | None,
+        typer.Argument(
+            help="Systems, as in paxos, or claims, as in paxos.agreement, to show with all their cases; by default "
+            "all, without them.",
+            autocompletion=_known,
+            show_default=False,
+            metavar="[SYSTEM|CLAIM]...",
+        ),
+    ] = None,
+    quick: Annotated[
+        bool, typer.Option("--quick", help="Leave out the cases that take more than a moment.")
+    ] = False,
+    cases: Annotated[
+        bool, typer.Option("--cases", help="Show every case also where no claim is named.")
+    ] = False,
+    report: Annotated[
+        Path | None,
+        typer.Option(
+            help="Save everything as one HTML page, with a diagram of every counterexample and every witness.",
+            metavar="FILE.html",
+            show_default=False,
+        ),
+    ] = None,
+    on: Annotated[
+        str,
+        typer.Option(
+            help="Where to decide them, instead of on all cores: a number of processes, dask://host:port, or mpi.",
+            metavar="PLACE",
+            show_default=False,
+        ),
+    ] = "",
+    processes: Annotated[
+        int | None, typer.Option(help="Deprecated: use --on.", metavar="N", show_default=False)
+    ] = None,
+    output: FormatOptions,
+) -> int:
+    """Decide what the study notes claim of distributed systems, sentence by sentence.
+
+    Every claim has cases: a model under bounds, a property, and what the check is expected to find.
+    """
+    if processes is not None:
+        typer.echo(f"warning: --processes is deprecated: use --on {processes}.", err=True)
+        if processes < 1:
+            raise UsageError(f"--processes must be 1 or more, not {processes}.")
+        if on:
+            raise UsageError("--processes is the former name of --on; give only one of them.")
+        on = str(processes)
+    if report is not None and report.suffix.lower() not in (".html", ".htm"):
+        raise UsageError(f"the report is an HTML page: name it like claims.html, not {report.name}.")
+    if report is not None and not report.parent.is_dir():
+        raise UsageError(f"there is no folder {report.parent} to save the report in.")
+    named = {claim.id: claim for words in which for claim in claims_of(words)} if which else {}
+    asked = list(named.values()) or list(CLAIMS)
+    out = console()
+    ascii_only = output.ascii or not can_show_all(out)
+    with_cases = bool(which) or cases
+    judged: list[Judgement] = []
+    is_whole = True
+    try:
+        for judgement in judge(asked, quick=quick, pictures=report is not None, workers=place(on)):
+            system = judgement.claim.system
+            if not output.json and (not judged or judged[-1].claim.system != system):
+                if judged and not with_cases:
+                    out.print()
+                say(out, SYSTEMS[system], "bold underline", ascii_only=ascii_only)
+            judged.append(judgement)
+            if not output.json:
+                _print(judgement, out, with_cases=with_cases, ascii_only=ascii_only)
+    except KeyboardInterrupt:
+        is_whole = False
+    if output.json:
+        print_json(as_json(judged, is_whole=is_whole), ascii_only=ascii_only)
+    else:
+        if not with_cases:
+            out.print()
+        _print_sum(judged, len(asked) - len(judged), out, ascii_only)
+    if report is not None and is_whole:
+        report.write_text(as_html(judged), encoding="utf-8")
+        if not output.json:
+            say(out, f"saved {report}", ascii_only=ascii_only)
+    if not is_whole:
+        return INTERRUPTED
+    return 0 if all(judgement.is_met for judgement in judged) else 1
+
+
+RULING = 15
+"""In which column a sentence begins, after what is to be said of it."""
+_TONES = {"false": "red", "it depends": "yellow", "definition": "dim", "not checkable": "dim"}
+
+
+def _print(judgement: Judgement, out: Console, *, with_cases: bool, ascii_only: bool) -> None:
+    """Print one claim: whether its sentence is true, the reason, its name, and if asked for every case."""
+    claim = judgement.claim
+    say(
+        out,
+        claim.sentence,
+        "bold",
+        lead=claim.ruling.value,
+        lead_style=_TONES.get(claim.ruling.value, "green"),
+        column=RULING,
+        ascii_only=ascii_only,
+    )
+    say(out, f"{claim.why} [{claim.id}]", "dim", column=RULING, ascii_only=ascii_only)
+    missed = sum(not decision.is_met for decision in judgement.decisions)
+    if missed:
+        text = f"{missed} of {len(judgement.decisions)} cases came out otherwise than expected"
+        say(out, text, "bold red", column=RULING, ascii_only=ascii_only)
+    if not with_cases:
+        return
+    quoted = "" if ascii_only else f": {claim.words}"
+    where = f"Notes, {claim.line}{quoted}" if claim.line else ""
+    for words in (where, claim.reference):
+        if words:
+            say(out, words, "dim", column=RULING, ascii_only=ascii_only)
+    for decision in judgement.decisions:
+        _print_case(decision, out, ascii_only)
+    out.print()
+
+
+def _print_case(decision: Decision, out: Console, ascii_only: bool) -> None:
+    """Print what is true of which model, how that ends, and under which bounds it was found."""
+    mark = "" if decision.is_met else "  x" if ascii_only else "  ✗"
+    say(out, decision.statement, lead=mark, lead_style="bold red", column=4, ascii_only=ascii_only)
+    if decision.sentence:
+        say(out, decision.sentence, column=6, ascii_only=ascii_only)
+    if decision.property:
+        say(out, details(decision), "dim", column=6, ascii_only=ascii_only)
+    if not decision.is_met:
+        say(out, f"expected: {expected(decision)}", "bold red", column=6, ascii_only=ascii_only)
+
+
+def details(decision: Decision) -> str:
+    """Return how a case was checked, e.g. "14 steps, 1,234 states; 2 participants; no faults"."""
+    steps = f"{decision.steps} step{'' if decision.steps == 1 else 's'}, " if decision.steps else ""
+    states = f"{steps}{decision.states:,} state{'' if decision.states == 1 else 's'}"
+    _, _, parameters = decision.subject.partition(", ")
+    return "; ".join(filter(None, [decision.words, states, parameters, decision.bounds]))
+
+
+def expected(decision: Decision) -> str:
+    """Return what was expected, e.g. "violated in 14 steps"."""
+    steps = decision.expected_steps
+    return f"{decision.expected} in {steps} steps" if steps is not None else decision.expected
+
+
+def _print_sum(judged: list[Judgement], left: int, out: Console, ascii_only: bool) -> None:
+    cases = sum(len(judgement.decisions) for judgement in judged)
+    states = sum(judgement.states for judgement in judged)
+    missed = [judgement.claim.id for judgement in judged if not judgement.is_met]
+    rulings: dict[str, int] = {}
+    for judgement in judged:
+        word = judgement.claim.ruling.value
+        rulings[word] = rulings.get(word, 0) + 1
+    say(
+        out,
+        f"{len(judged)} claims: {', '.join(f'{count} {word}' for word, count in rulings.items())}.",
+        "bold",
+        ascii_only=ascii_only,
+    )
+    result = "all as expected" if not missed else f"not as expected: {', '.join(missed)}"
+    say(
+        out,
+        f"{cases} cases, {states:,} states; {result}.",
+        "bold red" if missed else "",
+        ascii_only=ascii_only,
+    )
+    if left:
+        say(
+            out,
+            f"Interrupted: {left} claim{' is' if left == 1 else 's are'} left.",
+            "yellow",
+            ascii_only=ascii_only,
+        )

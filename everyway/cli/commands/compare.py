@@ -1,0 +1,121 @@
+"""The command ``everyway compare``."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from everyway.cli.climb import ClimbOptions, climb_status, place
+from everyway.cli.command import INTERRUPTED, command
+from everyway.cli.frontier import MOST_LISTED, cause, print_trace
+from everyway.cli.options import (
+    EnvironmentOptions,
+    FormatOptions,
+    ModelArgument,
+    PropertyOption,
+    VariantOption,
+)
+from everyway.cli.parameters import default_instance
+from everyway.cli.preparation import environment_of
+from everyway.cli.summary import COLUMN, counted
+from everyway.cli.target import find_target
+from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.language import Model
+from everyway.language.spelling import match_case
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+    from everyway.api.compare import Comparison
+
+
+@command(
+    "compare",
+    examples=["everyway compare 2pc 3pc", "everyway compare paxos half-quorum -p agreement"],
+    notes=["Exit codes: 0 no difference was found, 1 one was found, 2 bad input, 130 interrupted by Ctrl-C."],
+)
+def compare(
+    *,
+    model: ModelArgument,
+    other: Annotated[
+        str, typer.Argument(metavar="{MODEL|VARIANT}", help="Another model, or a variant of the first one.")
+    ],
+    variant: VariantOption = "",
+    property: PropertyOption = [],  # noqa: B006
+    environment: EnvironmentOptions,
+    climbing: ClimbOptions,
+    format: FormatOptions,
+) -> int:
+    """Compare two protocols: under which faults does one break a promise that the other keeps?
+
+    Both are tried under ever more faults, as by `everyway check` without bounds. Where one breaks a promise, the other
+    is checked under the same faults.
+    """
+    from everyway.api.compare import compare as compared
+    from everyway.reports.frontier_json import comparison_as_json
+
+    options: Any = environment_of(environment)
+    first = find_target(model, variant)
+    variants = first.textbook().variants() if issubclass(first, Model) else {}
+    second = variants.get(match_case(other, variants)) or find_target(other)
+    one, another = (default_instance(kind) if issubclass(kind, Model) else kind for kind in (first, second))
+    with climb_status(is_wanted=not format.json) as show:
+        found = compared(
+            one,
+            another,
+            property or None,
+            within=climbing.within or DEFAULT_CLIMB,
+            workers=place(climbing.on),
+            on_progress=show,
+            **options,
+        )
+    if format.json:
+        print_json(comparison_as_json(found), ascii_only=format.ascii)
+    else:
+        _print(found, console(), format.ascii)
+    is_interrupted = any(frontier.is_interrupted for frontier in found.frontiers)
+    return 1 if found.differences else INTERRUPTED if is_interrupted else 0
+
+
+def _print(found: Comparison, out: Console, ascii_only: bool) -> None:
+    ascii_only = ascii_only or not can_show_all(out)
+
+    def tell(words: str, style: str = "", lead: str = "", column: int = 5) -> None:
+        say(out, words, style, lead=lead, lead_style="dim", column=column, ascii_only=ascii_only)
+
+    first, second = found.names
+    tell(f"{first} beside {second}", "bold", column=0)
+    out.print()
+    for name in dict.fromkeys(one.promise for one in found.differences):
+        tell(name, "bold", " !=" if ascii_only else " ≠", 3)
+        unlike = [one for one in found.differences if one.promise == name]
+        for one in unlike[:MOST_LISTED]:
+            tell(f"{found.names[one.breaker]}: broken {cause(one.broken)}", "red")
+            tell(f"{found.names[1 - one.breaker]}: holds there, in all {counted(one.states, 'state')}")
+        if len(unlike) > MOST_LISTED:
+            tell(f"and under {len(unlike) - MOST_LISTED} more")
+    for mark, names, words in (
+        ("=", found.alike, "no difference found"),
+        ("?", found.undecided, "only one was seen to break it, and there was no time to decide the other"),
+        ("+", found.own[0], f"only {first} promises it"),
+        ("+", found.own[1], f"only {second} promises it"),
+    ):
+        if names:
+            tell(", ".join(names), "bold", f" {mark}", 3)
+            tell(words)
+    if found.differences:
+        one = found.differences[0]
+        print_trace(one.broken, out, ascii_only)
+        if one.parting is not None:
+            out.print()
+            instead = one.parting.instead or "this does not happen"
+            words = f"in step {one.parting.step}; in {found.names[1 - one.breaker]} {instead}"
+            tell(words, "", "they part", COLUMN)
+    out.print()
+    checks = sum(frontier.checks for frontier in found.frontiers)
+    states = sum(frontier.states for frontier in found.frontiers)
+    tell(f"{counted(checks, 'check')}, {counted(states, 'state')} in all", "", "visited", COLUMN)
+    if not all(frontier.is_done for frontier in found.frontiers):
+        tell("there is more to look at: --within takes another time, such as 10s or 300s", column=COLUMN)

@@ -1,0 +1,22 @@
+"""The command ``everyway doctor``."""
+
+from __future__ import annotations
+
+import platform
+from importlib import metadata
+
+from everyway import __version__
+from everyway.cli.command import command
+from everyway.cli.terminal import console, say
+from everyway.counterexamples.engines import available
+
+
+@command("doctor", examples=["everyway doctor"])
+def doctor() -> None:
+    """See why a picture or a proof does not work: which programs and libraries were found for them."""
+    terminal = console()
+    say(terminal, f"everyway {__version__}, Python {platform.python_version()}, {platform.system()}", "bold")
+    z3 = ("z3", True, f"{metadata.version('z3-solver')}, proves for any number of nodes")
+    for name, is_found, detail in (*available(), z3):
+        lead = f"{'found' if is_found else 'missing':<9}{name}"
+        say(terminal, detail, lead=lead, lead_style="" if is_found else "yellow", column=25)

@@ -1,0 +1,214 @@
+"""The command ``everyway explain``: recorded logs against a model."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from everyway.api.trace_validation import Account, explain_logs
+from everyway.cli.command import command
+from everyway.cli.options import (
+    DiagramOption,
+    FormatOptions,
+    MaxSecondsOption,
+    ModelOptions,
+    PageOption,
+    PictureOptions,
+    ThemeOption,
+)
+from everyway.cli.pictures import refuse_other_pages, refuse_unsavable, save_as_page
+from everyway.cli.preparation import WORDS, ModelCommand, subject_of
+from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES, counted
+from everyway.cli.terminal import can_show_all, console, print_json, results, say
+from everyway.counterexamples.story import told
+from everyway.explorer import Outcome
+from everyway.language import Protocol, UsageError
+from everyway.reports.check_json import EXIT_CODES, trace_as_json
+
+SCHEMA = "everyway-logs/1"
+MOST_SECONDS = 60.0
+MOST_WAYS = 6
+"""So many things that the model could have done instead are listed."""
+
+
+@command(
+    "explain",
+    cls=ModelCommand,
+    more_words=True,
+    examples=[
+        "everyway explain 2pc C.jsonl P1.jsonl P2.jsonl",
+        "everyway explain my_raft.py spans.jsonl --node orders-7f9c=S1 --diagram where.svg",
+    ],
+    notes=[
+        'A log has one JSON object for each step of a node, such as {"node": "P1", "event": "receive", '
+        '"message": "commit", "from": "C"}; or it is a file of OpenTelemetry spans. docs/check-your-code.md '
+        "describes both.",
+        "Exit codes: 0 the model explains the logs, 1 nothing explains a line, 2 bad input, 3 unknown as time was up.",
+    ],
+)
+def explain(
+    *,
+    context: typer.Context,
+    model: ModelOptions,
+    logs: Annotated[
+        list[str], typer.Argument(metavar="LOG...", help="Files of logs, one for each node or for all.")
+    ],
+    node: Annotated[
+        list[str],
+        typer.Option(
+            "--node", help="Which node a name in the logs means, as NAME=NODE.", metavar="NAME=NODE"
+        ),
+    ] = [],  # noqa: B006
+    network: Annotated[str, typer.Option(help="bag, set, fifo or connection, as for `everyway check`.")] = "",
+    max_seconds: MaxSecondsOption = None,
+    diagram: DiagramOption = None,
+    page: PageOption = None,
+    theme: ThemeOption = "light",
+    output: FormatOptions,
+) -> int:
+    """Tell whether a real system did what the model allows, by the logs of its nodes.
+
+    Each node's log counts in its own order; clocks do not matter. If no run of the model explains the logs, you see the
+    first line that nothing explains, what the model could have done instead, and the run up to there.
+    """
+    refuse_unsavable(PictureOptions(diagram=diagram))
+    refuse_other_pages(page)
+    files = [word for word in logs if _is_log(word)]
+    if not files:
+        raise UsageError("no log is named, as in `everyway explain 2pc C.jsonl P1.jsonl P2.jsonl`.")
+    context.args = [*context.args, *(word for word in logs if word not in files)]  # parameters of the model
+    protocol = subject_of(context, model)
+    if not isinstance(protocol, Protocol):
+        raise UsageError("logs are of the nodes of a protocol; this model has none.")
+    account = explain_logs(
+        protocol,
+        files,
+        names=dict(map(_pair, node)),
+        network=network or None,
+        max_seconds=MOST_SECONDS if max_seconds is None else max_seconds,
+    )
+    if output.json:
+        print_json(_as_json(account), ascii_only=output.ascii)
+    else:
+        _print(account, ascii_only=output.ascii)
+    if diagram is not None:
+        from everyway.counterexamples.render import save
+
+        save(account.trace(), diagram, theme)  # type: ignore[arg-type]
+        if not output.json:
+            typer.echo(f"saved {diagram}", file=results())
+    if page is not None:
+        from everyway.reports.run_page import run_page
+
+        save_as_page(
+            lambda command: run_page(account.report(), command=command),
+            page,
+            context.meta.get(WORDS, []),
+            silent=output.json,
+            command="explain",
+        )
+    return EXIT_CODES[account.outcome]
+
+
+def _is_log(word: str) -> bool:
+    path = Path(word)
+    return not word.startswith("-") and (
+        path.is_file() or path.suffix.lower() in (".json", ".jsonl", ".log", ".ndjson")
+    )
+
+
+def _pair(words: str) -> tuple[str, str]:
+    name, equals, node = words.partition("=")
+    if not equals:
+        raise UsageError(f"--node needs NAME=NODE, such as orders-7f9c=S1, not '{words}'.")
+    return name, node
+
+
+def _print(account: Account, *, ascii_only: bool) -> None:
+    out = console()
+    ascii_only = ascii_only or not can_show_all(out)
+    if account.obstacle is None:
+        mark = (ASCII_MARKS if ascii_only else MARKS)[account.outcome]
+        say(out, str(account.system), "bold", ascii_only=ascii_only)
+        say(out, account.system.bounds, "dim", ascii_only=ascii_only)
+        out.print()
+        steps = counted(len(account.run) - 1, "step")
+        words = f"{mark} all {counted(account.lines, 'line')} explained by a run of {steps}"
+        say(out, words, STYLES[account.outcome], ascii_only=ascii_only)
+    else:
+        from everyway.counterexamples.terminal import to_terminal
+
+        out.print(to_terminal(account.trace(), ascii_only=ascii_only))
+    out.print()
+    for lead, lines in _sections(account):
+        for number, line in enumerate(lines):
+            style = "yellow" if lead in ("vague", "left out") else ""
+            head = "" if number else lead
+            say(out, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
+
+
+def _instead(account: Account) -> list[str]:
+    """Return what the model could have done instead of what a line tells, the nearest first."""
+    if account.obstacle is None:
+        return []
+    line = account.obstacle.line
+    ways = sorted(account.obstacle.ways, key=lambda way: not line.is_of(way[0]))
+    return [
+        f"{told(action)}{f', but {objection}' if line.is_of(action) else ''}" for action, objection in ways
+    ]
+
+
+def _sections(account: Account) -> Iterator[tuple[str, list[str]]]:
+    """Yield what the model could have done instead, how much of it the logs reached, and what they lack."""
+    if account.obstacle is not None:
+        ways = _instead(account) or [f"{account.obstacle.line.node} can do nothing"]
+        more = [f"and {len(ways) - MOST_WAYS} other things"] if len(ways) > MOST_WAYS else []
+        yield "instead", [*ways[:MOST_WAYS], *more]
+    unlogged = account.unlogged()
+    if unlogged:
+        steps = "; ".join(map(told, unlogged))
+        lead = "unless" if account.obstacle else "if"
+        yield lead, [f"the logs lack what happened as well: {steps}"]
+    reached = []
+    for what, are_reached in account.reached().items():
+        missing = [name for name, is_reached in are_reached.items() if not is_reached]
+        never = f"; never: {', '.join(missing)}" if missing else ""
+        reached.append(f"{len(are_reached) - len(missing)} of {len(are_reached)} {what}{never}")
+    yield "reached", reached
+    if account.vague:
+        yield (
+            "vague",
+            [
+                f"{counted(account.vague, 'line')} fitted several steps. To be surer, log which message was received, "
+                f"with its content and its sender (message, from), and the node's state after it (state)"
+            ],
+        )
+    if account.left_out:
+        yield "left out", [f"{counted(number, 'line')}: {what}" for what, number in account.left_out.items()]
+
+
+def _as_json(account: Account) -> dict[str, Any]:
+    obstacle = account.obstacle
+    return {
+        "schema": SCHEMA,
+        "model": str(account.system),
+        "bounds": account.system.bounds,
+        "outcome": {Outcome.HOLDS: "explained", Outcome.VIOLATED: "unexplained"}.get(
+            account.outcome, "unknown"
+        ),
+        "exit_code": EXIT_CODES[account.outcome],
+        "lines": account.lines,
+        "explained": account.explained,
+        "line": None
+        if obstacle is None
+        else {"place": obstacle.line.place, "node": obstacle.line.node, "text": obstacle.line.text},
+        "instead": _instead(account),
+        "unlogged": list(map(told, account.unlogged())),
+        "vague": account.vague,
+        "left_out": dict(account.left_out),
+        "reached": account.reached(),
+        "trace": trace_as_json(account.trace()),
+    }

@@ -1,0 +1,77 @@
+"""The command ``everyway explore``: walk through a protocol in the browser."""
+
+from __future__ import annotations
+
+import shlex
+import webbrowser
+from contextlib import suppress
+from typing import Annotated, Any
+
+import typer
+
+from everyway.api.check import run
+from everyway.api.signals import interruptible
+from everyway.cli.command import command
+from everyway.cli.options import (
+    EnvironmentOptions,
+    MaxSecondsOption,
+    MaxStatesOption,
+    ModelOptions,
+    PropertyOption,
+)
+from everyway.cli.preparation import WORDS, ModelCommand, check_of, environment_of, subject_of
+from everyway.cli.progress import progress
+from everyway.cli.terminal import results
+from everyway.explorer import DEFAULT_MAX_STATES, Limits
+
+SECONDS = 10.0
+
+
+@command(
+    "explore",
+    cls=ModelCommand,
+    more_words=True,
+    examples=["everyway explore 2pc --crashes 1", "everyway explore raft --variant no-up-to-date-check"],
+    notes=[
+        "The model, its parameters, faults, timeouts and network are those of `everyway check`. Ctrl-C ends it."
+    ],
+)
+def explore(
+    *,
+    context: typer.Context,
+    model: ModelOptions,
+    property: PropertyOption = [],  # noqa: B006
+    environment: EnvironmentOptions,
+    max_states: MaxStatesOption = None,
+    max_seconds: MaxSecondsOption = None,
+    port: Annotated[
+        int, typer.Option(help="The port of the page; by default a free one.", min=0, max=65535)
+    ] = 0,
+    browser: Annotated[bool, typer.Option(help="Open the page in the browser.")] = True,
+) -> int:
+    """Walk through a protocol by hand: see what can happen next, and which promises each way keeps or breaks.
+
+    First the protocol is checked, for 10 seconds unless --max-seconds says otherwise, so that the page knows what lies
+    ahead. The page is served on this machine alone.
+    """
+    from everyway.cli.server import Walker, address_of, server_of
+
+    limits = Limits(
+        max_states=DEFAULT_MAX_STATES if max_states is None else max_states,
+        max_seconds=SECONDS if max_seconds is None else max_seconds,
+    )
+    options: Any = {**environment_of(environment), "limits": limits}
+    asked = check_of(subject_of(context, model), property, None, options)
+    with interruptible() as heeding, progress(is_wanted=True) as shower:
+        found = run(asked, on_progress=heeding(shower))
+    words = [word for word in context.meta.get(WORDS, []) if word not in ("--browser", "--no-browser")]
+    walker = Walker(found, shlex.join(["everyway", "explore", *words]))
+    with server_of(walker, port) as server:
+        address = address_of(walker, server)
+        typer.echo(f"{address}\nCtrl-C ends it.", file=results())
+        results().flush()
+        if browser:
+            webbrowser.open(address)
+        with suppress(KeyboardInterrupt):
+            server.serve_forever()
+    return 0

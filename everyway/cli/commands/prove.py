@@ -1,0 +1,178 @@
+"""``everyway prove``: theorems that no enumeration of bounded instances covers, decided by z3."""
+
+from __future__ import annotations
+
+import inspect
+from typing import Annotated, Any
+
+import typer
+from typer.core import TyperCommand
+
+from everyway.api.loading import file_module, named_module
+from everyway.cli.command import INTERRUPTED, command
+from everyway.cli.options import FormatOptions
+from everyway.cli.preparation import options_of
+from everyway.cli.proofs.induction import prove_by_induction
+from everyway.cli.proofs.invariant import find_lemmas
+from everyway.cli.proofs.options import ProofOptions
+from everyway.cli.terminal import console, print_json, say
+from everyway.language import UsageError, did_you_mean
+from everyway.language.spelling import is_python_file, match_case
+from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
+from everyway.proofs.language import Theory
+from everyway.proofs.reports.picture import checked_suffix
+
+
+class ProveCommand(TyperCommand):
+    """``everyway prove``, which leaves theorems of other kinds than induction to the commands that prove them."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Run the other command with the other words, if a theorem has one; its help is then the theorem's."""
+        name = next((word for word in args if word in THEOREMS), "")
+        other = THEOREMS[name].command if name else ""
+        if other and not ctx.resilient_parsing:
+            words = [word for place, word in enumerate(args) if place != args.index(name)]
+            found = ctx.parent.command.get_command(ctx.parent, other)
+            found.main(args=words, prog_name=f"everyway prove {name}", standalone_mode=True)
+        return super().parse_args(ctx, args)
+
+
+def _known(incomplete: str) -> list[str]:
+    return [name for name in THEOREMS if name.startswith(incomplete)]
+
+
+def _variants(context: typer.Context, incomplete: str) -> list[str]:
+    try:
+        kind = _found(str(context.params.get("name")))[0]
+        return [name for name in kind.variants() if name.startswith(incomplete)]
+    except Exception:  # completion must never disturb a user who is typing
+        return []
+
+
+@command(
+    "prove",
+    cls=ProveCommand,
+    more_words=True,
+    examples=[
+        "everyway prove",
+        "everyway prove paxos",
+        "everyway prove paxos --variant ignore-highest --diagram broken.svg",
+        "everyway prove 2pc --find-invariant",
+        "everyway prove path/to/my_theory.py:MyTheory --timeout 60",
+    ],
+    notes=[
+        "Exit codes: 0 proved, 1 refuted (not inductive), 2 bad input, 3 unknown as z3 reached a limit, 130 "
+        "interrupted by Ctrl-C.",
+    ],
+)
+def prove(
+    *,
+    context: typer.Context,
+    name: Annotated[
+        str | None,
+        typer.Argument(
+            help="A theorem, or path/to/file.py:Class for a theory of your own; without one all are listed.",
+            autocompletion=_known,
+            show_default=False,
+            metavar="[THEOREM]",
+        ),
+    ] = None,
+    variant: Annotated[
+        str,
+        typer.Option(
+            "--variant",
+            help="A named deviation; most are mistakes, and not provable.",
+            autocompletion=_variants,
+        ),
+    ] = "",
+    options: ProofOptions,
+) -> int:
+    """Prove a theorem with z3, for any number of nodes, or show why the attempt fails."""
+    if name is None:
+        if context.args or variant:
+            raise UsageError("no theorem is named: put it first, as in `everyway prove paxos`.")
+        _print_theorems(options)
+        return 0
+    if name.startswith("-"):
+        raise UsageError(f"no theorem is named: put it before '{name}', as in `everyway prove paxos {name}`.")
+    if context.args:
+        word = context.args[0]
+        known = options_of(context.command)
+        raise UsageError(f"there is no option '{word}' for {name}.{did_you_mean(word, known)}")
+    _refuse_nonsense(options)
+    name = match_case(name, THEOREMS)
+    try:
+        found, model = _found(name)
+        theory = theory_variant(found, variant, name)
+        if options.find_invariant:
+            return find_lemmas(theory, name, options)
+        return prove_by_induction(theory, name, model, options)
+    except KeyboardInterrupt:
+        typer.echo("interrupted: nothing is proved.", err=True)
+        return INTERRUPTED
+
+
+def _refuse_nonsense(options: ProofOptions) -> None:
+    if not options.timeout > 0:
+        raise UsageError(f"--timeout must be more than 0 seconds, not {options.timeout:g}.")
+    if options.diagram is not None:
+        checked_suffix(options.diagram)
+    folder = options.save_queries
+    if folder is not None and folder.exists() and not folder.is_dir():
+        raise UsageError(f"--save-queries needs a folder, and {folder} is a file.")
+    if not options.find_invariant and (options.literals is not None or options.with_lemmas):
+        raise UsageError("--literals and --with-lemmas are for --find-invariant.")
+
+
+def _found(name: str) -> tuple[Any, str]:
+    """Return the theory that a word means, and the name of the explored model of the same protocol.
+
+    Raises ``UsageError`` if there is none.
+    """
+    if name in THEOREMS:
+        return THEOREMS[name].load(), THEOREMS[name].model
+    place, colon, kind = name.rpartition(":")
+    if not colon or "/" in kind:
+        place, kind = name, ""
+    if not is_python_file(place) and "." not in place and not kind:
+        theorem(name)  # explains that there is none
+    module = file_module(place) if is_python_file(place) else named_module(place)
+    theories = {
+        found.__name__: found
+        for found in vars(module).values()
+        if inspect.isclass(found) and issubclass(found, Theory) and found.__module__ == module.__name__
+    }
+    if kind:
+        kind = match_case(kind, theories)
+        if kind not in theories:
+            known = ", ".join(theories) or "none"
+            raise UsageError(f"{place} has no theory '{kind}'. It has: {known}.")
+        return theories[kind], ""
+    plain = [found for found in theories.values() if not found.variant]
+    if len(plain) != 1:
+        known = ", ".join(found.__name__ for found in plain) or "none"
+        raise UsageError(
+            f"{place} must have one theory (a subclass of everyway.proofs.language.Theory) if none is named, "
+            f"as in {place}:MyTheory. It has: {known}."
+        )
+    return plain[0], ""
+
+
+def _print_theorems(output: FormatOptions) -> None:
+    """Print what can be proved, a line each."""
+    if output.json:
+        values = [
+            {"name": name, "kind": one.kind, "sentence": one.sentence, "variants": list(one.variants())}
+            for name, one in THEOREMS.items()
+        ]
+        print_json(values, ascii_only=output.ascii)
+        return
+    out = console()
+    column = max(len(name) for name in THEOREMS) + 2
+    for name, one in THEOREMS.items():
+        say(out, one.sentence, lead=name, lead_style="bold", column=column, ascii_only=output.ascii)
+        if one.variants():
+            variants = f"variants: {', '.join(one.variants())}"
+            say(out, variants, "dim", column=column, ascii_only=output.ascii)
+    out.print()
+    say(out, "`everyway prove NAME` proves one, `--variant` shows how a mistake in it is found.", "dim")

@@ -1,0 +1,140 @@
+"""The command ``everyway resume``, which goes on with a check that ``--checkpoint`` kept."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import attrs
+import typer
+
+from everyway.cli.climb import OnOption, WithinOption
+from everyway.cli.command import command
+from everyway.cli.options import (
+    DiagramOption,
+    GraphOption,
+    MaxSecondsOption,
+    MaxStatesOption,
+    MemoryOption,
+    PageOption,
+    ReportOptions,
+    SpillOption,
+    TestOption,
+    ThemeOption,
+)
+from everyway.cli.preparation import ThreadsOption, warn_of_threads
+from everyway.cli.trust import Resumption
+from everyway.explorer.frontier import journal
+from everyway.explorer.tables.checkpoint import POINTER, requested
+from everyway.language import UsageError
+
+from .check import check
+
+
+@command(
+    "resume",
+    examples=[
+        "everyway resume kept/",
+        "everyway resume kept/ --memory 16G",
+        "everyway resume kept/ my_model.py:MyProtocol",
+    ],
+    notes=[
+        "Options replace those that the check was started with; what is checked, and how deep, remains. Files "
+        "are saved if they are asked for here.",
+        "After an upgrade of everyway the check continues, or else starts again in DIR/restarted and says why. If your "
+        "own model or a file that it reads has changed, it is refused.",
+        "To go on with a model that is not of the library is to run its code. Name it, or you are asked whether to "
+        "run the file that the folder names.",
+    ],
+)
+def resume(
+    *,
+    context: typer.Context,
+    folder: Annotated[
+        Path, typer.Argument(help="The folder of the checkpoint.", metavar="DIR", show_default=False)
+    ],
+    model: Annotated[
+        str,
+        typer.Argument(
+            help="The model, unless it is one of `everyway list`: path/to/file.py:Class, or package.module:Class.",
+            metavar="MODEL",
+            show_default=False,
+        ),
+    ] = "",
+    within: WithinOption = "",
+    on: OnOption = "",
+    max_states: MaxStatesOption = None,
+    max_seconds: MaxSecondsOption = None,
+    memory: MemoryOption = "",
+    spill: SpillOption = None,
+    threads: ThreadsOption = "",
+    diagram: DiagramOption = None,
+    graph: GraphOption = None,
+    theme: ThemeOption | None = None,
+    page: PageOption = None,
+    as_test: TestOption = None,
+    report: ReportOptions,
+) -> None:
+    """Go on with a check that was kept by --checkpoint, whether it was interrupted, killed or stopped by a limit.
+
+    It ends with the same counts and verdicts as if nothing had happened, and the same exit code.
+    """
+    warn_of_threads(threads)
+    climbed = journal.requested(folder)
+    request = requested(folder) if climbed is None else climbed
+    words = list(request.get("words", []))
+    if not words:
+        raise UsageError(f"the check in {folder} was not started from the command line; go on with it there.")
+    if climbed is None and within:
+        raise UsageError(f"{folder} holds a single check, and --within is for a climb; use --max-seconds.")
+    files = {"--diagram": diagram, "--graph": graph, "--report": page, "--as-test": as_test}
+    for option, file in files.items():
+        if file is None and words != (words := _without(words, option)):
+            typer.echo(f"{option} must be given again, or that file is not saved.", err=True)
+    if spill is None and request.get("spill"):
+        spill = Path(request["spill"])
+        if not spill.is_dir():  # none is made that only the checkpoint names
+            raise UsageError(
+                f"the states were kept in {spill}, which is gone; name a folder for them by --spill."
+            )
+    words = _without(words, "--spill")
+    values = {
+        "--within": within or None,
+        "--on": on or None,
+        "--max-states": max_states,
+        "--max-seconds": max_seconds,
+        "--memory": memory or None,
+        "--spill": spill and spill.resolve(),
+        **files,
+        "--theme": theme or None,
+        "--checkpoint": folder.resolve(),
+    }
+    for option, value in values.items():
+        if value is not None:
+            words = [*_without(words, option), option, str(value)]
+    if climbed is not None and "--climb" not in words:
+        words.append("--climb")  # so that an option which is only for a single check is refused
+    if (folder / POINTER).exists() and words == _without(words, "--search"):
+        words.append("--search=bfs")  # in format 1, a check without bounds was a single check too
+    switches = {**attrs.asdict(report), "debug": context.params["debug"]}
+    words += [f"--{name}" for name, is_on in switches.items() if is_on]
+    check.main(
+        words,
+        prog_name="everyway check",
+        obj=Resumption(folder, request["folder"], model),
+        help_option_names=[],  # help on a model would import it
+    )
+
+
+def _without(words: list[str], option: str) -> list[str]:
+    """Return a command's words without an option and its value."""
+    kept: list[str] = []
+    skips = False
+    for word in words:
+        if skips:
+            skips = False
+        elif word == option:
+            skips = True
+        elif not word.startswith(f"{option}="):
+            kept.append(word)
+    return kept

@@ -1,0 +1,134 @@
+"""The command ``everyway simulate``: random walks, for spaces too big to cover."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Annotated, Any
+
+import typer
+
+from everyway.api.signals import interruptible
+from everyway.api.simulate import Simulation
+from everyway.api.simulate import simulate as run
+from everyway.cli.command import command
+from everyway.cli.options import (
+    DeadlockOption,
+    EngineOption,
+    EnvironmentOptions,
+    MaxSecondsOption,
+    ModelOptions,
+    PictureOptions,
+    PropertyOption,
+    ReportOptions,
+    limit,
+)
+from everyway.cli.pictures import refuse_unsavable, save_pictures
+from everyway.cli.preparation import (
+    ModelCommand,
+    StrictOption,
+    ThreadsOption,
+    engine_of,
+    environment_of,
+    subject_of,
+    words_of,
+)
+from everyway.cli.progress import progress
+from everyway.cli.summary import counted, print_report
+from everyway.language import System
+from everyway.reports.check_json import exit_code
+
+
+@command(
+    "simulate",
+    cls=ModelCommand,
+    more_words=True,
+    examples=[
+        "everyway simulate 3pc --participants 9 --crashes 2",
+        "everyway simulate 3pc --participants 5 --timeouts early --walks 1000000 --max-seconds 60",
+    ],
+    notes=[
+        "The model, its parameters, faults, timeouts, network and pictures are those of `everyway check`.",
+        "Exit codes: 1 a promise is violated, 2 bad input, 3 none was seen violated, 130 interrupted by Ctrl-C "
+        "or SIGTERM before one was. Never 0: walks cannot show that a promise holds.",
+    ],
+)
+def simulate(
+    *,
+    context: typer.Context,
+    model: ModelOptions,
+    property: PropertyOption = [],  # noqa: B006
+    environment: EnvironmentOptions,
+    walks: Annotated[int, limit("How many walks (default 10,000).")] = 10_000,
+    steps: Annotated[int, limit("Longest walk, in steps (default 200).")] = 200,
+    seed: Annotated[int, limit("The same seed gives the same walks (default 0).")] = 0,
+    fault_rate: Annotated[
+        float, limit("How likely a step is a fault where one could happen (default 0.1).")
+    ] = 0.1,
+    max_seconds: MaxSecondsOption = None,
+    engine: EngineOption = "auto",
+    threads: ThreadsOption = "",
+    deadlock: DeadlockOption = None,
+    strict: StrictOption = False,
+    pictures: PictureOptions,
+    report: ReportOptions,
+) -> int:
+    """Walk through a protocol at random, to find broken promises where there are too many states to visit them all.
+
+    Where faults can happen, one does at the given rate, of each kind alike; else all steps are alike likely. What is
+    found violated is violated; nothing is found to hold.
+    """
+    refuse_unsavable(pictures)
+    options: Any = {**environment_of(environment), "engine": engine_of(engine)}
+    options["deadlock"] = False if property and deadlock is None else deadlock
+    subject = subject_of(context, model)
+    options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
+    with interruptible() as heeding:
+        with progress(is_wanted=not report.quiet) as shower:
+            found = run(
+                subject,
+                property or None,
+                walks=walks,
+                steps=steps,
+                seed=seed,
+                fault_rate=fault_rate,
+                max_seconds=max_seconds,
+                on_progress=heeding(shower),
+                **options,
+            )
+        print_report(
+            found, report, words_of(context, model), {"walked": _walked(found), "covered": _coverage(found)}
+        )
+        save_pictures(found, pictures, silent=report.json or report.quiet)
+    return exit_code(found)
+
+
+def _walked(report: Simulation) -> Iterator[str]:
+    """Yield how much was walked, and what it took."""
+    statistics = report.statistics
+    unfinished = f" and {report.unfinished:,} unfinished" if report.unfinished else ""
+    taken = counted(report.steps_taken, "step")
+    yield f"{counted(report.walks, 'walk')}{unfinished}, {taken}, the longest {statistics.depth:,}"
+    cut = (
+        f", {statistics.cut:,} given up at {report.check.limits.max_depth:,} steps" if statistics.cut else ""
+    )
+    yield f"{statistics.ends:,} reached an end{cut}"
+    rate = f", {report.steps_taken / statistics.seconds:,.0f} steps/s" if statistics.seconds > 0.5 else ""
+    yield f"{_states(report)} from {counted(statistics.starts, 'start')}, in {statistics.seconds:.2f} s{rate}"
+
+
+def _states(report: Simulation) -> str:
+    more = "more than " if report.distinct is None else ""
+    return f"{more}{counted(report.statistics.states, 'distinct state')}"
+
+
+def _coverage(report: Simulation) -> Iterator[str]:
+    """Yield what the verdicts cover, and which bounds were touched how often."""
+    yield f"not the whole space: {report.stopped}"
+    if any(verdict.path is not None and verdict.length for verdict in report.verdicts):
+        yield "of these walks the shortest is shown; a shorter schedule may exist: `everyway check` finds it"
+    if isinstance(report.system, System):
+        counted = "the first " if report.distinct is None else ""
+        for kind, budget in report.system.faults:
+            if budget:
+                spent = report.statistics.spent[kind]
+                yield f"{kind} ≤ {budget}: used up in {spent:,} of {counted}{report.statistics.states:,} states"

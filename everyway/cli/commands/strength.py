@@ -1,0 +1,157 @@
+"""The command ``everyway strength``: which mistakes in a model's code its promises would notice."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+import typer
+
+from everyway.api.frontier import strength as run
+from everyway.cli.climb import ClimbOptions, place, status
+from everyway.cli.command import INTERRUPTED, command
+from everyway.cli.options import EnvironmentOptions, MemoryOption, ModelOptions, PropertyOption, ReportOptions
+from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
+from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, counted, subject
+from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.mutation.strength import Attempt, Strength
+from everyway.language.quantity import parse_duration
+from everyway.reports.brief_json import strength_in_brief
+from everyway.reports.frontier_json import strength_as_json
+
+if TYPE_CHECKING:
+    from everyway.explorer.mutation.strength import Trial
+
+
+@command(
+    "strength",
+    cls=ModelCommand,
+    more_words=True,
+    examples=[
+        "everyway strength 2pc",
+        "everyway strength raft --within 5m",
+        "everyway strength path/to/my_model.py:MyProtocol --json",
+    ],
+    notes=[
+        "Exit codes: 0 done, 2 bad input, 130 interrupted by Ctrl-C or SIGTERM.",
+    ],
+)
+def strength(
+    *,
+    context: typer.Context,
+    model: ModelOptions,
+    property: PropertyOption = [],  # noqa: B006
+    environment: EnvironmentOptions,
+    climbing: ClimbOptions,
+    memory: MemoryOption = "",
+    report: ReportOptions,
+) -> int:
+    """Find out what a protocol's promises are worth: which mistakes in its code would they notice?
+
+    It puts one small mistake after the other into the code: a field is not written, a message not sent, a condition not
+    checked. Then it lets ever more fail, as `everyway check` does, until a promise breaks. For a mistake that breaks
+    none it shows a run on which something else happens. Then a promise is missing, or the code is not needed.
+    """
+    options: Any = {**environment_of(environment), "deadlock": False if property else None}
+    asked = subject_of(context, model)
+    with _progress(is_wanted=not report.quiet) as show:
+        limit = parse_duration(climbing.within or DEFAULT_CLIMB, "--within")
+        found = run(
+            asked,
+            list(property) or None,
+            within=limit,
+            workers=place(climbing.on),
+            on_progress=show,
+            max_memory=memory_of(memory),
+            **options,
+        )
+    if report.json:
+        made = strength_in_brief(found) if report.brief else strength_as_json(found)
+        print_json(made, ascii_only=report.ascii)
+    else:
+        _print(found, report)
+    return INTERRUPTED if found.is_interrupted else 0
+
+
+def _print(found: Strength, options: ReportOptions) -> None:
+    out = console()
+    ascii_only = options.ascii or not can_show_all(out)
+    marks = ASCII_MARKS if ascii_only else MARKS
+    say(out, subject(found.check.system), "bold", ascii_only=ascii_only)
+    say(out, _headline(found), ascii_only=ascii_only)
+    out.print()
+    for one in found.unnoticed if not options.quiet else ():
+        _print_unnoticed(one, out, ascii_only, marks)
+    sections = {"noticed": _by_promise(found), "tried": _tried(found)}
+    for lead, lines in sections.items():
+        for number, line in enumerate(lines):
+            say(
+                out, line, lead="" if number else lead, lead_style="dim", column=COLUMN, ascii_only=ascii_only
+            )
+
+
+def _headline(found: Strength) -> str:
+    """Return in words how many mistakes the promises notice, of those promises that the model keeps as it is."""
+    if found.breaks_all_promises:
+        return "it breaks all of its promises as it is: mend that first"
+    mistakes = counted(len(found.noticed) + len(found.unnoticed), "mistake")
+    others = "the promises that it keeps" if found.broken else "its promises"
+    return f"{others} notice {len(found.noticed)} of {mistakes}"
+
+
+def _print_unnoticed(one: Attempt, out: Any, ascii_only: bool, marks: Any) -> None:
+    from everyway.explorer import Outcome
+
+    lead = f" {marks[Outcome.UNKNOWN]}"
+    say(
+        out,
+        f"{one.method} {one.words}",
+        "bold",
+        lead=lead,
+        lead_style="yellow",
+        column=3,
+        ascii_only=ascii_only,
+    )
+    say(out, one.place, "dim", column=3, ascii_only=ascii_only)
+    if one.difference is not None:
+        for step in one.difference.steps:
+            say(out, step, "dim", column=5, ascii_only=ascii_only)
+        say(out, one.difference.words, column=5, ascii_only=ascii_only)
+    out.print()
+
+
+def _by_promise(found: Strength) -> Iterator[str]:
+    for name, count in Counter(one.noticed_by for one in found.noticed).most_common():
+        yield f"{count} by {name}"
+
+
+def _tried(found: Strength) -> Iterator[str]:
+    yield f"{counted(len(found.attempts), 'change')} to the code, in {found.seconds:.0f} s"
+    without = len(found.attempts) - len(found.noticed) - len(found.unnoticed)
+    if without:
+        yield f"{without} of them made no difference that was seen"
+    if found.broken:
+        yield f"not asked, as it is broken anyway: {', '.join(found.broken)}"
+    if found.left:
+        yield f"there was no time or memory for {found.left} more: --within takes another time, such as 5m"
+
+
+@contextmanager
+def _progress(*, is_wanted: bool) -> Iterator[Callable[[Trial], None] | None]:
+    """Yield what shows how far it is, on a terminal; None where nobody would see it."""
+    with status(is_wanted=is_wanted) as say_so:
+        if say_so is None:
+            yield None
+            return
+
+        def show(trial: Trial) -> None:
+            missed = sum(one.difference is not None for one in trial.attempts)
+            left = max(0, trial.within - trial.seconds)
+            say_so(
+                f"{len(trial.attempts)} of {len(trial.mutants)} mutants · {left:.0f} s left · {missed} not noticed"
+            )
+
+        yield show

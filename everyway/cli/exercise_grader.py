@@ -1,0 +1,174 @@
+"""Exercises: models with a gap to fill in, and their judge.
+
+An exercise is one file of ``docs/exercises``. Its docstring tells the story, and the line that ends in ``# your turn``
+is the gap. What stands below ``# For the judge.`` is not given to whoever does the exercise: the faults under which the
+promises must hold, a hint for each promise, and what there is to learn.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+from importlib import import_module, resources
+from pathlib import Path
+from typing import Any
+
+from attrs import frozen
+
+from everyway.api.check import Report, run
+from everyway.explorer import Check, Limits, Outcome
+from everyway.language import UsageError, did_you_mean
+
+ORDER = (
+    "two-generals",
+    "retry",
+    "lost-update",
+    "lock-order",
+    "outbox",
+    "quorum",
+    "two-phase-commit",
+    "lease",
+    "mutex",
+    "paxos-value",
+    "raft-vote",
+    "raft-commit",
+)
+"""All exercises, the easier ones first."""
+LIMITS = Limits(max_states=50_000, max_seconds=20)
+"""A solution needs far less; beyond that something grows for ever."""
+GAP = "# your turn"
+_JUDGE = "\n\n# For the judge."
+
+
+@frozen(slots=False)
+class Exercise:
+    """One exercise."""
+
+    name: str
+    """E.g. ``"raft-vote"``."""
+
+    @property
+    def file(self) -> str:
+        """The name of its file, e.g. ``"raft_vote.py"``."""
+        return f"{self.name.replace('-', '_')}.py"
+
+    @cached_property
+    def text(self) -> str:
+        """What is given to whoever does it."""
+        source = resources.files("everyway.docs.exercises").joinpath(self.file).read_text(encoding="utf-8")
+        return source.partition(_JUDGE)[0].rstrip() + "\n"
+
+    @property
+    def title(self) -> str:
+        """The first line of its story."""
+        return (ast.get_docstring(ast.parse(self.text)) or "").partition("\n")[0]
+
+    @property
+    def faults(self) -> Mapping[str, str]:
+        """What may fail, as options of the command line: ``{"losses": "1"}``."""
+        return {kind: str(budget) for kind, budget in self._for_the_judge.FAULTS.items()}
+
+    @property
+    def lesson(self) -> str:
+        """What there is to learn, for whoever has solved it."""
+        return str(self._for_the_judge.LESSON)
+
+    def hint(self, promise: str) -> str:
+        """Return what helps if this promise is broken."""
+        return str(self._for_the_judge.HINTS.get(promise, ""))
+
+    @property
+    def _for_the_judge(self) -> Any:
+        return import_module(f"everyway.docs.exercises.{Path(self.file).stem}")
+
+
+@frozen
+class Judgement:
+    """What the judge says of a solution."""
+
+    exercise: Exercise
+    report: Report
+
+    @property
+    def is_solved(self) -> bool:
+        """Whether every promise holds."""
+        return self.report.outcome is Outcome.HOLDS
+
+    @property
+    def hint(self) -> str:
+        """What helps with the promise that is shown as broken; or what grows for ever, so that nothing is decided."""
+        if not self.broken:
+            return f"{self.report.growth or 'there are too many states'}. Does something go on for ever?"
+        return next(filter(None, map(self.exercise.hint, self.broken)), "")
+
+    @property
+    def broken(self) -> list[str]:
+        """The promises that are broken; the one with the shortest counterexample comes first."""
+        violated = [one for one in self.report.verdicts if one.outcome is Outcome.VIOLATED]
+        violated.sort(key=lambda one: (one.path is None, one.length or 0))
+        return [one.property.name for one in violated]
+
+
+def exercises() -> dict[str, Exercise]:
+    """Return all exercises by name, the easier ones first."""
+    return {name: Exercise(name) for name in ORDER}
+
+
+def exercise(name: str) -> Exercise:
+    """Return the exercise of this name; that of its file will do.
+
+    Raises ``UsageError`` if there is none.
+    """
+    wanted = Path(name).name.removesuffix(".py").replace("_", "-")
+    if wanted not in ORDER:
+        raise UsageError(
+            f"there is no exercise '{name}'.{did_you_mean(wanted, ORDER)} `everyway exercises` lists them."
+        )
+    return Exercise(wanted)
+
+
+def judge(asked: Exercise, path: Path) -> Judgement:
+    """Return what is to be said of the solution in a file.
+
+    Raises ``UsageError`` if the file cannot be run, or if more than the gap was changed.
+    """
+    from .parameters import faults
+    from .target import find_target
+
+    changed = list(_changed(asked.text, path))
+    if changed:
+        raise UsageError(
+            f"{path}: {', '.join(changed)} is not as it was. Yours to change is only what contains the line "
+            f"'{GAP}', and what you add. Move the file away, and `everyway exercises {asked.name}` gives it anew."
+        )
+    kind: Any = find_target(str(path))
+    return Judgement(
+        asked, run(Check.of(kind(), faults=faults(dict(asked.faults)), limits=LIMITS, stop_when_decided=True))
+    )
+
+
+def _changed(given: str, path: Path) -> Iterator[str]:
+    """Yield the names of those functions and classes that were to stay as they are, and did not."""
+    try:
+        found = _definitions(path.read_text(encoding="utf-8"))
+    except (OSError, SyntaxError, UnicodeDecodeError):
+        return  # whoever runs it will say what is wrong
+    for name, (definition, has_gap) in _definitions(given).items():
+        if not has_gap and found.get(name, ("", False))[0] != definition:
+            yield name
+
+
+def _definitions(source: str) -> dict[str, tuple[str, bool]]:
+    """Return for each name at the top of a file how it is defined, and whether the gap is in it."""
+    gap = next((number for number, line in enumerate(source.splitlines(), 1) if GAP in line), 0)
+    found = {}
+    for one in ast.parse(source).body:
+        if isinstance(one, (ast.FunctionDef, ast.ClassDef)):
+            name = one.name
+        elif isinstance(one, ast.Assign) and isinstance(one.targets[0], ast.Name):
+            name = one.targets[0].id
+        else:
+            continue
+        found[name] = (ast.dump(one), one.lineno <= gap <= (one.end_lineno or 0))
+    return found

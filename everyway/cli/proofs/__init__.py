@@ -1,0 +1,1 @@
+"""Options and terminal reports of ``everyway prove`` and ``everyway bridge``."""

@@ -1,0 +1,98 @@
+"""Theorems that are proved by induction: ``everyway prove paxos``."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import cast
+
+import typer
+
+from everyway.cli.terminal import can_show_all, console, print_json, results
+from everyway.counterexamples.theme import ThemeName
+from everyway.models.catalogue import model as find_model
+from everyway.proofs.bridge.refinement_check import Crossing
+from everyway.proofs.induction.prover import EXIT_CODES, Outcome, Proof, prove
+from everyway.proofs.language import Theory
+from everyway.proofs.reports.report_json import as_json
+from everyway.proofs.solver import SolverLimits
+
+from .explored_models import crossings, exit_code, print_crossings, values
+from .options import ProofOptions
+from .proof_report import ProofPrinter
+
+
+def prove_by_induction(theory: type[Theory], name: str, model: str, options: ProofOptions) -> int:
+    """Prove a theory and print what came out; return the exit code.
+
+    Args:
+        theory: what to prove.
+        name: the theorem, as the user named it.
+        model: the explored model of the same protocol, by name; empty if there is none.
+        options: the options of the command.
+    """
+    with shown_progress() as watch:
+        proof = prove(
+            theory.specification(), SolverLimits(options.timeout), queries=options.save_queries, watch=watch
+        )
+    out = console()
+    ascii_only = options.ascii or not can_show_all(out)
+    explored: tuple[Crossing, ...] = ()
+    if options.bridge and proof.outcome is Outcome.PROVED:
+        explored = crossings(theory)
+    if options.json:
+        description = as_json(name, theory, proof)
+        description |= {
+            "exit_code": exit_code(description["exit_code"], explored),
+            "bridges": values(explored),
+        }
+        print_json(description, ascii_only=ascii_only)
+    else:
+        explore = _how_to_explore(model, theory.variant)
+        ProofPrinter(out, ascii_only=ascii_only).print(theory, proof, explore, verbose=options.verbose)
+        print_crossings(explored, out, ascii_only=ascii_only)
+    if options.diagram is not None:
+        _draw(theory, proof, options)
+    return exit_code(EXIT_CODES[proof.outcome], explored)
+
+
+def _draw(theory: type[Theory], proof: Proof, options: ProofOptions) -> None:
+    """Save the picture of the first counterexample to induction."""
+    from everyway.proofs.reports.picture import save
+
+    drawn = next((one for one in proof.refuted if one.counterexample is not None), None)
+    if drawn is None or options.diagram is None:
+        typer.echo("nothing to draw: there is no counterexample to induction.", err=True)
+        return
+    save(theory, proof, drawn, options.diagram, cast(ThemeName, options.theme))
+    if not options.json:
+        typer.echo(f"saved {options.diagram}: {drawn.name}", file=results())
+
+
+def _how_to_explore(model: str, variant: str) -> str:
+    """Return the command that explores the model of the same protocol, in the same variant if it has that."""
+    if not model:
+        return ""
+    same = variant if variant in find_model(model).variants() else ""
+    if variant and not same:
+        return ""
+    return f"everyway check {model}" + (f" --variant {same}" if same else "")
+
+
+@contextmanager
+def shown_progress() -> Iterator[Callable[[str], None] | None]:
+    """Yield what shows on a terminal which obligation z3 works on; None where nobody would see it."""
+    if not sys.stderr.isatty():
+        yield None
+        return
+    from rich.console import Console
+    from rich.status import Status
+    from rich.text import Text
+
+    with Status("translating", console=Console(stderr=True)) as status:
+
+        def show(name: str) -> None:
+            status.update(Text(name, no_wrap=True, overflow="ellipsis"))
+
+        yield show

@@ -1,0 +1,96 @@
+"""The report of a comparison of a model with a theory, in a terminal and as JSON."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from everyway.api.check import Report
+from everyway.cli.options import FormatOptions, ReportOptions
+from everyway.cli.summary import COLUMN, print_report
+from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.counterexamples.terminal import to_terminal
+from everyway.explorer import Check, Finding, Limits, Outcome
+from everyway.proofs.bridge.refinement_check import Crossing
+from everyway.reports.check_json import as_json
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+
+def as_report(crossing: Crossing, limits: Limits | None = None) -> Report:
+    """Return a comparison as the report of a check, so that it can be printed, drawn and replayed like any other."""
+    search = crossing.search
+    findings = [
+        Finding("action-never-taken", f"{name}: no step of the model stands for this action of the theory")
+        for name in crossing.never_taken
+        if crossing.taken
+    ]
+    return Report(
+        Check(search.system, [verdict.property for verdict in crossing.verdicts], limits=limits or Limits()),
+        crossing.verdicts,
+        search.statistics,
+        search.is_complete,
+        search.limit_description,
+        search.stopped_by or ("max_depth" if search.statistics.cut else ""),
+        tuple(findings),
+    )
+
+
+def print_crossing(crossing: Crossing, report: Report, output: FormatOptions, *, quiet: bool) -> None:
+    """Print a comparison, or its JSON."""
+    if output.json:
+        print_json({**as_json(report), "bridge": crossing_values(crossing)}, ascii_only=output.ascii)
+        return
+    out = console()
+    ascii_only = output.ascii or not can_show_all(out)
+    print_report(report, ReportOptions(ascii=ascii_only, quiet=True))
+    for number, line in enumerate(describe_size(crossing)):
+        lead = "" if number else "theory"
+        say(out, line, lead=lead, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
+    if not quiet:
+        draw_first(report, out, ascii_only=ascii_only)
+
+
+def draw_first(report: Report, console: Console, *, ascii_only: bool) -> None:
+    """Draw the run to the first step that has no counterpart; if all have one, to the first state without a lemma."""
+    for verdict in report.verdicts:
+        if verdict.outcome is Outcome.VIOLATED:
+            console.print()
+            console.rule(style="dim", characters="-" if ascii_only else "─")
+            console.print(to_terminal(report.trace(verdict), ascii_only=ascii_only))
+            return
+
+
+def describe_size(crossing: Crossing) -> list[str]:
+    """Return how much of the theory the model goes through, in sentences."""
+    counts = {" and ".join(names): count for names, count in crossing.taken.items() if count}
+    listed = ", ".join(f"{name} {count:,}" for name, count in counts.items())
+    stutters = crossing.search.statistics.transitions - crossing.steps
+    lines = [
+        f"{crossing.structures:,} different states of the theory, {crossing.pairs:,} different steps",
+        f"{crossing.steps:,} transitions of the model are such steps, {stutters:,} change nothing there",
+    ]
+    return [*lines, listed] if listed else lines
+
+
+def crossing_values(crossing: Crossing) -> dict[str, Any]:
+    """Return a comparison as values that JSON knows."""
+    statistics = crossing.search.statistics
+    return {
+        "theory": crossing.bridge.theory.__name__,
+        "model": str(crossing.bridge.protocol),
+        "bounds": crossing.search.system.bounds,
+        "outcome": crossing.outcome.value,
+        "states": statistics.states,
+        "transitions": statistics.transitions,
+        "steps": crossing.steps,
+        "theory_states": crossing.structures,
+        "theory_steps": crossing.pairs,
+        "taken": [{"actions": list(names), "steps": count} for names, count in crossing.taken.items()],
+        "broken": [
+            {"property": verdict.property.name, "reason": verdict.broken.reason if verdict.broken else ""}
+            for verdict in crossing.verdicts
+            if verdict.outcome is Outcome.VIOLATED
+        ],
+        "seconds": round(crossing.seconds, 3),
+    }

@@ -1,0 +1,192 @@
+"""The HTTP server of ``everyway explore``: serves the run page, and expands states when the page requests them.
+
+It listens on loopback and requires a token, because a page of another site can send requests to local ports. The Host
+header is checked against DNS rebinding.
+"""
+
+from __future__ import annotations
+
+import queue
+import secrets
+import socket
+import sys
+import threading
+from concurrent.futures import Future
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, HTTPServer, ThreadingHTTPServer
+from socketserver import TCPServer
+from typing import Any
+from urllib.parse import parse_qs, urlsplit
+
+from everyway.api.check import Report
+from everyway.counterexamples.page import Space, as_html, as_json
+from everyway.language import EverywayError, UsageError
+from everyway.language.printable import printable_lines
+from everyway.reports.regression import source
+from everyway.reports.run_page import page_data
+
+HOST = "127.0.0.1"
+IDLE_TIMEOUT_SECONDS = 60
+
+Answer = tuple[str, str] | None
+"""A content type and a body; None if nothing is at the requested path."""
+
+
+class Walker:
+    """Answers the requests of one page.
+
+    Args:
+        report: the report whose page it is.
+        command: how its check was asked for.
+    """
+
+    def __init__(self, report: Report, command: str = "") -> None:
+        self._report = report
+        self.token = secrets.token_urlsafe(16)
+        data, self._space = page_data(report, command=command)
+        self._page = as_html({**data, "live": self.token}, is_served=True)
+
+    def answer(self, path: str, query: dict[str, str]) -> Answer:
+        """Return the type and the text of an answer; None if there is nothing at this path."""
+        if path == "/":
+            return "text/html", self._page
+        if (
+            path == "/more"
+            and query.get("state", "").isdigit()
+            and int(query["state"]) < len(self._space.states)
+        ):
+            return "application/json", as_json(self._more(int(query["state"])))
+        if path == "/test":
+            return "text/plain", self._test(
+                query.get("promise", ""), query.get("start", ""), query.get("way", "")
+            )
+        return None
+
+    def _more(self, number: int) -> dict[str, Any]:
+        """Return a state with its steps, and what the tables have gained by that."""
+        space = self._space
+        lengths = {name: len(getattr(space, name)) for name in Space.TABLES}
+        places = [len(states) for states in space.locals]
+        targets = [after for _, after in space.expand(number)]
+        numbers = list(dict.fromkeys([number, *targets]))
+        return {
+            "states": dict(zip(numbers, space.rows(numbers), strict=True)),
+            "locals": [space.told(place, since) for place, since in enumerate(places)],
+            **{name: list(getattr(space, name))[length:] for name, length in lengths.items()},
+        }
+
+    def _test(self, promise: str, start: str, way: str) -> str:
+        """Return a test that follows a walk, given by its start and the numbers of the steps taken."""
+        number, steps = int(start), []
+        for edge in filter(None, way.split(".")):
+            action, number = self._space.expand(number)[int(edge)]
+            steps.append(str(action))
+        try:
+            return source(self._report.system, promise, steps)
+        except UsageError as error:
+            return f"# {error}\n"
+
+
+class _Server(ThreadingHTTPServer):
+    """Reads each connection in a thread of its own, because browsers open connections in advance and leave them idle.
+
+    The model runs only in the thread that calls ``serve_forever``, one request at a time: it may hold objects that
+    belong to that thread, such as SQLite connections.
+    """
+
+    allow_reuse_address = sys.platform != "win32"  # there it would allow binding a port that is in use
+    request_queue_size = 64
+
+    def __init__(self, walker: Walker, port: int) -> None:
+        self.walker = walker
+        self._requests: queue.SimpleQueue[tuple[str, dict[str, str], Future[Answer]]] = queue.SimpleQueue()
+        super().__init__((HOST, port), _Handler)
+
+    def server_bind(self) -> None:
+        """Bind the socket without the base class's reverse DNS lookup, which can take many seconds on macOS."""
+        TCPServer.server_bind(self)
+        self.server_name, self.server_port = HOST, self.socket.getsockname()[1]
+
+    def serve_forever(self, poll_interval: float = 0.1) -> None:
+        """Answer requests until ``shutdown`` is called or an exception, such as Ctrl-C, ends the loop."""
+        listener = threading.Thread(target=super().serve_forever, args=(poll_interval,), daemon=True)
+        listener.start()
+        try:
+            while listener.is_alive():
+                with suppress(queue.Empty):
+                    self._compute(*self._requests.get(timeout=poll_interval))
+        finally:
+            self.shutdown()
+
+    def _compute(self, path: str, query: dict[str, str], answer: Future[Answer]) -> None:
+        try:
+            answer.set_result(self.walker.answer(path, query))
+        except Exception as error:
+            answer.set_exception(error)
+
+    def answer(self, path: str, query: dict[str, str]) -> Answer:
+        """Return the walker's answer; called from a connection's thread."""
+        answer: Future[Answer] = Future()
+        self._requests.put((path, query, answer))
+        return answer.result()
+
+    def handle_error(self, request: socket.socket | tuple[bytes, socket.socket], client_address: Any) -> None:
+        """Print the current exception, unless the browser only closed a connection."""
+        if not isinstance(sys.exception(), ConnectionError):
+            super().handle_error(request, client_address)
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: _Server
+    timeout = IDLE_TIMEOUT_SECONDS
+
+    def do_GET(self) -> None:
+        """Answer a request of the page."""
+        url = urlsplit(self.path)
+        query = {name: values[0] for name, values in parse_qs(url.query).items()}
+        hosts = {f"{host}:{self.server.server_port}" for host in (HOST, "localhost")}
+        if self.headers.get("Host") not in hosts or not secrets.compare_digest(
+            query.get("token", "").encode(), self.server.walker.token.encode()
+        ):
+            self.send_error(403)
+            return
+        try:
+            answer = self.server.answer(url.path, query)
+        except EverywayError as error:  # in a state that the check did not reach
+            print(f"error: {printable_lines(str(error))}", file=sys.stderr)
+            self._send(500, "text/plain", str(error))
+            return
+        except (ValueError, IndexError):
+            answer = None
+        if answer is None:
+            self.send_error(404)
+        else:
+            self._send(200, *answer)
+
+    def _send(self, status: int, content_type: str, text: str) -> None:
+        body = text.encode()
+        self.send_response(status)
+        self.send_header("Content-Type", f"{content_type}; charset=utf-8")
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("Cache-Control", "no-store")
+        self.send_header("Referrer-Policy", "no-referrer")
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Do not log requests."""
+
+
+def server_of(walker: Walker, port: int = 0) -> HTTPServer:
+    """Return a server for a page, bound to loopback; port 0 takes a free one."""
+    try:
+        return _Server(walker, port)
+    except OSError as error:
+        raise UsageError(
+            f"port {port} cannot be used: {error.strerror}. Leave out --port to take a free one."
+        ) from None
+
+
+def address_of(walker: Walker, server: HTTPServer) -> str:
+    """Return where a page is served, with its token."""
+    return f"http://{HOST}:{server.server_port}/?token={walker.token}"

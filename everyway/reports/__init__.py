@@ -1,0 +1,1 @@
+"""Output formats for results: JSON, HTML pages, regression tests, exit codes and shared wording."""

@@ -1,0 +1,180 @@
+"""The report of a check as JSON, for scripts; ``docs/json.md`` describes every field.
+
+The schema's version changes when a field changes its meaning or goes away; new fields may appear at any time.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import attrs
+
+from everyway.api.check import Report
+from everyway.api.simulate import Simulation
+from everyway.explorer import Outcome, Verdict
+from everyway.language import System
+from everyway.language.naming import shown
+
+if TYPE_CHECKING:
+    from everyway.counterexamples.trace import Trace, TraceStep
+
+SCHEMA = "everyway-check/2"
+EXIT_CODES = {Outcome.HOLDS: 0, Outcome.VIOLATED: 1, Outcome.UNKNOWN: 3}
+INTERRUPTED = 130
+
+
+def exit_code(report: Report) -> int:
+    """Return the exit code of a check: 0 holds, 1 violated, 3 unknown, 130 interrupted."""
+    if report.stopped_by == "interrupt" and report.outcome is not Outcome.VIOLATED:
+        return INTERRUPTED
+    return EXIT_CODES[report.outcome]
+
+
+def as_json(report: Report) -> dict[str, Any]:
+    """Return a report as values that ``json.dumps`` takes."""
+    statistics = report.statistics
+    values = {
+        "schema": SCHEMA,
+        **report.check.as_json(),
+        "outcome": report.outcome.value,
+        "exit_code": exit_code(report),
+        "is_complete": report.is_complete,
+        "stopped_by": report.stopped_by or None,
+        "stopped": report.stopped or None,
+        "verdicts": [_verdict(report, verdict) for verdict in report.verdicts],
+        "statistics": {
+            "states": statistics.states,
+            "worlds": statistics.worlds or None,
+            "transitions": statistics.transitions,
+            "depth": statistics.depth,
+            "starts": statistics.starts,
+            "ends": statistics.ends,
+            "cut": statistics.cut,
+            "pruned": statistics.pruned,
+            "seconds": round(statistics.seconds, 3),
+            "spent": dict(statistics.spent),
+            "memory": statistics.memory,
+            "peak_memory": statistics.peak,
+            "values": statistics.values,
+            "interchangeable": statistics.alike or None,
+            "asymmetry": statistics.asymmetry or None,
+            "told_apart": statistics.asymmetry or None,
+            "sampled": statistics.sample or None,
+            "checkpoint_error": statistics.checkpoint_error or None,
+            "handler_calls": report.system.handler_calls if isinstance(report.system, System) else None,
+            "taken": [
+                {
+                    "kind": action.kind.value,
+                    "node": action.node,
+                    "handler": action.handler or None,
+                    "message": action.message.__name__ if action.message else None,
+                    "crashed": action.crashed,
+                    "is_false": action.is_false,
+                    "label": action.label or None,
+                    "times": times,
+                }
+                for action, times in statistics.action_counts.items()
+            ],
+        },
+        "findings": [attrs.asdict(finding) for finding in report.findings],
+        "assumptions": [finding.text for finding in report.assumptions],
+        "notices": [finding.text for finding in report.notices],
+        "strict": report.check.strict,
+        "growth": attrs.asdict(report.growth) if report.growth else None,
+    }
+    if isinstance(report, Simulation):
+        values["simulation"] = {
+            "walks": report.walks,
+            "unfinished": report.unfinished,
+            "seed": report.seed,
+            "fault_rate": report.fault_rate,
+            "steps_taken": report.steps_taken,
+            "distinct_states": report.distinct,
+        }
+    return values
+
+
+def _verdict(report: Report, verdict: Verdict) -> dict[str, Any]:
+    trace = report.trace(verdict) if verdict.path is not None else None
+    return {
+        "property": verdict.property.name,
+        "kind": verdict.property.kind.value,
+        "promise": verdict.property.promise,
+        "outcome": verdict.outcome.value,
+        "length": verdict.length,
+        "is_shortest": verdict.is_shortest if verdict.path is not None else None,
+        "reason": verdict.broken.reason if verdict.broken is not None else None,
+        "why": verdict.why or None,
+        "loop": verdict.loop,
+        "trace": trace_as_json(trace) if trace else None,
+        "explanation": _explanation(report, verdict, trace) if trace and trace.is_violation else None,
+    }
+
+
+def _explanation(report: Report, verdict: Verdict, trace: Trace) -> dict[str, Any]:
+    explanation = report.explanation(verdict, trace)
+    return {
+        "causes": [
+            attrs.asdict(cause, filter=lambda field, _: field.name != "is_noted") for cause in trace.blame
+        ],
+        "mistake": explanation.mistake or None,
+        "needs": [attrs.asdict(need) for need in explanation.needs],
+        "ways_out": None if explanation.ways_out is None else [list(ways) for ways in explanation.ways_out],
+    }
+
+
+def trace_as_json(trace: Trace) -> dict[str, Any]:
+    """Return a run as values that ``json.dumps`` takes."""
+    return {
+        "headline": trace.headline,
+        "sentence": trace.sentence,
+        "summary": trace.summary,
+        "is_violation": trace.is_violation,
+        "specification": list(trace.shadow) or None,
+        "nodes": [{"id": lifeline.node, "role": lifeline.role} for lifeline in trace.lifelines],
+        "initial": dict(trace.initial),
+        "guilty": list(trace.guilty),
+        "steps": [_step(step) for step in trace.steps],
+        "messages": [
+            {
+                "number": message.number,
+                "label": message.label,
+                "from": message.sender,
+                "to": message.to,
+                "sent_by": message.sent_by,
+                "delivered_by": message.delivered_by,
+                "lost_by": message.lost_by,
+                "copy_of": message.copy_of,
+                "fate": message.fate.value,
+            }
+            for message in trace.messages
+        ],
+    }
+
+
+def _step(step: TraceStep) -> dict[str, Any]:
+    return {
+        "number": step.number,
+        "kind": step.kind.value,
+        "node": step.node,
+        "text": step.text,
+        "state": step.chip,
+        "note": step.note or None,
+        "message": step.message,
+        "sent": list(step.sent),
+        "crashed": step.crashed,
+        "never_sent": list(step.crashed_before_sending),
+        "is_fault": step.is_fault,
+        "time": None if step.time is None else float(step.time),
+        "sides": [list(side) for side in step.sides],
+        "changes": [
+            {
+                "where": change.where,
+                "field": change.field,
+                "before": shown(change.before),
+                "after": shown(change.after),
+            }
+            for change in step.changes
+        ],
+        "causes": list(step.causes),
+    }

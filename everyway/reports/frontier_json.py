@@ -1,0 +1,146 @@
+"""The frontier of a climb as JSON, for scripts; ``docs/json.md`` describes every field."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from attrs import asdict
+
+from everyway.api.frontier import trace_of
+from everyway.explorer import Outcome
+from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing
+from everyway.explorer.mutation.strength import Attempt, Strength
+
+from .check_json import EXIT_CODES, INTERRUPTED, trace_as_json
+from .check_json import as_json as report_as_json
+
+if TYPE_CHECKING:
+    from everyway.api.check import Report
+    from everyway.api.compare import Comparison
+
+SCHEMA = "everyway-frontier/1"
+COMPARISON_SCHEMA = "everyway-comparison/1"
+STRENGTH_SCHEMA = "everyway-strength/1"
+BASE_CHECK_KEYS = (
+    "limits",
+    "search",
+    "is_complete",
+    "stopped_by",
+    "stopped",
+    "verdicts",
+    "statistics",
+    "findings",
+    "growth",
+)
+
+
+def exit_code(frontier: Frontier) -> int:
+    """Return the exit code of a climb: 0 no mistake found, 1 a promise is broken, 3 unknown, 130 interrupted."""
+    if frontier.is_interrupted and frontier.outcome is not Outcome.VIOLATED:
+        return INTERRUPTED
+    return EXIT_CODES[frontier.outcome]
+
+
+def as_json(frontier: Frontier) -> dict[str, Any]:
+    """Return a frontier as values that ``json.dumps`` takes."""
+    asked = frontier.check.as_json()
+    return {
+        "schema": SCHEMA,
+        "model": asked["model"],
+        "bounds": asked["bounds"],
+        "outcome": frontier.outcome.value,
+        "exit_code": exit_code(frontier),
+        "is_done": frontier.is_done,
+        "promises": [_standing(standing) for standing in frontier.standings],
+        "grown": dict(frontier.grown),
+        "checks": frontier.checks,
+        "states": frontier.states,
+        "seconds": round(frontier.seconds, 3),
+        "notices": list(frontier.notices),
+        "assumptions": list(frontier.assumptions),
+        "overall_findings": [asdict(finding) for finding in frontier.findings],
+        "cannot_occur": dict(frontier.impossible),
+        "covered": [_combination(one) for one in frontier.covered],
+        "not_covered": [_combination(one) for one in frontier.not_covered],
+    }
+
+
+def base_check_as_json(report: Report) -> dict[str, Any]:
+    """Return the fields that the JSON of a climb takes from its base check, the single check where it begins."""
+    values = report_as_json(report)
+    return {key: values[key] for key in BASE_CHECK_KEYS}
+
+
+def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
+    """Return a comparison as values that ``json.dumps`` takes."""
+    return {
+        "schema": COMPARISON_SCHEMA,
+        "models": list(comparison.names),
+        "differences": [
+            {
+                "property": one.promise,
+                "broken_in": comparison.names[one.breaker],
+                "broken_by": _break(one.broken),
+                "states_of_other": one.states,
+                "parting": None if one.parting is None else asdict(one.parting),
+            }
+            for one in comparison.differences
+        ],
+        "alike": list(comparison.alike),
+        "undecided": list(comparison.undecided),
+        "frontiers": [as_json(frontier) for frontier in comparison.frontiers],
+    }
+
+
+def _standing(standing: Standing) -> dict[str, Any]:
+    number, kinds = standing.any_of
+    return {
+        "property": standing.property.name,
+        "kind": standing.property.kind.value,
+        "promise": standing.property.promise,
+        "outcome": standing.outcome.value,
+        "broken_by": [_break(one) for one in standing.breaks],
+        "survives": [_combination(one) for one in standing.survived],
+        "survives_any": {"number": number, "of": list(kinds)},
+    }
+
+
+def _break(found: Break) -> dict[str, Any]:
+    trace = trace_of(found)
+    return {
+        **_combination(found.combination),
+        "is_mistake": found.is_mistake,
+        "length": found.length,
+        "reason": trace.sentence if trace is not None else None,
+        "trace": trace_as_json(trace) if trace is not None else None,
+    }
+
+
+def _combination(combination: Combination) -> dict[str, Any]:
+    return {"faults": dict(combination.faults), "parameters": dict(combination.parameters)}
+
+
+def strength_as_json(found: Strength) -> dict[str, Any]:
+    """Return what promises are worth as values that ``json.dumps`` takes."""
+    return {
+        "schema": STRENGTH_SCHEMA,
+        "model": found.check.as_json()["model"],
+        "noticed": len(found.noticed),
+        "unnoticed": len(found.unnoticed),
+        "left": found.left,
+        "broken_anyway": list(found.broken),
+        "seconds": round(found.seconds, 3),
+        "mutants": [_attempt(one) for one in found.attempts],
+    }
+
+
+def _attempt(one: Attempt) -> dict[str, Any]:
+    return {
+        "change": one.words,
+        "method": one.method,
+        "place": one.place,
+        "noticed_by": one.noticed_by or None,
+        **_combination(one.combination or Combination({})),
+        "length": one.length,
+        "run": [*one.difference.steps, one.difference.words] if one.difference is not None else None,
+    }

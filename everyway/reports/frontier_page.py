@@ -1,0 +1,210 @@
+"""The page of a climb: which faults each promise survives, as a picture, and a diagram of each run that breaks it."""
+
+from __future__ import annotations
+
+import base64
+import math
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import Any
+
+from everyway.api.frontier import trace_of
+from everyway.cli.frontier import cause, describe_standing, extent_sections, impossible_faults, survived
+from everyway.cli.summary import counted, subject
+from everyway.counterexamples.canvas import escaped
+from everyway.counterexamples.document import document
+from everyway.counterexamples.svg import to_svg
+from everyway.explorer.deadline import try_until
+from everyway.explorer.frontier.budgets import Counts, is_within
+from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing, plural
+from everyway.invariants.property import PropertyKind
+from everyway.language import System
+from everyway.language.naming import enumerated
+
+MOST_FAULTS = 3
+"""So many faults of each kind are told apart."""
+_CELLS = {
+    "holds": ("✓", "survives"),
+    "broken": ("✗", "is broken by"),
+    "unmeant": ("✗", "is not meant to survive"),
+    "unknown": ("", "not decided:"),
+    "unused": ("–", "never occurred:"),
+}
+"""What stands in a cell, and how it reads."""
+
+_STYLE = """
+body { max-width: 60rem } h1 { font-size: 1.5rem; margin-bottom: 0 }
+article { border-top: 1px solid var(--line); padding: 1rem 0 } article h2 { font-size: 1.05rem; margin: 0 }
+p { margin: .3rem 0 }
+table { border-collapse: separate; border-spacing: 3px; margin: .6rem 0 -.2rem -3px }
+th { white-space: nowrap; font-weight: normal; font-size: .85rem; text-align: left; padding-right: .6rem }
+th { color: var(--soft) }
+td, th[scope=col] { text-align: center; padding: 0 }
+td { width: 1.7rem; height: 1.5rem; border-radius: 4px; border: 1px solid var(--line) }
+tr:first-child td { border: 0; width: auto }
+td.holds { color: var(--success); border-color: currentColor } td.unmeant { color: var(--soft) }
+td.unused { color: var(--soft); border-style: dashed }
+td.impossible { color: var(--soft); border-style: dashed; font-size: .85rem; white-space: nowrap; padding: 0 .4rem }
+.caveat { border-left: 3px solid var(--soft); padding-left: .6rem; margin: .5rem 0 }
+td.broken { color: var(--background); background: var(--fault); border-color: var(--fault) }
+.unseen { position: absolute; clip-path: inset(50%); width: 1px; height: 1px; overflow: hidden }
+"""
+
+
+Runs = Mapping[int, str]
+"""The diagram of each break as SVG, by the ``id`` of the break."""
+
+
+def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) -> Runs:
+    """Draw the counterexamples, mistakes first, until ``must_abort`` returns true."""
+    runs = {}
+    for one in (*frontier.mistakes, *(one for standing in frontier.standings for one in standing.breaks)):
+        trace = None if id(one) in runs else trace_of(one, must_abort)
+        if trace is not None and (svg := try_until(math.inf, partial(to_svg, trace, "auto"), must_abort)):
+            runs[id(one)] = svg
+    return runs
+
+
+def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = None) -> str:
+    """Return the page of a frontier, as HTML that needs nothing else.
+
+    Args:
+        frontier: what a climb found out.
+        command: how it was asked for, to stand at the end of the page.
+        runs: the result of ``draw_runs``; by default all runs are drawn.
+    """
+    runs = draw_runs(frontier) if runs is None else runs
+    system = frontier.check.system
+    title = f"What {subject(system)} survives"
+    setting = (
+        f"{system.timeouts.value} timeouts, {system.network.value} network · "
+        if isinstance(system, System)
+        else ""
+    )
+    visited = f"{counted(frontier.checks, 'check')}, {counted(frontier.states, 'state')}"
+    kept = "" if frontier.is_done else " · there is more to look at: more time shows more"
+    return document(
+        title,
+        _STYLE,
+        [
+            f"<h1>{escaped(title)}</h1>",
+            f'<p class="soft">{escaped(setting)}{visited}{kept}</p>',
+            '<p class="soft">✓ holds in all states · <span class="bad">✗</span> broken · ✗ broken, but not meant '
+            "to survive that · – that many never occurred · empty: not decided</p>",
+            *_caveats(frontier),
+            *(line for standings in _alike(frontier) for line in _article(frontier, standings, runs)),
+            *_extent(frontier),
+            f'<p class="soft"><code>{escaped(command)}</code></p>' if command else "",
+        ],
+    )
+
+
+def _caveats(frontier: Frontier) -> Iterator[str]:
+    """Yield what the verdicts assume, and what never happened."""
+    sections = {
+        "Assumes": frontier.assumptions,
+        "Faults": impossible_faults(frontier),
+        "Notice": frontier.notices,
+    }
+    if frontier.fails_on_notices:
+        yield '<p class="caveat bad">The check is strict, and fails because of its notices.</p>'
+    for label, lines in sections.items():
+        yield from (f'<p class="caveat"><b>{label}:</b> {escaped(line)}</p>' for line in lines)
+
+
+def _extent(frontier: Frontier) -> Iterator[str]:
+    sections = extent_sections(frontier)
+    lines = [*(f"covered: {line}" for line in sections.get("covered", ())), *sections.get("next", ())]
+    if lines:
+        yield "<article><h2>Extent of the search</h2>"
+        yield from (f"<p>{escaped(line[0].upper() + line[1:])}</p>" for line in lines)
+        yield "</article>"
+
+
+def _alike(frontier: Frontier) -> list[list[Standing]]:
+    """Return the promises of which the same is known together."""
+    found: dict[Any, list[Standing]] = {}
+    for standing in frontier.standings:
+        cells = [known(standing, kind, count + 1) for kind in frontier.kinds for count in range(MOST_FAULTS)]
+        lines = (*describe_standing(frontier, standing), *cells)
+        found.setdefault((standing.property.kind is PropertyKind.POSSIBLE, lines), []).append(standing)
+    return list(found.values())
+
+
+def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> Iterator[str]:
+    first, names = standings[0], [standing.property.name for standing in standings]
+    yield f"<article><h2>{escaped(enumerated(names).capitalize())}</h2>"
+    for standing in standings:
+        if standing.property.promise:
+            yield f'<p class="soft">{escaped(standing.property.promise)}</p>'
+    if frontier.kinds and first.property.kind is not PropertyKind.POSSIBLE:
+        numbers = "".join(f'<th scope="col">{count}</th>' for count in range(1, MOST_FAULTS + 1))
+        yield f'<table><caption class="unseen">{escaped(enumerated(names))}, by the number of faults</caption>'
+        yield f"<tr><td></td>{numbers}</tr>"
+        yield from (_row(frontier, first, kind) for kind in frontier.kinds)
+        yield "</table>"
+    if first.property.kind is PropertyKind.POSSIBLE or not first.survived:
+        yield from (
+            f"<p>{escaped(line)}</p>" for line, is_bad in describe_standing(frontier, first) if not is_bad
+        )
+    else:
+        yield f"<p>{escaped(survived(first, frontier.kinds))}</p>"
+    for found in first.breaks:
+        yield from _run(found, runs.get(id(found)))
+    yield "</article>"
+
+
+def _row(frontier: Frontier, standing: Standing, kind: str) -> str:
+    """Return the row of one kind of fault; that of restarts is about crashes after which the node restarts."""
+    labels = {"crashes": "crashes without restart", "restarts": "crashes with restart"}
+    if kind in frontier.impossible:
+        cells = f'<td class="impossible" colspan="{MOST_FAULTS}">cannot occur</td>'
+    else:
+        cells = "".join(_cell(standing, kind, count) for count in range(1, MOST_FAULTS + 1))
+    return f'<tr><th scope="row">{labels.get(kind) or plural(kind)}</th>{cells}</tr>'
+
+
+def _cell(standing: Standing, kind: str, count: int) -> str:
+    state = known(standing, kind, count)
+    mark, words = _CELLS[state]
+    text = f"{words} {Combination(_budgets(kind, count)).describe(' without restart')}"
+    shown = f'<span aria-hidden="true">{mark}</span><span class="unseen">{text}</span>'
+    return f'<td class="{state}" title="{text}">{shown}</td>'
+
+
+def _budgets(kind: str, count: int) -> Counts:
+    return {"crashes": count, kind: count} if kind == "restarts" else {kind: count}
+
+
+def known(standing: Standing, kind: str, count: int) -> str:
+    """Return what is known of a promise in a cell: "holds", "broken", "unmeant", "unused" or "unknown"."""
+    budgets = _budgets(kind, count)
+
+    def applies(found: Combination) -> bool:
+        if found.parameters or not is_within(found.faults, budgets):
+            return False
+        # Where restarts repair, a run that lacked one says nothing about a budget that has it.
+        lacks_restart = found.faults.get("restarts", 0) < found.faults.get("crashes", 0)
+        return not (standing.budgets.restarts_repair and kind == "restarts" and lacks_restart)
+
+    broken = [one for one in standing.breaks if applies(one.combination)]
+    if broken:
+        return "broken" if any(one.is_mistake for one in broken) else "unmeant"
+    if standing.budgets.survives(budgets):
+        return "holds"
+    return "unused" if standing.budgets.holds(budgets) else "unknown"
+
+
+def _run(found: Break, svg: str | None) -> Iterator[str]:
+    lead = "broken " if found.is_mistake else "not meant to survive that: broken "
+    words = f'<span class="{"bad" if found.is_mistake else "soft"}">{lead}{escaped(cause(found))}</span>'
+    trace = trace_of(found)
+    if trace is None or svg is None:
+        yield f"<p>{words}</p>"
+        return
+    # As an image, so that the pictures' own names and styles do not meet.
+    data = base64.b64encode(svg.encode()).decode()
+    yield (
+        f'<details><summary>{words}</summary><div class="picture" tabindex="0"><img loading="lazy" '
+        f'alt="Diagram of the run: {escaped(trace.summary)}" src="data:image/svg+xml;base64,{data}"></div></details>'
+    )

@@ -1,0 +1,214 @@
+"""Regression tests from counterexamples: a schedule as Python code that calls ``assert_kept``.
+
+``everyway check ... --as-test FILE`` writes such a test, with every option that affects the verdict.
+"""
+
+from __future__ import annotations
+
+import ast
+import json
+import keyword
+import math
+import os
+import re
+import sys
+import textwrap
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from enum import Enum
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from everyway.api.check import Report
+from everyway.api.loading import MODULE_PREFIX
+from everyway.api.schedules import spell
+from everyway.counterexamples.trace import Trace
+from everyway.explorer import Check, Limits, Verdict
+from everyway.language import Fairness, Model, System, UsageError
+from everyway.language.printable import printable
+
+
+def as_test(report: Report, verdict: Verdict, trace: Trace, *, folder: Path | None = None) -> str:
+    """Return a test that replays the run of a violation; ``folder`` is where it will be saved, if known.
+
+    Raises ``UsageError`` if the model cannot be imported by a test, or the run depends on time bounds.
+    """
+    if report.check.timing is not None:
+        raise UsageError("a run under time bounds cannot be written as a test: schedules have no times.")
+    steps = [spell(step.action) for step in trace.steps]
+    return source(
+        report.system,
+        verdict.property.name,
+        steps,
+        trace.sentence,
+        trace.loop,
+        check=report.check,
+        folder=folder,
+    )
+
+
+def source(
+    system: Any,
+    promise: str,
+    steps: Sequence[str],
+    sentence: str = "",
+    loop: int | None = None,
+    *,
+    check: Check | None = None,
+    folder: Path | None = None,
+) -> str:
+    """Return a test that follows a schedule and asserts that a promise is kept.
+
+    Args:
+        system: the system that was checked.
+        promise: the promise's name.
+        steps: the schedule, each step as ``schedules.spell`` writes it.
+        sentence: what is wrong, for a comment.
+        loop: after how many steps the rest repeats for ever.
+        check: the check that found the schedule, for its limits.
+        folder: where the test will be saved; by default the current directory.
+
+    Raises ``UsageError`` if no test can import the model.
+    """
+    model = system.protocol if isinstance(system, System) else system
+    kind = type(model)
+    if "<locals>" in kind.__qualname__:
+        raise UsageError(f"{kind.__qualname__} is defined in a function, so no test can import it.")
+    schedule = "".join(f"\n            {_quoted(step)}," for step in steps)
+    arguments = [
+        _constructed(model),
+        _quoted(promise),
+        f"[{schedule}\n        ]" if steps else "[]",
+        *([] if loop is None else [f"loop={loop}"]),
+        *_system_options(system),
+        *([] if check is None else _search_options(check)),
+    ]
+    name = re.sub(r"\W+", "_", promise.lower()).strip("_")
+    imports, definitions = _imports(kind, folder or Path.cwd())
+    if any(argument.startswith("limits=") for argument in arguments):
+        imports["everyway"] = "Limits"
+    return "\n".join(
+        [
+            *(f"from {module} import {what}" for module, what in sorted(imports.items())),
+            *definitions,
+            "",
+            "",
+            f"def test_{name or 'it'}():",
+            *(f"    # {line}" for line in textwrap.wrap(printable(sentence), 100)),
+            "    assert_kept(",
+            *(f"        {argument}," for argument in arguments),
+            "    )",
+            "",
+        ]
+    )
+
+
+def _quoted(text: str) -> str:
+    """Return a string as Python code, in which nothing is hidden."""
+    return json.dumps(text, ensure_ascii=False) if text.isprintable() else ascii(text)
+
+
+def _imports(kind: type, folder: Path) -> tuple[dict[str, str], list[str]]:
+    """Return what a test in a folder imports from each module, and further lines that it needs to get the model."""
+    name, module = kind.__qualname__.partition(".")[0], kind.__module__
+    file = getattr(sys.modules.get(module), "__file__", None)
+    if file and (module == "__main__" or module.startswith(MODULE_PREFIX)):
+        module = Path(file).stem
+    if not file or _is_importable(module, Path(file)):
+        return {"everyway.testing": "assert_kept", module: name}, []
+    path = Path(file).resolve()
+    with suppress(ValueError):  # on another drive
+        path = Path(os.path.relpath(path, folder.resolve()))
+    definition = f"{name} = load_module(Path(__file__).parent / {_quoted(path.as_posix())}).{name}"
+    return {"everyway.testing": "assert_kept, load_module", "pathlib": "Path"}, ["", definition]
+
+
+def _is_importable(module: str, file: Path) -> bool:
+    """Return whether an import statement with this module name can mean the file."""
+    parts = module.split(".")
+    return (
+        all(part.isidentifier() and not keyword.iskeyword(part) for part in parts)
+        and file.name in (f"{parts[-1]}.py", "__init__.py")
+        and parts[0] not in {*sys.stdlib_module_names, "__init__", "__main__"}
+    )
+
+
+def _constructed(model: Any) -> str:
+    """Return the expression that makes a model with its parameters.
+
+    Raises ``UsageError`` if the value of a parameter cannot be written as a literal.
+    """
+    kind = type(model)
+    fields = [field for field in attrs.fields(kind) if field.init] if attrs.has(kind) else []
+    given = {
+        field.alias: value
+        for field in fields
+        if (value := getattr(model, field.name)) != _default(field, model)
+    }
+    # Members of an enumeration would have to be imported as well; as words they are parsed.
+    is_parsed = isinstance(model, Model) and any(isinstance(value, Enum) for value in given.values())
+    arguments = []
+    for name, value in given.items():
+        word = value.name.lower().replace("_", "-") if is_parsed and isinstance(value, Enum) else value
+        try:
+            ast.literal_eval(repr(word))
+        except (ValueError, SyntaxError):
+            raise UsageError(
+                f"{kind.__qualname__}: {name}={value!r} cannot be written into a test. Write a subclass with this "
+                f"default, and check that."
+            ) from None
+        arguments.append(f"{name}={word!r}")
+    return f"{kind.__qualname__}{'.configured' if is_parsed else ''}({', '.join(arguments)})"
+
+
+def _default(field: attrs.Attribute[Any], model: Any) -> Any:
+    default: Any = field.default
+    if not hasattr(default, "factory"):
+        return default
+    return default.factory(model) if default.takes_self else default.factory()
+
+
+def _system_options(system: Any) -> Iterator[str]:
+    """Yield the options under which a system runs, as far as they are not its protocol's own."""
+    if not isinstance(system, System):
+        return
+    for kind, budget in system.faults:
+        if budget or kind == "heals":  # without a budget, every partition may heal
+            only = _quoted(f"{budget.count}:{','.join(budget.only)}")
+            yield f"{kind}={only if budget.only else budget.count}"
+    usual = System(system.protocol)
+    for name in ("timeouts", "network"):
+        if getattr(system, name) is not getattr(usual, name):
+            yield f'{name}="{getattr(system, name).value}"'
+    if system.fairness != usual.fairness:
+        yield f"fairness={_quoted(_fairness_text(system.fairness))}"
+
+
+def _fairness_text(fairness: Fairness) -> str:
+    """Return fairness as ``Fairness.parsed`` reads it."""
+    words = [fairness.choices.value]
+    base = Fairness.parsed(words[0])
+    for name, value in attrs.asdict(fairness, recurse=False).items():
+        if name == "exempt":
+            words += [f"exempt={handler}" for handler in sorted(value)]
+        elif value != getattr(base, name):
+            words.append(f"{name}={getattr(value, 'value', value)}")
+    return ",".join(words)
+
+
+def _search_options(check: Check) -> Iterator[str]:
+    """Yield the options of a search that can change its verdict."""
+    usual = attrs.asdict(Limits())
+    limits = [
+        f"{name}={None if value == math.inf else value}"
+        for name, value in attrs.asdict(check.limits).items()
+        if value != usual[name]
+    ]
+    if limits:
+        yield f"limits=Limits({', '.join(limits)})"
+    if check.search == "dfs":
+        yield 'search="dfs"'
+    if not check.symmetry:
+        yield "symmetry=False"

@@ -1,0 +1,286 @@
+"""The run page of a report: every promise as a tab, with its run, why it broke, and what could have happened instead.
+
+``everyway check ... --report run.html`` saves it; ``counterexamples/page/`` is how it looks.
+"""
+
+from __future__ import annotations
+
+import html
+import time
+from collections.abc import Sequence
+from typing import Any
+
+from attrs import frozen
+
+from everyway.api.check import Report
+from everyway.api.explanation import is_broken_by, margins
+from everyway.cli.description import docstring
+from everyway.cli.summary import describe_verdict
+from everyway.counterexamples.explanation import Explanation, Need, broke
+from everyway.counterexamples.folding import folds
+from everyway.counterexamples.page import Space, as_html
+from everyway.counterexamples.story import capitalized, told
+from everyway.counterexamples.trace import Trace
+from everyway.explorer import Outcome, Verdict
+from everyway.explorer.deadline import try_until
+from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN
+from everyway.invariants.property import Property, PropertyKind, always
+from everyway.language import EverywayError, Model, System, UsageError
+from everyway.language.duration import fitting_unit, format_time
+
+from .regression import as_test
+
+MOST_EXPANDED = 800
+"""So many of the states nearest to the runs have their steps in the page."""
+_OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER)
+_NOTHING = Verdict(
+    always(lambda state: True, name="no promise"), Outcome.UNKNOWN, why="the model promises nothing"
+)
+"""Stands in the page for the verdicts of a model without promises, which can be walked through all the same."""
+
+
+def run_page(report: Report, *, command: str = "") -> str:
+    """Return the page of a report, as HTML that needs nothing else.
+
+    Args:
+        report: the report.
+        command: how the check was asked for, to stand at the end of the page.
+    """
+    return as_html(page_data(report, command=command)[0])
+
+
+def framed(report: Report) -> str:
+    """Return the page in a frame of its own, so that its style and keys stay apart from those of a notebook."""
+    return (
+        f'<iframe srcdoc="{html.escape(run_page(report))}" sandbox="allow-scripts" loading="lazy" '
+        f'title="{html.escape(repr(report))}" style="width:100%;height:720px;border:0"></iframe>'
+    )
+
+
+def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Space]:
+    """Return what the page reads, and the states that it shows."""
+    runs = [_Run.of(report, verdict) for verdict in report.verdicts] or [_Run(_NOTHING, None, None)]
+    space = _space(report, runs)
+    start = space.add(next(iter(report.system.initial())))
+    for run in runs:
+        if run.trace is not None:
+            for state in run.trace.states:
+                space.add(state)
+    if report.check.timing is None:
+        seconds = 0.25 * report.patience
+        try_until(
+            time.monotonic() + seconds + ABORT_AFTER_SECONDS, lambda: space.explore(MOST_EXPANDED, seconds)
+        )
+    spare = margins(report, 0.15 * report.patience)
+    tabs = [run.tab(report, space, start, spare.get(run.verdict.property.name, ())) for run in runs]
+    shown = report.shown()
+    model = getattr(report.system, "protocol", report.system)
+    kind = type(model).textbook() if isinstance(model, Model) else type(model)
+    tables = space.tables()
+    return {
+        "subject": str(report.system) if hasattr(type(model), "title") else type(model).__name__,
+        "about": " ".join(docstring(kind).split("\n\n")[0].replace("``", "").split()),
+        "bounds": report.check.bounds,
+        "assumptions": [finding.text for finding in report.assumptions],
+        "notices": [finding.text for finding in report.notices] if report.stopped_by != "decided" else [],
+        "noticesHeading": _notices_heading(report),
+        "command": command,
+        "nodes": [{"id": name, "role": role} for name, role in report.system.roles.items()]
+        if isinstance(report.system, System)
+        else [],
+        "tabs": tabs,
+        "chosen": 0 if shown is None else report.verdicts.index(shown),
+        **tables,
+    }, space
+
+
+def _notices_heading(report: Report) -> str:
+    if report.fails_on_notices:
+        return "Never happened, so this strict check fails"
+    return "Never happened, so not checked" if report.is_complete else "Has not happened so far"
+
+
+def _space(report: Report, runs: Sequence[_Run]) -> Space:
+    """Return an empty space that knows how near each state is to breaking each promise."""
+    tones: dict[str, str] = {}
+    if isinstance(report.system, System):
+        tones.update(report.system.protocol.tones)
+    shown = report.shown()
+    for run in sorted(runs, key=lambda run: run.verdict is not shown):  # its colours are those of its picture
+        for word, tone in run.trace.tones.items() if run.trace is not None else ():
+            tones.setdefault(word, tone)
+    names = report.system.roster.names if isinstance(report.system, System) else ()
+
+    def fates(states: Sequence[Any]) -> list[tuple[int, ...]]:
+        columns = []
+        for run in runs:
+            known = report.dangers.of(run.verdict, states)
+            # Whatever may come, the promise can be judged now.
+            columns.append(
+                [
+                    0 if fate == UNKNOWN and _is_broken_in(run.verdict.property, state) else fate
+                    for fate, state in zip(known, states, strict=True)
+                ]
+            )
+        return list(zip(*columns, strict=True))
+
+    def reasons(state: Any, fate: tuple[int, ...]) -> dict[int, str]:
+        found = {}
+        for tab, run in enumerate(runs):
+            if fate[tab] == 0 and run.verdict.property.kind in _OF_STATES:
+                violation = run.verdict.property.judge(state)
+                if violation is not None and violation.reason:
+                    found[tab] = capitalized(violation.reason, names)
+        return found
+
+    judged = [
+        (tab, run.verdict.property)
+        for tab, run in enumerate(runs)
+        if run.verdict.property.kind is PropertyKind.EVERY_STEP and run.verdict.outcome is Outcome.VIOLATED
+    ]
+
+    def breaks(before: Any, action: Any, after: Any) -> list[int]:
+        return [tab for tab, prop in judged if is_broken_by(prop, before, action, after)]
+
+    def steps(state: Any) -> Any:
+        return report.system.steps(state) if report.check.timing is None else ()
+
+    return Space(steps, fates, reasons, breaks, tones)
+
+
+def _is_broken_in(prop: Property, state: Any) -> bool:
+    """Return whether a state breaks a promise about states."""
+    if prop.kind not in _OF_STATES:
+        return False
+    try:
+        return prop.is_premise_met(state) and prop.judge(state) is not None
+    except EverywayError:  # it was never asked about a state like this
+        return False
+
+
+@frozen
+class _Run:
+    """One promise of the report, with the run that shows its verdict, if there is one."""
+
+    verdict: Verdict
+    trace: Trace | None
+    explanation: Explanation | None
+
+    @classmethod
+    def of(cls, report: Report, verdict: Verdict) -> _Run:
+        trace = report.trace(verdict) if verdict.path is not None else None
+        is_broken = trace is not None and trace.is_violation
+        return cls(verdict, trace, report.explanation(verdict, trace) if is_broken else None)
+
+    def tab(self, report: Report, space: Space, start: int, spare: Sequence[Need]) -> dict[str, Any]:
+        """Return what the page says of the promise."""
+        trace, prop, outcome = self.trace, self.verdict.property, self.verdict.outcome
+        values: dict[str, Any] = {
+            "name": prop.name,
+            "kind": prop.kind.value,
+            "promised": prop.promise,
+            "outcome": outcome.value,
+            "title": self._title(report),
+            "summary": trace.summary if trace is not None else report.check.bounds,
+            "start": start,
+            "taken": [],
+            "loop": None,
+            "rings": [],
+            "folds": [],
+            "times": [],
+            "specification": [],
+            "causes": [],
+            "mistake": None,
+            "needs": [],
+            "spare": [_margin(need) for need in spare],
+            "exit": None,
+            "ways": [],
+            "exitIsUnknown": False,
+            "test": "",
+        }
+        if trace is None:
+            return values
+        values |= {
+            "start": space.add(trace.states[0]),
+            "taken": [_edge(space, trace, number) for number in range(len(trace.steps))],
+            "loop": trace.loop,
+            "rings": [list(ring) for ring in sorted(trace.rings)],
+            "folds": [[fold[0], fold[-1]] for fold in folds(trace)],
+            "times": _times(trace),
+            "specification": [trace.shadow_after(row) for row in range(len(trace.shadow))],
+        }
+        return values | self._why(report, space)
+
+    def _title(self, report: Report) -> str:
+        if self.trace is not None and self.trace.is_violation:
+            return self.trace.sentence
+        words = describe_verdict(report, self.verdict).removeprefix("possible: ")
+        return f"{capitalized(self.verdict.property.name)}: {words}."
+
+    def _why(self, report: Report, space: Space) -> dict[str, Any]:
+        trace, explanation = self.trace, self.explanation
+        if trace is None or explanation is None:
+            return {}
+        heading = "The mistake" if explanation.is_wrong else "The variant"
+        return {
+            "causes": [list(cause) for cause in broke(trace)],
+            "mistake": [heading, explanation.mistake] if explanation.mistake else None,
+            "needs": [[need.outcome == "holds", *_parted(str(need))] for need in explanation.needs],
+            "exit": self._exit(report, space, explanation),
+            "test": self._test(report),
+            # Only under time bounds; otherwise the page finds them among the states that it holds.
+            "ways": []
+            if report.check.timing is None
+            else [list(ways) for ways in explanation.ways_out or ()],
+            "exitIsUnknown": explanation.ways_out is None and trace.loop is None and bool(trace.steps),
+        }
+
+    def _test(self, report: Report) -> str:
+        assert self.trace is not None
+        try:
+            return as_test(report, self.verdict, self.trace)
+        except UsageError:  # the model cannot be imported, or there are time bounds
+            return ""
+
+    def _exit(self, report: Report, space: Space, explanation: Explanation) -> list[Any] | None:
+        """Return the last way out: before which step, by which other step if the page holds it, and that in words."""
+        if explanation.last_way_out is None or self.trace is None:
+            return None
+        number, words = explanation.last_way_out
+        if report.check.timing is not None:
+            return [number, None, words]
+        steps = space.expand(space.add(self.trace.states[number - 1]))
+        fates = report.dangers.of(self.verdict, [space.states[after] for _, after in steps])
+        ways = (at for at, (action, _) in enumerate(steps) if told(action) == words and fates[at] == NEVER)
+        return [number, next(ways), words]
+
+
+def _margin(need: Need) -> list[Any]:
+    """Return whether one more fault breaks a promise, and that in words."""
+    is_broken = need.outcome == "violated"
+    steps = f" in {need.length} steps" if need.length else ""
+    return [
+        is_broken,
+        capitalized(need.what),
+        f": {need.without} it {f'breaks{steps}' if is_broken else 'still holds'}",
+    ]
+
+
+def _parted(words: str) -> tuple[str, str]:
+    lead, colon, rest = words.partition(":")
+    return capitalized(lead), colon + rest
+
+
+def _edge(space: Space, trace: Trace, number: int) -> int:
+    """Return which of the steps out of a state of a run was taken. Under time bounds only these are known."""
+    before, after = space.add(trace.states[number]), space.add(trace.states[number + 1])
+    taken = (trace.steps[number].action, after)
+    steps = space.expand(before)
+    if taken not in steps:
+        steps.append(taken)
+    return steps.index(taken)
+
+
+def _times(trace: Trace) -> list[str]:
+    unit = fitting_unit(step.time for step in trace.steps if step.time is not None)
+    return ["" if step.time is None else format_time(step.time, unit) for step in trace.steps]

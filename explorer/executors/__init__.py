@@ -1,0 +1,1 @@
+"""Runs independent checks in this process, in local worker processes, or on a Dask or MPI cluster."""

@@ -1,0 +1,156 @@
+"""Where independent checks run: here, in processes of this machine (``processes.py``), or on others
+(``cluster.py``)."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from typing import Any, Generic, TypeVar
+
+from attrs import frozen
+
+from everyway.explorer.deadline import AbortedError
+from everyway.explorer.memory import DEFAULT_SHARE, free, in_use
+from everyway.language import UsageError
+
+from .cluster import Travelling, connected, has_killed_workers
+
+Task = TypeVar("Task")
+Answer = TypeVar("Answer")
+
+TICK = 0.1
+"""Seconds between two reports of progress while others work."""
+AHEAD = 64
+"""So many tasks may be given before the first answer is looked at, if others work on them."""
+MIN_WORKER_BYTES = 256 << 20
+"""Under a memory limit, fewer processes are started so that each has at least this much."""
+
+Place = Executor | str | int | None
+"""Where to work: a number of processes, by default one for each core; a cluster, such as ``"dask://host:8786"`` or
+``"mpi"``; or any executor."""
+
+
+def plan_workers(place: Place, max_memory: int | None) -> tuple[Place, int | None]:
+    """Return where to work, and the memory limit of each process in bytes.
+
+    Processes of this machine share the limit, by default most of the free memory. Any other executor gets the given
+    limit for each of its workers.
+    """
+    from .local import cores
+
+    if isinstance(place, Executor | str):
+        return place, max_memory
+    number = cores() if place is None else max(1, place)
+    if max_memory is None:
+        return number, in_use() + int(DEFAULT_SHARE * free() / number)
+    number = max(1, min(number, (max_memory - in_use()) // MIN_WORKER_BYTES))
+    return number, max_memory if number == 1 else (max_memory - in_use()) // number
+
+
+@contextmanager
+def executor_at(place: Place, shared: Any) -> Iterator[Executor | None]:
+    """Yield what works at a place; None if it is all done here, one task after the other.
+
+    Args:
+        place: the place.
+        shared: what every task holds, the model first.
+
+    Raises ``UsageError`` if there is nobody, or the model cannot be sent there.
+    """
+    from .local import can_be_sent, cores, processes
+
+    if isinstance(place, ThreadPoolExecutor | ProcessPoolExecutor):  # on this machine, with the same modules
+        yield place
+        return
+    kind = type(shared[0])
+    if isinstance(place, Executor | str) and (kind.__module__ == "__main__" or not can_be_sent(shared)):
+        raise UsageError(
+            f"{kind.__name__} cannot be sent to other machines: define it in a module of its own, not in the program "
+            f"that is run or within a function, and name its promises."
+        )
+    if isinstance(place, Executor):
+        yield Travelling(place, shared[0])
+    elif isinstance(place, str):
+        with connected(place) as executor:
+            yield Travelling(executor, shared[0])
+    else:
+        with processes(cores() if place is None else place, shared) as executor:
+            yield executor
+
+
+@frozen(eq=False)
+class Job(Generic[Task, Answer]):
+    """A task that somebody works on."""
+
+    task: Task
+    future: Future[Answer]
+
+    @classmethod
+    def done(cls, task: Task, answer: Answer) -> Job[Task, Answer]:
+        """Return a task whose answer is known."""
+        future: Future[Answer] = Future()
+        future.set_result(answer)
+        return cls(task, future)
+
+    def answer_if_ready(self) -> Answer | None:
+        """Return the answer without waiting; None if there is none."""
+        is_ready = self.future.done() and not self.future.cancelled() and self.future.exception() is None
+        return self.future.result() if is_ready else None
+
+
+class Workers(Generic[Task, Answer]):
+    """Lets a function work on one task after the other.
+
+    Args:
+        work: the function; without an executor it also gets a progress callback.
+        executor: where it runs; None for here, at the moment when the task is given.
+        report: called several times a second; it may end the work by raising ``KeyboardInterrupt``.
+    """
+
+    def __init__(
+        self, work: Callable[..., Answer], executor: Executor | None, report: Callable[..., None]
+    ) -> None:
+        self._work, self._executor, self._report = work, executor, report
+
+    @property
+    def ahead(self) -> int:
+        """How many tasks to give before the first answer is looked at."""
+        return 1 if self._executor is None else AHEAD
+
+    def local(self, deadline: float) -> float:
+        """Return a deadline as the workers can use it; infinity if they may have another clock."""
+        return math.inf if isinstance(self._executor, Travelling) else deadline
+
+    def give(self, task: Task) -> Job[Task, Answer]:
+        """Begin to work on a task."""
+        if self._executor is not None:
+            with suppress(BrokenExecutor):
+                return Job(task, self._executor.submit(self._work, task))
+            self._executor = None
+        return Job.done(task, self._work(task, self._report))
+
+    def answer(self, job: Job[Task, Answer], deadline: float = math.inf) -> Answer:
+        """Return the answer; if its worker died, as for lack of memory, it is worked out here.
+
+        Raises ``AbortedError`` if there is none by the deadline, a value of ``time.monotonic()``.
+        """
+        while True:
+            self._report()
+            try:
+                return job.future.result(max(0, min(TICK, deadline - time.monotonic())))
+            except TimeoutError:
+                if time.monotonic() >= deadline:
+                    raise AbortedError from None
+            except BrokenExecutor:
+                self._executor = None
+                return self._work(job.task, self._report)
+            except Exception as error:
+                if has_killed_workers(error):
+                    raise UsageError(
+                        "a check ended every worker that began it, probably for want of memory. Give the workers more, "
+                        "or let it run here, without --on."
+                    ) from error
+                raise

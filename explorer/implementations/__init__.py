@@ -1,0 +1,1 @@
+"""Compares implementations with a model: generated conformance tests, and trace validation of logs."""

@@ -1,0 +1,1 @@
+"""Probabilistic model checking on Markov decision processes."""

@@ -1,0 +1,1 @@
+"""Mutation testing: which small bugs in a model its promises detect."""

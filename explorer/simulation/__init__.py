@@ -1,0 +1,1 @@
+"""Random walks, for state spaces that are too large to enumerate."""

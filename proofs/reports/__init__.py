@@ -1,0 +1,1 @@
+"""Output formats for proofs: wording, state tables, pictures and JSON."""

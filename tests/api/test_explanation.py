@@ -1,0 +1,62 @@
+"""Why a promise was broken: what did it, what it took, and what would have saved the run."""
+
+from __future__ import annotations
+
+from patience import patience  # noqa: F401
+
+from everyway import check
+from everyway.api.explanation import margins
+from everyway.counterexamples.explanation import Explanation, broke
+from everyway.counterexamples.trace import Trace
+from everyway.models.catalogue import model
+from everyway.models.lease_lock import LeaseLock
+from everyway.models.three_phase_commit import ThreePhaseCommit
+from everyway.models.two_phase_commit import TwoPhaseCommit
+
+
+def explained(subject: object, promise: str, **faults: int) -> tuple[Trace, Explanation]:
+    report = check(subject, promise, **faults)  # type: ignore[arg-type]
+    trace = report.trace(report.verdicts[0])
+    return trace, report.explanation(report.verdicts[0], trace)
+
+
+def test_a_partition_is_needed_and_healing_it_was_the_last_way_out() -> None:
+    trace, explanation = explained(ThreePhaseCommit(), "agreement", partitions=1)
+    assert list(broke(trace)) == [(7, "C's phase is committed"), (10, "P1's phase is aborted")]
+    assert [str(need) for need in explanation.needs] == [
+        "a partition: without one the promise holds in all 68 states"
+    ]
+    assert explanation.last_way_out == (8, "The network heals")
+
+
+def test_of_what_was_not_needed_it_is_said_that_the_promise_breaks_without() -> None:
+    _, explanation = explained(model("2pc").variants()["as-noted"], "non-blocking", losses=1, crashes=1)
+    (crash, rule) = explanation.needs
+    assert (crash.what, crash.outcome, crash.length) == ("a crash", "violated", 3)
+    assert (rule.what, rule.outcome) == ("the changed rule", "violated")
+
+
+def test_a_mistake_is_told_in_the_words_of_its_variant() -> None:
+    trace, explanation = explained(LeaseLock.variants()["no-fencing"](), "no stale write")
+    assert explanation.mistake.startswith("The storage does not look at the tokens")
+    assert explanation.is_wrong
+    assert [number for number, _ in broke(trace)] == [3, 7, 10, 11]
+
+
+def test_a_fault_that_is_spent_is_no_way_out() -> None:
+    trace, explanation = explained(TwoPhaseCommit(), "non-blocking", crashes=1)
+    assert explanation.ways_out is not None
+    assert len(explanation.ways_out) == len(trace.steps)
+    assert not any("crashes" in way for ways in explanation.ways_out for way in ways)
+
+
+def test_of_what_holds_it_is_said_which_fault_would_break_it() -> None:
+    report = check(TwoPhaseCommit(), ["agreement", "non-blocking"])
+    found = margins(report, 60)
+    assert [(need.what, need.outcome, need.length) for need in found["non-blocking"]] == [
+        ("a lost message", "holds", None),
+        ("a crash", "violated", 2),
+        ("a message that came twice", "holds", None),
+        ("a partition", "violated", 3),
+    ]
+    assert {need.outcome for need in found["agreement"]} == {"holds"}

@@ -1,0 +1,236 @@
+"""A climb finds out which faults a protocol stands, and which break it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+from attrs import evolve, frozen
+from transfer import Account, Careful, Deposit, Transfer
+
+from everyway import (
+    ModelError,
+    Node,
+    NodeId,
+    Protocol,
+    UsageError,
+    always,
+    assume,
+    choice,
+    climb,
+    durable,
+    on,
+    parameter,
+    recoverable,
+    volatile,
+)
+from everyway.explorer import Outcome
+from everyway.explorer.frontier.climb import enough
+from everyway.reports.frontier_json import as_json
+from everyway.testing import CounterexampleFound, assert_survives
+
+
+def broken_by(frontier: Any, name: str) -> list[tuple[str, int, bool]]:
+    return [(str(one.combination), one.length, one.is_mistake) for one in frontier[name].breaks]
+
+
+def test_the_smallest_combination_of_faults_is_found() -> None:
+    found = climb(Transfer(), within="100s", workers=1)
+    assert broken_by(found, "no money from nowhere") == [("1 duplicate", 4, True)]
+    assert found.outcome is Outcome.VIOLATED
+
+
+def test_what_a_protocol_assumes_away_is_no_mistake() -> None:
+    found = climb(Careful, within="100s", workers=1)
+    assert broken_by(found, "no money from nowhere") == [("1 duplicate", 4, False)]
+    assert found.outcome is Outcome.HOLDS
+    assert not found.mistakes
+
+
+# A restart repairs: it must not pass for one more thing that goes wrong.
+
+
+@frozen
+class Job(Node):
+    is_done: bool = durable(False)
+    is_ready: bool = volatile(True)
+
+    @choice
+    def finish(self) -> Any:
+        return None if self.is_done else self.become(is_done=True)
+
+
+@recoverable
+def can_be_done(world: Any) -> bool:
+    return bool(world["J"].is_done)
+
+
+class OneJob(Protocol):
+    """A node with a job."""
+
+    def nodes(self) -> dict[str, Node]:
+        return {"J": Job()}
+
+    def promises(self) -> Any:
+        return [can_be_done]
+
+
+def test_as_many_restarts_as_crashes_keep_a_promise_that_a_crash_breaks() -> None:
+    found = climb(OneJob(), within=20, workers=1)
+    assert broken_by(found, "can be done") == [("1 crash", 1, True)]
+    assert {str(one) for one in found["can be done"].survived} >= {"3 crashes + 3 restarts"}
+    assert found.is_done
+
+
+# What breaks only since a bound is lower than usual is no mistake.
+
+
+@frozen
+class Sender(Node):
+    tries: int = durable(0)
+    has_sent: bool = durable(False)
+
+    @choice
+    def send_on(self) -> Any:
+        return self.become(tries=self.tries - 1, has_sent=True) if self.tries > 0 else None
+
+
+@recoverable
+def sends(world: Any) -> bool:
+    return bool(world["S"].has_sent)
+
+
+@frozen
+class Trying(Protocol):
+    tries: int = parameter(1, at_least=0)
+
+    def nodes(self) -> dict[str, Node]:
+        return {"S": Sender(tries=self.tries)}
+
+    def promises(self) -> Any:
+        return [sends]
+
+
+def test_a_bound_below_its_default_is_not_blamed_on_the_protocol() -> None:
+    found = climb(Trying(), within=5, workers=1)
+    assert broken_by(found, "sends") == [("1 crash", 1, True)]
+
+
+@frozen
+class Late(Trying):
+    """It promises more if it may try more often."""
+
+    def promises(self) -> Any:
+        return [sends, *([sends_twice] if self.tries > 1 else [])]
+
+
+@always
+def sends_twice(world: Any) -> bool:
+    return not world["S"].has_sent
+
+
+def test_a_promise_that_is_made_only_with_other_parameters_is_met_on_the_way() -> None:
+    found = climb(Late(), within=5, workers=1)
+    assert broken_by(found, "sends twice") == [("nothing failing (tries = 2)", 1, True)]
+
+
+# Models that cannot crash, or fail themselves.
+
+
+@frozen
+class Forgetful(Node):
+    seen: int = 0
+
+    @choice
+    def look(self) -> Any:
+        return self.become(seen=1) if not self.seen else None
+
+
+@always
+def sees_little(world: Any) -> bool:
+    return bool(world["F"].seen < 2)
+
+
+class Undeclared(Protocol):
+    def nodes(self) -> dict[str, Node]:
+        return {"F": Forgetful()}
+
+    def promises(self) -> Any:
+        return [sees_little]
+
+
+def test_a_model_that_does_not_say_what_a_crash_wipes_is_not_crashed() -> None:
+    found = climb(Undeclared(), within=5, workers=1)
+    assert found.outcome is Outcome.HOLDS
+    assert [notice for notice in found.notices if notice.startswith("no crash was tried: Forgetful.seen")]
+
+
+@frozen
+class Careless(Account):
+    @on(Deposit)
+    def receive(self, deposit: Deposit) -> Any:
+        return self.become(euros=[1][self.euros])
+
+
+class Fails(Transfer):
+    def nodes(self) -> dict[str, Node]:
+        return {"ann": Careless(NodeId("bob")), "bob": Careless(NodeId("ann"))}
+
+
+def test_an_error_in_the_model_ends_the_climb() -> None:
+    with pytest.raises(ModelError, match="IndexError"):
+        climb(Fails(), within=5, workers=1)
+
+
+def test_what_makes_no_sense_is_refused() -> None:
+    with pytest.raises(UsageError, match="Did you mean 'crashes'"):
+        assume(crashs=0)
+    with pytest.raises(UsageError, match="unknown unit"):
+        climb(Transfer(), within="30y")
+
+
+@pytest.mark.slow
+def test_the_answer_does_not_depend_on_how_many_processes_there_are() -> None:
+    answers = [as_json(climb(OneJob(), within=60, workers=number)) for number in (1, 2, 4)]
+    assert answers[0]["is_done"]
+    assert all(answer | {"seconds": 0} == answers[0] | {"seconds": 0} for answer in answers)
+
+
+def test_a_climb_goes_on_with_what_was_known(tmp_path: Path) -> None:
+    whole = as_json(climb(OneJob(), within=60, workers=1))
+    stopped = climb(
+        OneJob(), within=60, workers=1, checkpoints=tmp_path / "kept", on_progress=enough(9, 10**9)
+    )
+    assert (stopped.checks, stopped.is_interrupted) == (9, True)
+    with open(tmp_path / "kept" / "climb.jsonl", "a") as file:
+        file.write('["(1, 0')  # killed while it wrote
+    done = climb(OneJob(), within=60, workers=1, checkpoints=tmp_path / "kept", resumes=True)
+    assert as_json(done) | {"seconds": 0} == whole | {"seconds": 0}
+
+
+def test_a_folder_belongs_to_one_climb(tmp_path: Path) -> None:
+    climb(OneJob(), within=0, workers=1, checkpoints=tmp_path)
+    with pytest.raises(UsageError, match="Go on with the check in it by `everyway resume"):
+        climb(OneJob(), within=0, workers=1, checkpoints=tmp_path)
+    with pytest.raises(UsageError, match="holds a climb of another model"):
+        climb(Transfer(), within=0, workers=1, checkpoints=tmp_path, resumes=True)
+
+
+# In tests.
+
+
+def test_what_a_protocol_survives_is_asserted() -> None:
+    found = assert_survives(Transfer(), losses=1, crashes=1, within="60s")
+    assert str(found["no money from nowhere"].survived[0]) == "1 loss + 1 crash"
+
+
+def test_a_failure_names_the_fewest_faults() -> None:
+    with pytest.raises(CounterexampleFound, match="broken by 1 duplicate in 4 steps") as raised:
+        assert_survives(Transfer(), duplicates=2, losses=1, within="60s")
+    assert raised.value.trace is not None
+
+
+def test_what_could_not_be_seen_to_hold_fails() -> None:
+    with pytest.raises(CounterexampleFound, match="not all states could be visited"):
+        assert_survives(evolve(Transfer()), losses=3, crashes=2, within=0.0)

@@ -1,0 +1,192 @@
+"""Logs of real systems against their models."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from attrs import frozen
+from recorded import random_run, write
+
+from everyway import Message, Node, Outcome, Protocol, UsageError, choice, on, volatile
+from everyway.api.trace_validation import explain_logs
+from everyway.models.catalogue import model
+from everyway.models.two_phase_commit import TwoPhaseCommit
+
+LOGS = {
+    "C": [
+        {"event": "start"},
+        {"event": "ask_for_votes"},
+        {"event": "receive", "message": "yes", "from": "P1"},
+        {"event": "receive", "message": "yes", "from": "P2", "state": {"phase": "committed"}},
+    ],
+    "P1": [{"event": "prepare", "from": "C", "state": "prepared"}, {"event": "commit"}],
+    "P2": [{"event": "prepare", "from": "C"}, {"event": "restart"}, {"event": "commit"}],
+}
+
+
+def written(folder, logs):
+    """Write a file of JSON lines for each node."""
+    for name, lines in logs.items():
+        (folder / f"{name}.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    return [folder / f"{name}.jsonl" for name in logs]
+
+
+@pytest.mark.parametrize(("name", "crashes"), [("2pc", 2), ("raft", 1), ("paxos", 0), ("tcc", 1)])
+@pytest.mark.parametrize("keys", [("message", "from", "state"), ("message", "from")])
+def test_right_logs_are_explained(tmp_path, name, crashes, keys):
+    for seed in range(2):
+        run = random_run(model(name)(), 40, seed, crashes=crashes)
+        assert explain_logs(model(name)(), write(run, tmp_path, keys=keys)).outcome is Outcome.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("name", "variant", "seed"),
+    [
+        ("2pc", "participant-log-lost", 0),
+        ("raft", "no-step-down", 0),
+        ("paxos", "half-quorum", 1),
+        ("tcc", "hanging-try", 0),
+    ],
+)
+def test_logs_of_wrong_variants_are_not(tmp_path, name, variant, seed):
+    run = random_run(model(name).variants()[variant](), 60, seed, crashes=1)
+    assert explain_logs(model(name)(), write(run, tmp_path)).outcome is Outcome.VIOLATED
+
+
+def test_the_first_line_that_nothing_explains(tmp_path):
+    logs = LOGS | {"P2": [*LOGS["P2"][:2], {"event": "timeout", "state": {"phase": "aborted"}}]}
+    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert (account.explained, account.lines) == (7, 8)
+    assert account.obstacle.line.place == f"{tmp_path / 'P2.jsonl'}, line 3"
+    assert {action.kind.value: objection for action, objection in account.obstacle.ways} == {
+        "timeout": "phase is prepared then, not aborted",
+        "delivery": "the log tells of something else",
+    }
+
+
+def test_a_message_that_nobody_sent_is_told_from_its_receiver(tmp_path):
+    logs = LOGS | {"C": LOGS["C"][:3]}
+    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert account.obstacle.is_waiting
+    assert "There is no commit on its way to it." in account.trace().promise
+
+
+def test_lines_that_a_crash_lost_are_allowed_for(tmp_path):
+    logs = LOGS | {"P2": [{"event": "restart"}, {"event": "commit"}]}
+    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert account.outcome is Outcome.HOLDS
+    assert [action.label for action in account.unlogged()] == ["vote yes"]
+
+
+def test_a_search_that_ends_too_soon_finds_no_fault(tmp_path):
+    logs = LOGS | {"P2": [{"event": "restart"}, {"event": "timeout", "state": {"phase": "committed"}}]}
+    paths = written(tmp_path, logs)
+    assert explain_logs(TwoPhaseCommit(), paths).outcome is Outcome.VIOLATED
+    assert explain_logs(TwoPhaseCommit(), paths, max_seconds=0).outcome is Outcome.UNKNOWN
+
+
+def test_a_message_comes_twice_only_where_the_network_repeats_it(tmp_path):
+    paths = written(tmp_path, LOGS | {"P1": [*LOGS["P1"], {"event": "commit"}]})
+    assert explain_logs(TwoPhaseCommit(), paths).outcome is Outcome.VIOLATED
+    assert explain_logs(TwoPhaseCommit(), paths, network="set").outcome is Outcome.HOLDS
+
+
+@frozen
+class Tick(Message):
+    number: int
+
+
+@frozen
+class Clock(Node):
+    ticks: int = volatile(0)
+
+    @choice
+    def tick(self):
+        return self.become(ticks=self.ticks + 1).send("listener", Tick(self.ticks + 1))
+
+
+@frozen
+class Listener(Node):
+    last: int = volatile(0)
+
+    @on(Tick)
+    def listen(self, tick):
+        return self.become(last=tick.number)
+
+
+class Ticking(Protocol):
+    def nodes(self):
+        return {"clock": Clock(), "listener": Listener()}
+
+
+def test_a_connection_breaks_off_between_two_messages(tmp_path):
+    heard = {"event": "receive", "message": {"type": "Tick", "number": 2}}
+    paths = written(tmp_path, {"clock": [{"event": "tick"}, {"event": "tick"}], "listener": [heard]})
+    assert explain_logs(Ticking(), paths, network="connection").outcome is Outcome.HOLDS
+
+
+def test_steps_that_nobody_logged_are_guessed(tmp_path):
+    lines = [{"event": "prepare", "from": "C"}, {"event": "abort", "from": "C"}]
+    logs = {"C": LOGS["C"][:2], "P1": lines, "P2": lines[:1]}
+    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert account.outcome is Outcome.VIOLATED
+    assert [str(action) for action in account.unlogged()] == ["C times out: decide to abort"]
+
+
+def test_one_file_may_hold_all_logs_and_other_names(tmp_path):
+    lines = [{"node": f"shop-{name}", **line} for name, lines in LOGS.items() for line in lines]
+    renamed = json.loads(json.dumps(lines).replace('"from": "', '"from": "shop-'))
+    names = {f"shop-{name}": name for name in LOGS}
+    (path,) = written(tmp_path, {"all": renamed})
+    assert explain_logs(TwoPhaseCommit(), [path], names=names).outcome is Outcome.HOLDS
+    with pytest.raises(UsageError, match=r"has no node 'shop-C'.*--node shop-C=C"):
+        explain_logs(TwoPhaseCommit(), [path])
+
+
+def test_the_protocol_grows_with_the_logs(tmp_path):
+    run = random_run(model("raft")(servers=5, terms=9, entries=4), 50, 3)
+    account = explain_logs(model("raft")(), write(run, tmp_path))
+    assert account.outcome is Outcome.HOLDS
+    assert len(account.system.roster.names) == 5
+
+
+def test_the_protocol_has_the_senders_in_the_logs(tmp_path):
+    logs = {"C": [{"event": "ask_for_votes"}, {"event": "no", "from": "P3"}], "P3": [{"event": "prepare"}]}
+    one, other = written(tmp_path, logs)
+    assert explain_logs(TwoPhaseCommit(), [one, other]).outcome is Outcome.HOLDS
+    assert "P3" in explain_logs(TwoPhaseCommit(), [one]).system.roster.names
+
+
+def test_spans_of_open_telemetry(tmp_path):
+    def exported(name, lines):
+        spans = []
+        for number, line in enumerate(lines):
+            told = {"message": line.get("message"), "from": line.get("from")}
+            if isinstance(line.get("state"), dict):
+                told["state.phase"] = line["state"]["phase"]
+            attributes = [
+                {"key": key, "value": {"stringValue": value}} for key, value in told.items() if value
+            ]
+            spans.append(
+                {"name": line["event"], "startTimeUnixNano": f"{number}000", "attributes": attributes}
+            )
+        resource = {"attributes": [{"key": "service.name", "value": {"stringValue": name}}]}
+        return {"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": spans[::-1]}]}]}
+
+    path = tmp_path / "spans.jsonl"
+    path.write_text("".join(f"{json.dumps(exported(name, lines))}\n" for name, lines in LOGS.items()))
+    account = explain_logs(TwoPhaseCommit(), [path])
+    assert (account.outcome, account.lines) == (Outcome.HOLDS, 8)
+
+
+def test_what_the_model_does_not_know_is_left_out_and_told(tmp_path):
+    more = [{"event": "health"}, {"event": "comit"}, {"event": "receive", "message": "ping"}]
+    logs = LOGS | {"P1": [LOGS["P1"][0], *more, {"event": "commit", "state": {"fase": 1}}]}
+    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert account.left_out == {
+        "no event 'health'": 1,
+        "no event 'comit'. Did you mean 'commit'?": 1,
+        "no message 'ping'": 1,
+        "Participant has no field 'fase'. Did you mean 'phase'?": 1,
+    }

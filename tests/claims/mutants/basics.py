@@ -1,0 +1,136 @@
+"""Mistakes that change what comes out of the claims on leaders and workers, on equal nodes, and on clusters."""
+
+from __future__ import annotations
+
+from everyway import REMOVED
+from everyway.claims import basics
+from everyway.models.cluster import Cluster, DataClient, Split, StatefulLazy
+from everyway.models.leader_workers import Assign, BackedLeader, Backup, Leader, Worker, Write
+from everyway.models.split_brain import AnonymousElection, Member, NoRule, Stand, Suicide, Voter
+
+
+class Lopsided(Split):
+    """The last server is missing."""
+
+    def placement(self):
+        return super().placement()[:-1]
+
+
+class Backed(Split):
+    """Every part has a copy."""
+
+    def placement(self):
+        return super().placement() * 2
+
+
+class Favouring(Leader):
+    """Gives everything to the first worker."""
+
+    def assign(self):
+        return [*super().assign()][:1]
+
+
+class Busy(Leader):
+    """Carries tasks out itself."""
+
+    def give(self, task, worker):
+        return super().give(task, worker).send("S", Write(task, self.epoch))
+
+
+class Negligent(Leader):
+    """Does not care whether workers are up."""
+
+    give_up_on = REMOVED
+
+
+class Delegating(Worker):
+    """Has others do its work."""
+
+    def carry_out(self, message):
+        return self.send(self.leaders, Assign(message.task, message.epoch))
+
+
+class Idle(Worker):
+    """Does nothing."""
+
+    carry_out = REMOVED
+
+
+class Ambitious(BackedLeader):
+    """Leads as soon as it hears from the leader."""
+
+    def note(self, note, leader):
+        return self.taken_over(frozenset())
+
+
+class Oblivious(Member):
+    """Does not notice that the network has changed."""
+
+    def notice(self, message):
+        return self.stay()
+
+
+class Special(Member):
+    """The first one notices nothing, the others do."""
+
+    def notice(self, message):
+        return self.stay() if self.id == "N1" else super().notice(message)
+
+
+class Named(AnonymousElection):
+    """One of the nodes has a name from the start."""
+
+    def initial(self):
+        yield (1, *[0] * (self.nodes - 1))
+
+
+class Stubborn(Voter):
+    """Does not withdraw."""
+
+    def counted(self, yes, no):
+        steps = super().counted(yes, no)
+        return self.become(yes=yes, no=no) if steps.state.state is Stand.IDLE else steps
+
+
+class Modest(Voter):
+    """Leaves it to the first one to stand."""
+
+    def stand(self):
+        return super().stand() if self.id == "N1" else None
+
+
+class Unheard(basics.Member):
+    """Does not note who has stored its write."""
+
+    def count(self, _, member):
+        return self.stay()
+
+
+class Uninterested(DataClient):
+    """Does not read."""
+
+    read = REMOVED
+
+
+MUTANTS = {
+    "dist.throughput-scales": [Favouring, StatefulLazy],
+    "dist.replication-masks-crashes": [Lopsided, Backed],
+    "dist.every-part-needed": [Cluster],
+    "lw.roles": [Busy],
+    "lw.only-leader-assigns": [Delegating],
+    "lw.reassign": [Negligent],
+    "lw.at-least-once": [Idle],
+    "lw.exactly-once": [Idle],
+    "lw.leader-spof": [Delegating, Backup],
+    "lw.leader-bottleneck": [Favouring],
+    "lw.backup-single-active": [Ambitious],
+    "decen.symmetric": [Special],
+    "decen.anonymous-election": [Named],
+    "decen.election-possible": [Stubborn, Suicide],
+    "decen.election-terminates": [Modest],
+    "split.no-leader": [NoRule],
+    "split.lag": [Oblivious],
+    "split.one-committer": [Unheard],
+    "cluster.any-node-serves": [Split],
+    "cluster.stale": [Uninterested],
+}

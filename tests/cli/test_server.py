@@ -1,0 +1,127 @@
+"""A protocol is explored by hand: the page asks for what it does not hold, and nobody else may."""
+
+from __future__ import annotations
+
+import socket
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from http.client import HTTPConnection
+
+import pytest
+from browser import PROGRAM, Browser
+
+from everyway import ModelError, UsageError, check
+from everyway.cli.server import HOST, Walker, address_of, server_of
+from everyway.models.three_phase_commit import ThreePhaseCommit
+from everyway.reports import run_page
+from everyway.testing import CounterexampleFound
+
+
+@pytest.fixture
+def served(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Walker, int]]:
+    monkeypatch.setattr(run_page, "MOST_EXPANDED", 1)
+    walker = Walker(check(ThreePhaseCommit(), "agreement", partitions=1))
+    server = server_of(walker)
+    thread = threading.Thread(target=server.serve_forever)
+    thread.start()
+    yield walker, server.server_port
+    server.shutdown()
+    thread.join()
+    server.server_close()
+
+
+def status(port: int, path: str, host: str = "") -> int:
+    connection = HTTPConnection(HOST, port, timeout=10)
+    connection.request("GET", path, headers={"Host": host or f"{HOST}:{port}"})
+    return connection.getresponse().status
+
+
+def wait_for(browser: Browser, condition: str) -> None:
+    for _ in range(1200):
+        if browser(condition):
+            return
+        time.sleep(0.05)
+    pytest.fail(f"never true: {condition}")
+
+
+def test_only_who_knows_the_token_and_asks_for_this_machine_is_answered(served: tuple[Walker, int]) -> None:
+    walker, port = served
+    assert status(port, f"/?token={walker.token}") == 200
+    assert status(port, "/") == 403
+    assert status(port, "/more?state=0&token=wrong") == 403
+    assert status(port, f"/?token={walker.token}", host="evil.example") == 403
+    assert status(port, f"/more?state=99999999&token={walker.token}") == 404
+    assert status(port, f"/test?start=0&way=999&token={walker.token}") == 404
+
+
+def test_idle_and_unfinished_connections_do_not_block_others(served: tuple[Walker, int]) -> None:
+    walker, port = served
+    with socket.create_connection((HOST, port)), socket.create_connection((HOST, port)) as unfinished:
+        unfinished.sendall(b"GET / HTTP/1.1\r\n")
+        assert status(port, f"/more?state=0&token={walker.token}") == 200
+
+
+def test_the_model_runs_in_the_thread_that_serves(served, monkeypatch):
+    walker, _ = served
+    threads = []
+    monkeypatch.setattr(walker, "answer", lambda *_: threads.append(threading.current_thread()))
+    with server_of(walker) as server:
+        thread = threading.Thread(target=server.serve_forever)
+        thread.start()
+        statuses = [status(server.server_port, f"/?token={walker.token}") for _ in range(2)]
+        server.shutdown()
+        thread.join()
+    assert (statuses, threads) == ([404, 404], [thread, thread])
+
+
+def test_a_model_error_is_reported_without_a_traceback(served, monkeypatch, capsys):
+    def fail(number):
+        raise ModelError("Counter.tick raised KeyError")
+
+    walker, port = served
+    monkeypatch.setattr(walker, "_more", fail)
+    assert status(port, f"/more?state=0&token={walker.token}") == 500
+    assert status(port, f"/?token={walker.token}") == 200
+    assert capsys.readouterr().err == "error: Counter.tick raised KeyError\n"
+
+
+def test_a_port_in_use_is_a_usage_error(served):
+    walker, port = served
+    with pytest.raises(UsageError, match=f"port {port} cannot be used"):
+        server_of(walker, port)
+
+
+@pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
+def test_one_walks_beyond_what_the_page_holds_and_takes_the_walk_home_as_a_test(
+    served: tuple[Walker, int],
+) -> None:
+    walker, port = served
+    with Browser() as browser:
+        browser.open(f"http://{HOST}:{port}/?token={walker.token}")
+        assert browser.text("#detail h2") == "The start"
+        for number in range(1, 8):
+            browser.press("1")
+            wait_for(
+                browser,
+                f"document.querySelector('#dock .count button').textContent == 'Step {number} of {number}'",
+            )
+        browser("document.querySelector('#foot details:last-of-type summary').click()")
+        wait_for(browser, "document.getElementById('test').textContent.includes('def test_')")
+        source = browser("document.getElementById('test').textContent")
+        assert browser.errors == []
+    assert source.count(" receives ") >= 3
+    defined: dict[str, object] = {}
+    exec(source, defined)
+    test = defined["test_agreement"]
+    assert callable(test)
+    with suppress(CounterexampleFound):  # it follows the walk, wherever that has led
+        test()
+
+
+def test_the_address_has_the_token(served: tuple[Walker, int]) -> None:
+    walker, _ = served
+    server = server_of(walker)
+    assert address_of(walker, server) == f"http://127.0.0.1:{server.server_port}/?token={walker.token}"
+    server.server_close()

@@ -1,0 +1,92 @@
+"""How many worker processes there are, and that they do not outlive their parent."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import time
+
+import psutil
+import pytest
+from transfer import Transfer
+
+from everyway.explorer.executors import pool as workers
+from everyway.explorer.executors.local import cores, processes
+
+needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="workers are forked")
+V1 = "4:memory:/other\n3:cpu,cpuacct:/jobs/one\n"
+
+
+@pytest.mark.parametrize(
+    ("membership", "files", "expected"),
+    [
+        ("0::/\n", {"cpu.max": "max 100000"}, 16),
+        ("0::/\n", {"cpu.max": "200000 100000"}, 2),
+        ("0::/\n", {"cpu.max": "50000 100000"}, 1),
+        ("0::/\n", {"cpu.max": "9900000 100000"}, 16),
+        ("0::/a/b\n", {"a/cpu.max": "250000 100000", "a/b/cpu.max": "800000 100000"}, 3),
+        ("0::/hidden/by/container\n", {"cpu.max": "400000 100000"}, 4),
+        (
+            V1,
+            {"cpu,cpuacct/jobs/cpu.cfs_quota_us": "150000", "cpu,cpuacct/jobs/cpu.cfs_period_us": "50000"},
+            3,
+        ),
+        (V1, {"cpu/cpu.cfs_quota_us": "100000", "cpu/cpu.cfs_period_us": "100000"}, 1),
+        (V1, {"cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.cfs_period_us": "100000"}, 16),
+        ("nonsense\n0::/\n", {"cpu.max": ""}, 16),
+    ],
+)
+def test_cpu_quotas_limit_the_number_of_workers(tmp_path, monkeypatch, membership, files, expected):
+    monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(16), raising=False)
+    contents = {f"sys/fs/cgroup/{name}": f"{text}\n" for name, text in files.items()}
+    for name, text in {"proc/self/cgroup": membership, **contents}.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    assert cores(tmp_path) == expected
+
+
+def test_workers_share_the_memory(monkeypatch):
+    mib = 1 << 20
+    monkeypatch.setattr(workers, "in_use", lambda: 100 * mib)
+    monkeypatch.setattr(workers, "free", lambda: 1000 * mib)
+    assert workers.plan_workers(4, None) == (4, 300 * mib)
+    assert workers.plan_workers(4, 700 * mib) == (2, 300 * mib)
+    assert workers.plan_workers(4, 200 * mib) == (1, 200 * mib)
+
+
+@needs_fork
+def test_a_blocked_worker_does_not_hold_up_the_end():
+    with processes(2, (Transfer(),)) as pool:
+        blocked = pool.submit(time.sleep, 10_000)
+        while not blocked.running():
+            time.sleep(0.01)
+    assert blocked.exception() is not None
+
+
+PARENT = """
+import time
+from everyway.explorer.executors.local import processes
+
+with processes(2, (None,)) as pool:
+    pool.submit(time.sleep, 10_000)
+    print("started", flush=True)
+    time.sleep(10_000)
+"""
+
+
+@needs_fork
+def test_workers_end_when_their_parent_is_killed():
+    with subprocess.Popen([sys.executable, "-c", PARENT], stdout=subprocess.PIPE) as parent:
+        children = []
+        try:
+            assert parent.stdout.readline() == b"started\n"
+            children = psutil.Process(parent.pid).children()
+            assert len(children) == 2
+            parent.kill()
+            # The workers have inherited the pipe, so it closes only when all of them have ended.
+            assert parent.communicate(timeout=120)[0] == b""
+            children = []
+        finally:
+            for process in (parent, *children):
+                process.kill()

@@ -1,0 +1,166 @@
+"""Checks on other machines: real schedulers and workers, as processes of this one, which do not have the model."""
+
+from __future__ import annotations
+
+import importlib
+import json
+import pickle
+import subprocess
+import sys
+import time
+import types
+from collections.abc import Iterator
+from concurrent.futures import Executor, Future
+from pathlib import Path
+from typing import Any
+
+import pytest
+import transfer
+from attrs import frozen
+
+import everyway
+from everyway import UsageError, climb, strength
+from everyway.claims import claims_of
+from everyway.claims.deciding import judge
+from everyway.explorer.executors.cluster import sources_of, unpacked
+from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.reports.frontier_json import as_json
+
+pytestmark = pytest.mark.slow
+
+
+@frozen
+class Cluster:
+    address: str
+    workers: list[subprocess.Popen[bytes]]
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[Cluster]:
+    pytest.importorskip("distributed")
+    dask, where = str(Path(sys.executable).with_name("dask")), tmp_path / "scheduler.json"
+    options = ["--scheduler-file", str(where), "--no-dashboard"]
+
+    def started(kind: str, *others: str) -> subprocess.Popen[bytes]:
+        return subprocess.Popen([dask, kind, *options, *others], cwd=tmp_path, stderr=subprocess.DEVNULL)
+
+    scheduler = started("scheduler", "--port", "0", "--host", "127.0.0.1")
+    workers = [started("worker", "--nthreads", "1", "--no-nanny") for _ in range(2)]
+    try:
+        while not (where.exists() and where.read_text()):
+            assert scheduler.poll() is None
+            time.sleep(0.1)
+        yield Cluster(json.loads(where.read_text())["address"].replace("tcp", "dask"), workers)
+    finally:
+        for process in (*workers, scheduler):
+            process.kill()
+            process.wait()
+
+
+def test_the_answer_is_the_same_on_a_dask_cluster(cluster: Cluster) -> None:
+    here = as_json(climb(transfer.Transfer(), within="300s", workers=1))
+    there = as_json(climb(transfer.Transfer(), within="300s", workers=cluster.address))
+    assert there | {"seconds": 0} == here | {"seconds": 0}
+
+
+def test_claims_are_decided_on_a_dask_cluster(cluster: Cluster) -> None:
+    here, there = (
+        [
+            decision.found
+            for one in judge(claims_of("2pc.blocking"), workers=place)
+            for decision in one.decisions
+        ]
+        for place in (1, cluster.address)
+    )
+    assert there == here
+
+
+def test_a_worker_that_dies_loses_nothing(cluster: Cluster) -> None:
+    def kill_one(trial: Any) -> None:
+        if trial.attempts:
+            cluster.workers[0].kill()
+
+    found = strength(transfer.Careful(), within="300s", workers=cluster.address, on_progress=kill_one)
+    assert (len(found.noticed), len(found.unnoticed)) == (3, 6)
+
+
+def test_the_answer_is_the_same_in_a_program_of_mpi() -> None:
+    pytest.importorskip("mpi4py")
+    start = [
+        str(Path(sys.executable).with_name("mpiexec")),
+        "-n",
+        "3",
+        sys.executable,
+        "-m",
+        "mpi4py.futures",
+    ]
+    command = [
+        "-m",
+        "everyway",
+        "strength",
+        transfer.__file__,
+        "--variant",
+        "careful",
+        "--on",
+        "mpi",
+        "--json",
+    ]
+    done = subprocess.run([*start, *command], capture_output=True, text=True, check=True, timeout=300)
+    report = json.loads(done.stdout)
+    assert (report["noticed"], report["unnoticed"], report["left"]) == (3, 6, 0)
+
+
+def test_the_source_of_a_model_travels_with_it() -> None:
+    assert "transfer.py" in sources_of(transfer.Transfer)
+    assert not sources_of(TwoPhaseCommit)
+
+
+def test_a_worker_imports_a_model_anew_after_it_was_edited(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "travelled.py").write_text("def answer(): return 0")
+    monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
+    call = pickle.dumps((importlib.import_module("travelled").answer, (), {}))
+    answers = [unpacked({"travelled.py": f"def answer(): return {number}"}, call) for number in (1, 1, 2, 1)]
+    monkeypatch.delitem(sys.modules, "travelled")
+    assert answers == [1, 1, 2, 1]
+
+
+def test_a_model_that_others_cannot_import_is_refused() -> None:
+    class Local(transfer.Transfer):
+        pass
+
+    with pytest.raises(UsageError, match="define it in a module of its own"):
+        climb(Local(), workers="dask://nowhere:1")
+
+
+def test_a_place_where_nobody_is_gets_a_clear_error() -> None:
+    with pytest.raises(UsageError, match="it is dask://host:port, or mpi"):
+        climb(TwoPhaseCommit(), workers="dusk://host")
+    with pytest.raises(UsageError, match="was not started by MPI"):
+        climb(TwoPhaseCommit(), workers="mpi")
+
+
+class Deadly(Executor):
+    """A cluster on which every worker dies of its task."""
+
+    def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
+        distributed = pytest.importorskip("distributed")
+        future: Future[Any] = Future()
+        future.set_exception(distributed.KilledWorker("a check", None, 3))
+        return future
+
+
+def test_a_check_that_ends_every_worker_is_one_clear_line() -> None:
+    with pytest.raises(UsageError, match="ended every worker that began it"):
+        climb(transfer.Transfer(), within=5, workers=Deadly())
+
+
+@pytest.mark.parametrize("above", [everyway.__file__, json.__file__])
+def test_everyway_and_the_standard_library_are_never_sent(monkeypatch, above):
+    module = types.ModuleType("a_model")
+    module.__file__ = str(Path(above).parents[2] / "a_model.pyx")
+    monkeypatch.setitem(sys.modules, "a_model", module)
+    sent = sources_of(type("Model", (), {"__module__": "a_model"}))
+    packages = {name.partition("/")[0].removesuffix(".py") for name in sent}
+    assert packages.isdisjoint({"everyway", *sys.stdlib_module_names})

@@ -1,0 +1,98 @@
+"""Mistakes in a model's code, and whether its promises notice them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from transfer import Careful, Transfer
+
+from everyway import Node, Protocol, System, strength
+from everyway.code import client, process, service
+from everyway.explorer.mutation.mutants import mutants_of
+from everyway.models.job_table import JobTable
+
+CHANGES = {
+    ("Account.transfer", "takes 'self.euros > 0' for true"),
+    ("Account.transfer", "takes 'self.euros > 0' for false"),
+    ("Account.transfer", "compares 'self.euros >= 0' instead of 'self.euros > 0'"),
+    ("Account.transfer", "takes 'self.euros' for 'self.euros - 1'"),
+    ("Account.transfer", "does not write euros"),
+    ("Account.transfer", "does not send 'Deposit()'"),
+    ("Account.receive", "takes 'self.euros' for 'self.euros + 1'"),
+    ("Account.receive", "does not write euros"),
+    ("Account", "loses euros in a crash"),
+}
+
+
+def test_mutants_have_the_mistakes_that_people_make() -> None:
+    assert {(one.method, one.words) for one in mutants_of(Transfer())} == CHANGES
+
+
+def test_a_mutant_is_alive_only_for_a_while() -> None:
+    def euros() -> list[int]:
+        system = System(Transfer())
+        (start,) = system.initial()
+        return [after["ann"].euros for _, after in system.steps(start)]
+
+    generous = next(one for one in mutants_of(Transfer()) if one.words.startswith("takes 'self.euros' for"))
+    with generous.alive() as is_alive:
+        assert is_alive
+        assert euros() == [1, 1]
+    assert euros() == [0, 1]
+
+
+def test_actions_on_shared_variables_have_mutants_too() -> None:
+    found = {one.words for one in mutants_of(JobTable())}
+    assert {"does not write 'now.table[job]'", "does not write 'now.done[job]'"} <= found
+
+
+async def ship(order: str, shop: Any) -> None:
+    if await shop.is_paid(order):
+        await shop.send(order)
+
+
+async def ask(api: Any) -> None:
+    if api:
+        await api.ship("book")
+
+
+class Shipping(Protocol):
+    """Production code between a customer and a fake."""
+
+    def nodes(self) -> dict[str, Node]:
+        return {
+            "customer": client(ask, api="api"),
+            "api": process(ship, shop="shop"),
+            "shop": service(object()),
+        }
+
+
+def test_production_code_has_mutants_but_not_what_surrounds_it() -> None:
+    assert {(one.method, one.words) for one in mutants_of(Shipping())} == {
+        ("ship", "takes 'await shop.is_paid(order)' for true"),
+        ("ship", "takes 'await shop.is_paid(order)' for false"),
+        ("ship", "leaves out 'shop.send(order)'"),
+    }
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("workers", [1, 2])
+def test_what_no_promise_notices_comes_with_a_run_that_shows_it(workers: int) -> None:
+    found = strength(Careful(), within="300s", workers=workers)
+    assert {one.words: (one.noticed_by, str(one.combination), one.length) for one in found.noticed} == {
+        "loses euros in a crash": ("no money from nowhere", "1 crash", 3),
+        "does not write euros": ("no money from nowhere", "nothing failing", 2),
+        "takes 'self.euros' for 'self.euros - 1'": ("no money from nowhere", "nothing failing", 2),
+    }
+    overdrawn = next(one for one in found.unnoticed if one.words == "takes 'self.euros > 0' for true")
+    assert overdrawn.difference is not None
+    assert overdrawn.difference.steps == ("ann: transfer",)
+    assert overdrawn.difference.words == "ann: transfer, which should not happen there"
+    assert len(found.noticed) + len(found.unnoticed) == len(found.attempts) == len(CHANGES)
+
+
+def test_a_model_that_breaks_all_its_promises_is_to_be_mended_first() -> None:
+    found = strength(Transfer(), within="300s", workers=1)
+    assert found.broken == ("no money from nowhere",)
+    assert (found.attempts, found.left) == ((), len(CHANGES))

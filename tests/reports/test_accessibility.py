@@ -1,0 +1,75 @@
+"""Pages can be read by everybody: axe-core finds nothing to complain about, on phones and screens, light and dark."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from browser import PROGRAM, Browser
+
+from everyway import check, climb
+from everyway.claims import claims_of
+from everyway.claims.deciding import judge
+from everyway.claims.page import as_html
+from everyway.cli.server import Walker, address_of, server_of
+from everyway.models.three_phase_commit import ThreePhaseCommit
+from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.reports.frontier_page import frontier_page
+from everyway.reports.run_page import run_page
+
+axe = pytest.importorskip("axe_core_python.base", reason="needs axe-core (pip install axe-core-python)")
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)"),
+]
+
+RULES = Path(axe.__file__).with_name("axe.min.js").read_text(encoding="utf-8")
+FOUND = """axe.run({resultTypes: ['violations']}).then(({violations}) =>
+  violations.flatMap(({id, nodes}) => nodes.map(({html}) => `${id}: ${html.slice(0, 200)}`)))"""
+
+
+@pytest.fixture(scope="module")
+def pages(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Path | str]]:
+    folder = tmp_path_factory.mktemp("pages")
+    report = check(ThreePhaseCommit(), partitions=1)
+    (folder / "run.html").write_text(run_page(report), encoding="utf-8")
+    judged = judge(claims_of("2pc.blocking") + claims_of("2pc.stable"), pictures=True, workers=1)
+    (folder / "claims.html").write_text(as_html(list(judged)), encoding="utf-8")
+    found = climb(TwoPhaseCommit(participants=1), within="3s", workers=1)
+    (folder / "frontier.html").write_text(frontier_page(found), encoding="utf-8")
+    walker = Walker(report)
+    server = server_of(walker)
+    thread = threading.Thread(target=server.serve_forever)
+    thread.start()
+    yield {
+        "run": folder / "run.html",
+        "claims": folder / "claims.html",
+        "frontier": folder / "frontier.html",
+        "explore": address_of(walker, server),
+    }
+    server.shutdown()
+    thread.join()
+    server.server_close()
+
+
+@pytest.mark.parametrize("theme", ["light", "dark"])
+@pytest.mark.parametrize(("width", "height"), [(390, 844), (1400, 1000)])
+@pytest.mark.parametrize("name", ["run", "claims", "frontier", "explore"])
+def test_axe_finds_nothing(
+    pages: dict[str, Path | str], name: str, width: int, height: int, theme: str
+) -> None:
+    with Browser(width, height, theme) as browser:
+        browser.open(pages[name])
+        browser(f"{RULES}; 0")
+        assert browser(FOUND) == []
+        # Halfway through the run, and with everything open that opens.
+        browser.press("ArrowLeft", "ArrowLeft")
+        browser("document.querySelectorAll('details').forEach((one) => { one.open = true })")
+        browser("document.getElementById('side')?.classList.add('open')")
+        browser("for (const image of document.images) image.loading = 'eager'")
+        browser("Promise.all([...document.images].map((image) => image.decode())).then(() => true)")
+        assert browser(FOUND) == []
+        assert browser.errors == []

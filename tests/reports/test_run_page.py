@@ -1,0 +1,209 @@
+"""The run page: one file that needs nothing else, read with real keys in a real browser."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from attrs import frozen
+from browser import PROGRAM, Browser
+from patience import patience  # noqa: F401
+
+from everyway import Node, Protocol, Report, Steps, always, check, choice
+from everyway.counterexamples.layout import ways
+from everyway.models.catalogue import model
+from everyway.models.three_phase_commit import ThreePhaseCommit
+from everyway.reports.run_page import run_page
+
+needs_browser = pytest.mark.skipif(
+    PROGRAM is None, reason="needs the program chromium (apt install chromium)"
+)
+
+
+@pytest.fixture(scope="module")
+def report() -> Report:
+    return check(ThreePhaseCommit(), partitions=1)
+
+
+@pytest.fixture(scope="module")
+def page(report: Report, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    path = tmp_path_factory.mktemp("pages") / "run.html"
+    path.write_text(run_page(report, command="everyway check 3pc --partitions 1"), encoding="utf-8")
+    return path
+
+
+@pytest.fixture
+def browser(page: Path) -> Iterator[Browser]:
+    with Browser() as opened:
+        opened.open(page)
+        yield opened
+        assert opened.errors == []
+
+
+def test_it_needs_nothing_else_and_is_small(page: Path) -> None:
+    text = page.read_text(encoding="utf-8")
+    assert "default-src 'none'; connect-src 'none'" in text
+    assert "http://" not in text.replace("http://www.w3.org", "")
+    assert "https://" not in text
+    assert len(text) < 250_000
+
+
+def test_words_of_a_model_are_never_markup() -> None:
+    class Odd:
+        def initial(self) -> list[str]:
+            return ["</script><b>STYLE"]
+
+        def steps(self, state: str) -> list[tuple[str, str]]:
+            return [("<img src=x>", "DATA")] if state != "DATA" else []
+
+    text = run_page(check(Odd(), always(lambda state: state != "DATA", name="<i>TITLE</i>")))
+    assert "<b>" not in text
+    assert "<img" not in text
+    assert text.count("</script>") == 2
+
+
+@needs_browser
+def test_the_first_thing_to_read_is_what_went_wrong_and_why(browser: Browser) -> None:
+    assert browser.text("h1") == "C committed although P1 aborted."
+    assert browser.text("#promises [aria-current]") == "agreement"
+    cards = browser.text("#why")
+    assert "C's phase is committed" in cards
+    assert "A partition: without one the promise holds in all 68 states" in cards
+    assert "Before step 8: The network heals." in cards
+
+
+@needs_browser
+def test_arrows_step_and_the_address_follows(browser: Browser) -> None:
+    browser.press("ArrowLeft", "ArrowLeft", "k")
+    assert browser.text("#dock .count button") == "Step 7 of 10"
+    assert browser.text("#detail h2").startswith("C times out and decides to commit")
+    assert browser("location.hash") == "#agreement/7"
+    browser.press("Home", "ArrowRight")
+    assert browser.text(".row.now .say") == "C asks for votes"
+    browser.press("End")
+    assert "C committed although P1 aborted" in browser.text(".fate")
+
+
+@needs_browser
+def test_another_way_can_be_taken_and_left(browser: Browser) -> None:
+    browser.press("Home", *["ArrowRight"] * 7)
+    assert "1 way out" in browser.text("#detail")
+    browser.press("2")
+    assert browser.text("#story li:last-child .say") == "The network heals"
+    assert browser.text("#end") == "Saved: from here “agreement” can never break."
+    address = browser("location.href")
+    browser.press("Escape")
+    assert browser.text("#end") == "C committed although P1 aborted."
+    with Browser() as another:
+        another.open(address)
+        assert another.text("#story li:last-child .say") == "The network heals"
+
+
+@needs_browser
+def test_every_promise_has_a_tab(browser: Browser, report: Report) -> None:
+    names = browser("[...document.querySelectorAll('#promises button')].map((one) => one.innerText)")
+    assert names == [verdict.property.name for verdict in report.verdicts]
+    browser("document.querySelectorAll('#promises button')[1].click()")
+    assert browser.text("h1").startswith("Commit validity: holds in all 3,965 states")
+    assert browser.text(".fate") == "It holds on every way from here"
+
+
+@needs_browser
+def test_the_page_has_the_layout_of_all_other_pictures(browser: Browser, report: Report) -> None:
+    trace = report.trace(report["agreement"])
+    found = browser("[...document.querySelectorAll('[data-track]')].map((one) => one.dataset.track)")
+    nodes = [lifeline.node for lifeline in trace.lifelines]
+    assert sorted(found) == sorted(
+        f"{way.sent} {way.end} {way.side} {way.track}" for way in ways(trace.messages, nodes)
+    )
+
+
+@needs_browser
+def test_on_a_phone_nothing_hangs_over(page: Path) -> None:
+    with Browser(390, 844, "dark") as phone:
+        phone.open(page)
+        assert phone("document.documentElement.scrollWidth") == 390
+        assert phone.errors == []
+
+
+@needs_browser
+def test_variables_that_processes_share_are_told_row_by_row(tmp_path: Path) -> None:
+    path = tmp_path / "jobs.html"
+    path.write_text(run_page(check(model("job-table").variants()["read-then-write"]())), encoding="utf-8")
+    with Browser() as opened:
+        opened.open(path)
+        assert opened.text("#story li:last-child .changes").split() == [
+            "done[1]",
+            "1",
+            "2",
+            "doing[W2]",
+            "1",
+            "none",
+        ]
+        assert opened.errors == []
+
+
+@needs_browser
+def test_a_model_without_promises_can_be_walked_through_too(tmp_path: Path) -> None:
+    class Lamp:
+        def initial(self) -> list[str]:
+            return ["off"]
+
+        def steps(self, state: str) -> list[tuple[str, str]]:
+            return [("switch", "on" if state == "off" else "off")]
+
+    path = tmp_path / "lamp.html"
+    path.write_text(run_page(check(Lamp())), encoding="utf-8")
+    with Browser() as opened:
+        opened.open(path)
+        opened.press("1", "1")
+        assert opened.text("#dock .count button") == "Step 2 of 2"
+        assert opened.errors == []
+
+
+@needs_browser
+def test_long_runs_fold_and_open(tmp_path: Path) -> None:
+    class Clock:
+        def initial(self) -> list[int]:
+            return [0]
+
+        def steps(self, state: int) -> list[tuple[str, int]]:
+            return [("tick", state + 1)] if state < 80 else []
+
+    path = tmp_path / "clock.html"
+    path.write_text(
+        run_page(check(Clock(), always(lambda state: state < 70, name="early"))),
+        encoding="utf-8",
+    )
+    with Browser() as opened:
+        opened.open(path)
+        assert opened("document.querySelectorAll('.row').length") == 31
+        opened.press("Home", "ArrowRight", "ArrowRight")
+        assert opened.text(".row.now .say") == "40 steps"
+        assert opened.text("#dock .count button") == "Step 41 of 70"
+        opened("document.querySelector('.row.now button').focus()")
+        opened.press("Enter")
+        assert opened.text(".row.now .number") == "2"
+        assert opened("document.querySelectorAll('.row').length") == 70
+        assert opened.errors == []
+
+
+def test_a_model_that_does_not_say_what_a_crash_does_has_a_page(tmp_path: Path) -> None:
+    """One more fault of each kind is tried on what holds; here a crash is an error in the model."""
+
+    @frozen
+    class Counter(Node):
+        count: int = 0
+
+        @choice
+        def up(self) -> Steps:
+            if self.count < 2:
+                return self.become(count=self.count + 1)
+
+    class Counting(Protocol):
+        def nodes(self) -> dict[str, Counter]:
+            return {"A": Counter()}
+
+    small = always(lambda world: world["A"].count < 3, name="small")
+    assert "small" in run_page(check(Counting(), small))
