@@ -24,6 +24,7 @@ from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
 from everyway.explorer.check import Properties
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
@@ -254,7 +255,7 @@ def assert_kept(
     found = report.assumptions
     if verdict.outcome is Outcome.UNKNOWN:
         text = f"the schedule can no longer happen, and the check of all other runs was incomplete: {verdict.why}"
-        if options.get("limits") is None or report.stopped_by == "interrupt":
+        if options.get("limits") is None or report.stopped_by == StopReason.INTERRUPT:
             raise CounterexampleFound(f"{text}. Pass limits=Limits(...) to accept a partial search.")
         found += (
             Finding("partial-search", f"no violation lies beyond the limits; {text}", is_assumption=True),

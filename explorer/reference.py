@@ -24,6 +24,7 @@ from .limits import Limits
 from .recoverability import Edge, trapped_states
 from .searching import BoundedSearch, explain
 from .statistics import judge_unreached
+from .stop_reason import StopReason
 from .time_limit import UNDECIDED, Ended, ProgressCallback, TimeLimit
 from .verdict import Outcome, Path, Verdict, Visit
 
@@ -190,7 +191,7 @@ class Exploration(BoundedSearch):
                 refuse_difference(self.states[self._number[state]], state, "the state")
             return None
         if self.limits.max_states is not None and len(self.states) >= self.limits.max_states:
-            self.stopped_by = "max_states"
+            self.stopped_by = StopReason.MAX_STATES
             return None
         number = len(self.states)
         self._number[state] = number

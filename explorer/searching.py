@@ -13,10 +13,17 @@ from .implicit import is_implicit
 from .limits import Limits
 from .memory import Allowance
 from .statistics import Statistics, describe_limit
+from .stop_reason import StopReason
 from .time_limit import Ended, ProgressCallback, TimeLimit
 from .verdict import Path
 
-RAN_OUT = ("max_states", "max_seconds", "max_memory", "max_disk", "interrupt")
+RAN_OUT = (
+    StopReason.MAX_STATES,
+    StopReason.MAX_SECONDS,
+    StopReason.MAX_MEMORY,
+    StopReason.MAX_DISK,
+    StopReason.INTERRUPT,
+)
 """What stops a search that could go on with more room or time."""
 MEMORY_CHECKED_EVERY = 0.2
 """Seconds between two looks at how much memory the process uses."""
@@ -78,11 +85,11 @@ class BoundedSearch:
             try:
                 self._search()
             except KeyboardInterrupt:
-                self.stopped_by = "interrupt"
+                self.stopped_by = StopReason.INTERRUPT
             except Ended:
                 self.stopped_by = self.time_limit.reason
             except MemoryError:
-                self.stopped_by = "max_memory"
+                self.stopped_by = StopReason.MAX_MEMORY
         self._finish()
         self.statistics.seconds = time.monotonic() - self.started
         return self
@@ -100,14 +107,14 @@ class BoundedSearch:
             frontier: the number of states still to expand.
         """
         if not self.stopped_by and self._stop_when_decided and self._is_decided():
-            self.stopped_by = "decided"
+            self.stopped_by = StopReason.DECIDED
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)
         self.stopped_by = self.stopped_by or self.time_limit.reason_to_stop(frontier)
         now = time.monotonic()
         if not self.stopped_by and now - self._memory_checked > MEMORY_CHECKED_EVERY:
             self._memory_checked = now
-            self.stopped_by = "max_memory" if self.memory.left < 0 else ""
+            self.stopped_by = StopReason.MAX_MEMORY if self.memory.left < 0 else ""
         return bool(self.stopped_by)
 
     def _has_counterexample(self) -> bool:
@@ -130,9 +137,9 @@ class BoundedSearch:
     @property
     def limit_description(self) -> str:
         """Why the search was incomplete, as text; empty if it was complete."""
-        if self.stopped_by == "max_seconds" and self.time_limit.is_shortened:
+        if self.stopped_by == StopReason.MAX_SECONDS and self.time_limit.is_shortened:
             return f"stopped at {self.statistics.states:,} states, to leave time for drawing"
         text = describe_limit(self.stopped_by, self.limits, self.statistics)
-        if self.stopped_by == "max_seconds" and self.time_limit.stuck_call:
+        if self.stopped_by == StopReason.MAX_SECONDS and self.time_limit.stuck_call:
             return f"{text}: {self.time_limit.stuck_call}"
         return text

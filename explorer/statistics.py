@@ -12,6 +12,7 @@ from everyway.language.action import Action, Kind
 from everyway.language.rounds import MOST_WORLDS
 
 from .limits import Limits
+from .stop_reason import StopReason
 from .verdict import Outcome, Verdict
 
 
@@ -105,22 +106,22 @@ def describe_limit(stopped_by: str, limits: Limits, statistics: Statistics) -> s
     """Describe the limit that made a search incomplete; empty if it was complete."""
     seen = f"{statistics.states:,} states"
     match stopped_by:
-        case "max_states":
+        case StopReason.MAX_STATES:
             return f"stopped at the limit of {limits.max_states:,} states"
-        case "max_seconds":
+        case StopReason.MAX_SECONDS:
             return f"stopped after {limits.max_seconds:g} s, at {seen}"
-        case "max_memory":
+        case StopReason.MAX_MEMORY:
             return f"stopped as the memory for it was used up, at {seen}"
-        case "max_disk":
+        case StopReason.MAX_DISK:
             return f"stopped as the disk was full, at {seen}"
-        case "interrupt":
+        case StopReason.INTERRUPT:
             return f"interrupted after {statistics.seconds:.1f} s, at {seen}"
-        case "large_round":
+        case StopReason.LARGE_ROUND:
             return (
                 f"not decided: left to itself, the system goes round through more than {MOST_WORLDS:,} states, and "
                 f"late timeouts there were not looked at"
             )
-        case "decided":
+        case StopReason.DECIDED:
             return f"stopped at {seen}, as soon as every property was decided"
     if statistics.cut:
         return f"cut at depth {limits.max_depth}: {statistics.cut:,} states have more to come"

@@ -17,6 +17,7 @@ from typing import TypeVar
 
 from .deadline import Interruption, lost_interruptions, raise_deferred, raise_in, receive_pending
 from .statistics import Statistics
+from .stop_reason import StopReason
 from .stuck_calls import CallSampler
 from .watchdog import Watchdog
 
@@ -153,7 +154,7 @@ class TimeLimit:
         """
         now = time.monotonic()
         if now > self._until:
-            self.reason = self.reason or "max_seconds"
+            self.reason = self.reason or StopReason.MAX_SECONDS
         self._frontier = frontier
         if not self.reason and now - self._reported > TICK:
             self._report(now)
@@ -162,7 +163,7 @@ class TimeLimit:
     def stop_for_reserve(self, has_counterexample: Callable[[], bool]) -> None:
         """Give the search a reason to stop if only the reserved time is left and there is something to draw."""
         if self.reserved and not self.reason and 0 < self.left < self.reserved and has_counterexample():
-            self.reason, self.is_shortened = "max_seconds", True
+            self.reason, self.is_shortened = StopReason.MAX_SECONDS, True
 
     @property
     def left(self) -> float:
@@ -206,7 +207,7 @@ class TimeLimit:
             try:
                 self._on_progress(self._statistics, self._frontier)
             except KeyboardInterrupt:
-                self.reason = self.reason or "interrupt"
+                self.reason = self.reason or StopReason.INTERRUPT
 
     def _supervise(self, watchdog: Watchdog, sampler: CallSampler, thread: int) -> bool:
         """Interrupt the search if time is up or the callback stops it; return whether to keep supervising."""
@@ -214,7 +215,7 @@ class TimeLimit:
         stuck_call = sampler.sample(watchdog.frames(thread) if thread in self._busy else (), now)
         if now > self._until + GRACE:
             if not self.reason:
-                self.reason, self.stuck_call = "max_seconds", stuck_call
+                self.reason, self.stuck_call = StopReason.MAX_SECONDS, stuck_call
             self._end(watchdog)
         elif self._is_over:
             self._end(watchdog)  # the interruption may have been deferred

@@ -30,6 +30,7 @@ from everyway.explorer.implicit import is_implicit, reported
 from everyway.explorer.memory import peak
 from everyway.explorer.purity import UNCONFIRMED, Purity
 from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import TimeLimit
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.language import UsageError
@@ -104,7 +105,7 @@ class Report(OldReportAttributes):
     @property
     def fails_on_notices(self) -> bool:
         """Whether the check is strict and has notices. Those of a search that was stopped early do not count."""
-        is_finished = self.is_complete or self.stopped_by == "walks"
+        is_finished = self.is_complete or self.stopped_by == StopReason.WALKS
         return self.check.strict and is_finished and bool(self.notices)
 
     @property
@@ -182,7 +183,7 @@ class Report(OldReportAttributes):
 
         search = self.search
         if (
-            self.stopped_by == "decided" and self.check.timing is None
+            self.stopped_by == StopReason.DECIDED and self.check.timing is None
         ):  # what comes after the violation matters here
             limits = evolve(self.check.limits, max_seconds=self.patience)
             search = explore(
@@ -199,7 +200,7 @@ class Report(OldReportAttributes):
         """
         spent, limit = self.statistics.seconds, self.check.limits.max_seconds
         # Whoever pressed Ctrl-C waits for the program to end.
-        usual = 2.0 if self.stopped_by == "interrupt" else min(max(spent, 2.0), 20.0)
+        usual = 2.0 if self.stopped_by == StopReason.INTERRUPT else min(max(spent, 2.0), 20.0)
         if limit is None:
             return usual
         left = limit - max(spent, self._created - self.began)  # deciding properties takes time too
@@ -321,7 +322,7 @@ def run(
         statistics,
         exploration.is_complete,
         exploration.limit_description,
-        exploration.stopped_by or ("max_depth" if statistics.cut else ""),
+        exploration.stopped_by or (StopReason.MAX_DEPTH if statistics.cut else ""),
         (*found, *_undecided(verdicts)),
         growth,
         exploration,

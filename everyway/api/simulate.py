@@ -11,6 +11,7 @@ from everyway.explorer import Check, CheckOptions, Limits, Outcome, ProgressCall
 from everyway.explorer.check import Properties
 from everyway.explorer.implicit import reported
 from everyway.explorer.purity import Purity
+from everyway.explorer.stop_reason import StopReason
 from everyway.language import UsageError
 from everyway.language.errors import exits_refused
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
@@ -129,7 +130,7 @@ def simulate(
         walked.statistics,
         is_complete=False,
         stopped=walked.limit_description,
-        stopped_by=walked.stopped_by or "walks",
+        stopped_by=walked.stopped_by or StopReason.WALKS,
         findings=findings(
             check,
             walked.statistics,

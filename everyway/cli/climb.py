@@ -16,6 +16,7 @@ from attrs import evolve, frozen
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.deadline import overtime
 from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.stop_reason import StopReason
 from everyway.language import Protocol, UsageError
 from everyway.language.quantity import parse_duration
 
@@ -150,7 +151,7 @@ def run_climb(
     deadline = begun + limit
     options["max_memory"] = memory_of(context.params.get("memory") or "")
     base = _base_check(subject, options, BASE_CHECK * limit) if report.json and not report.brief else {}
-    is_interrupted = base.get("stopped_by") == "interrupt"
+    is_interrupted = base.get("stopped_by") == StopReason.INTERRUPT
     seconds = _seconds_until(begun + CLIMBING * limit)
     # A traceback does not come out of another process.
     options["workers"] = 1 if context.params.get("debug") else place(climbing.on)

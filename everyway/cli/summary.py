@@ -11,6 +11,7 @@ from everyway.api.check import Report
 from everyway.explorer import CountedAction, Outcome, Path, Verdict
 from everyway.explorer.memory import format_size
 from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.vacuity import Unused
 from everyway.invariants.property import PropertyKind
 from everyway.language import Kind, System
@@ -262,10 +263,18 @@ def _coverage(report: Report) -> Iterator[str]:
             yield str(report.growth)
         if report.stopped_by in RAN_OUT and _has_constraint_that_does_not_prune(report.system):
             yield "state_constraint does not prune the search; define within_boundary for that"
-        raised = {"max_states": "--max-states", "max_seconds": "--max-seconds", "max_memory": "--memory"}
-        if report.stopped_by == "max_disk":
+        raised = {
+            StopReason.MAX_STATES: "--max-states",
+            StopReason.MAX_SECONDS: "--max-seconds",
+            StopReason.MAX_MEMORY: "--memory",
+        }
+        if report.stopped_by == StopReason.MAX_DISK:
             yield "make room there, or name another disk by --spill, to see more"
-        elif report.stopped_by == "max_memory" and report.check.search == "bfs" and not report.check.spill:
+        elif (
+            report.stopped_by == StopReason.MAX_MEMORY
+            and report.check.search == "bfs"
+            and not report.check.spill
+        ):
             yield "raise --memory to see more, or keep the states on disk: --spill DIR"
         elif report.stopped_by in raised:
             yield f"raise {raised[report.stopped_by]} to see more"

@@ -12,6 +12,7 @@ import attrs
 from everyway.api.check import Report
 from everyway.api.simulate import Simulation
 from everyway.explorer import Outcome, Verdict
+from everyway.explorer.stop_reason import StopReason
 from everyway.language import System
 from everyway.language.naming import shown
 
@@ -25,7 +26,7 @@ INTERRUPTED = 130
 
 def exit_code(report: Report) -> int:
     """Return the exit code of a check: 0 holds, 1 violated, 3 unknown, 130 interrupted."""
-    if report.stopped_by == "interrupt" and report.outcome is not Outcome.VIOLATED:
+    if report.stopped_by == StopReason.INTERRUPT and report.outcome is not Outcome.VIOLATED:
         return INTERRUPTED
     return EXIT_CODES[report.outcome]
 

@@ -24,6 +24,7 @@ from everyway.counterexamples.trace import Trace
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.deadline import try_until
 from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN
+from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import Property, PropertyKind, always
 from everyway.language import EverywayError, Model, System, UsageError
 from everyway.language.duration import fitting_unit, format_time
@@ -82,7 +83,9 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
         "about": " ".join(docstring(kind).split("\n\n")[0].replace("``", "").split()),
         "bounds": report.check.bounds,
         "assumptions": [finding.text for finding in report.assumptions],
-        "notices": [finding.text for finding in report.notices] if report.stopped_by != "decided" else [],
+        "notices": [finding.text for finding in report.notices]
+        if report.stopped_by != StopReason.DECIDED
+        else [],
         "noticesHeading": _notices_heading(report),
         "command": command,
         "nodes": [{"id": name, "role": role} for name, role in report.system.roles.items()]

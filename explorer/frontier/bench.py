@@ -17,6 +17,7 @@ from everyway.explorer.check import Check
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import seldom_collected
 from everyway.explorer.purity import Purity
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.tables.deciding import over_time, trapped
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
@@ -159,7 +160,7 @@ class Bench:
         stopped_by = search.stopped_by
         needed = {prop.name for prop in asked if prop.kind is not PropertyKind.POSSIBLE}
         if not is_pure or (search.is_complete and not needed <= {*held, *broken}):
-            stopped_by = stopped_by or search.time_limit.reason or "max_memory"
+            stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
         return Result(
             search.statistics.states,

@@ -24,6 +24,7 @@ from everyway.explorer.deadline import AbortedError
 from everyway.explorer.executors.pool import Job, Workers
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import Limits
+from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, Protocol, System
 
@@ -162,7 +163,7 @@ class Climb:
                     result = self._workers.answer(job, self._deadline + ABORT_AFTER_SECONDS)
                 except AbortedError:
                     job.future.cancel()
-                    result = Result.aborted("max_seconds")
+                    result = Result.aborted(StopReason.MAX_SECONDS)
                 self.seconds = time.monotonic() - begun
                 if self.journal is not None and isinstance(result, Result):
                     self.journal.note(_key(self.current, job.task), result)
@@ -279,9 +280,9 @@ class Climb:
         if isinstance(result, Failure):
             self._refuse(rung, result)
             return
-        if result.stopped_by == "interrupt":
+        if result.stopped_by == StopReason.INTERRUPT:
             raise KeyboardInterrupt
-        if result.stopped_by in ("max_seconds", "max_memory"):
+        if result.stopped_by in (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY):
             self.stopped_by.add(result.stopped_by)
             self.stuck_call = self.stuck_call or result.stuck_call
             if not result.states:
@@ -307,13 +308,20 @@ class Climb:
         self._sizes[rung] = max(self._sizes.get(rung, 1), result.states * (2 if result.is_cut else 1))
         if result.is_cut:
             self._cut.add(rung)
-            if width < LARGEST_WIDTH and result.stopped_by not in ("max_seconds", "max_memory"):
+            if width < LARGEST_WIDTH and result.stopped_by not in (
+                StopReason.MAX_SECONDS,
+                StopReason.MAX_MEMORY,
+            ):
                 self._push(rung, width * GROWTH)
         else:
             self._cut.discard(rung)
         if result.is_complete:
             self.whole[rung] = result.coverage
-        elif result.stopped_by == "decided" and not result.is_cut and self._lacks_implicit(rung, result):
+        elif (
+            result.stopped_by == StopReason.DECIDED
+            and not result.is_cut
+            and self._lacks_implicit(rung, result)
+        ):
             self._repeated.add(rung)
             self._push(rung, width)
         if width == FIRST_WIDTH and not self._is_idle(rung):

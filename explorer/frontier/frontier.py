@@ -9,6 +9,7 @@ from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.implicit import is_implicit
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import System
@@ -239,7 +240,7 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         impossible,
         tuple(combination(climb, rung) for rung in extent.covered()),
         tuple(combination(climb, rung) for rung in extent.not_covered()),
-        "max_memory" in climb.stopped_by,
+        StopReason.MAX_MEMORY in climb.stopped_by,
         stuck_call=climb.stuck_call,
     )
 

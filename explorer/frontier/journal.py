@@ -22,6 +22,7 @@ from everyway.explorer.corrections import corrections_since
 from everyway.explorer.inputs import merge_inputs, recording_inputs
 from everyway.explorer.limits import Limits
 from everyway.explorer.provenance import RESTARTED, OutdatedError, Provenance, announce_restart, model_changed
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.tables.checkpoint import LOCK, take
 from everyway.explorer.tables.identity import budgets, changed_setting
 from everyway.language import EverywayError, Faults, System, UsageError
@@ -34,7 +35,7 @@ READABLE = (FORMAT, "everyway-climb/1")
 """The formats that can be continued. Format 1 has only the sources of its provenance."""
 NAME = "climb.jsonl"
 """The file. Its first line says what is climbed; each other line is the result of a check, or inputs that it read."""
-BY_CHANCE = ("max_seconds", "max_memory", "interrupt")
+BY_CHANCE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)
 """What stops a check at another state each time, so that its result is not kept."""
 RERUN_STATES, RERUN_STATES_AFTER_UPGRADE = 5_000, 50_000
 """On resuming, the smallest stored checks run again, up to this many states in all, to compare their results."""

@@ -15,6 +15,7 @@ from everyway.explorer.deadline import AbortedError, run_until
 from everyway.explorer.inputs import recording_inputs
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import give_back, in_use
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.language import EverywayError, Faults
 from everyway.language.errors import UndeclaredFieldError, exits_refused
@@ -89,7 +90,7 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Fai
     """Make one check; ``on_progress`` is called several times a second and may raise ``KeyboardInterrupt``."""
     seconds = seconds_left(task.limits.max_seconds, task.deadline)
     if seconds <= 0:
-        return Result.aborted("max_seconds")
+        return Result.aborted(StopReason.MAX_SECONDS)
     task = evolve(task, limits=evolve(task.limits, max_seconds=seconds))
     deadline = time.monotonic() + seconds
     try:
@@ -100,8 +101,10 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Fai
         )
     except AbortedError:
         forget()  # the tables may be inconsistent
-        result = Result.aborted("max_seconds" if time.monotonic() >= deadline else "max_memory")
-    if isinstance(result, Result) and result.stopped_by == "max_memory":
+        result = Result.aborted(
+            StopReason.MAX_SECONDS if time.monotonic() >= deadline else StopReason.MAX_MEMORY
+        )
+    if isinstance(result, Result) and result.stopped_by == StopReason.MAX_MEMORY:
         forget()
         give_back()
     return result

@@ -30,6 +30,7 @@ from everyway.explorer.frontier.rungs import Question, abort_condition, forget, 
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import give_back
+from everyway.explorer.stop_reason import StopReason
 from everyway.language import Budget, EverywayError, Faults, Model, System
 from everyway.language.naming import enumerated, shown
 from everyway.language.world import World
@@ -292,7 +293,7 @@ def _broken_under(question: Question, model: Model, faults: Faults | None) -> fr
     """Return the promises that the unchanged model breaks under some faults, within ``STATES`` states."""
     bench = Bench(question.check(model, faults), tests_purity=False)
     result = bench.run(faults or Faults(), limits=Limits(max_states=STATES))
-    if result.stopped_by == "interrupt":
+    if result.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
     return frozenset(result.broken)
 

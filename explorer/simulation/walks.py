@@ -19,6 +19,7 @@ from attrs import frozen
 from everyway.explorer.limits import Limits
 from everyway.explorer.reference import Exploration, starts_of
 from everyway.explorer.searching import BoundedSearch
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
@@ -133,8 +134,8 @@ class Walks(BoundedSearch):
     def limit_description(self) -> str:
         """What kept the walks from saying more, in words."""
         early = {
-            "max_seconds": f"stopped after {self.limits.max_seconds or 0:g} s, at ",
-            "interrupt": f"interrupted after {self.statistics.seconds:.1f} s, at ",
+            StopReason.MAX_SECONDS: f"stopped after {self.limits.max_seconds or 0:g} s, at ",
+            StopReason.INTERRUPT: f"interrupted after {self.statistics.seconds:.1f} s, at ",
         }
         rate = f", fault rate {self.fault_rate:g}" if self._has_faults else ""
         return f"{early.get(self.stopped_by, '')}{self.extent}, seed {self.seed}{rate}"

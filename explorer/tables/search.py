@@ -21,6 +21,7 @@ from everyway.explorer.growth import Growth, growing_part
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import Allowance, DiskFullError, give_back
 from everyway.explorer.searching import BoundedSearch, explain
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import Ended, ProgressCallback
 from everyway.explorer.verdict import Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
@@ -140,7 +141,7 @@ class TableSearch(BoundedSearch):
         """Find the states at the start, or as many of them as there may be."""
         starts = list(dict.fromkeys(self._initial()))
         if most is not None and len(starts) > most:
-            self.stopped_by = "max_states"
+            self.stopped_by = StopReason.MAX_STATES
             del starts[int(most) :]
         rows = self._fitting(partial(self._rows_of, starts))
         numbers, first = distinct(rows)
@@ -289,7 +290,7 @@ class TableSearch(BoundedSearch):
         tally = self.worker.count(last, rows, steps, self.tally.found)
         self.store.add(self.worker.successors(last, rows, steps))
         self.tally.add(tally)
-        self.stopped_by = "max_states"
+        self.stopped_by = StopReason.MAX_STATES
 
     @property
     def _max_depth(self) -> float:
@@ -317,9 +318,11 @@ class TableSearch(BoundedSearch):
 
     def _stop_for(self, error: Ended | MemoryError) -> None:
         if isinstance(error, Ended):
-            self.stopped_by = self.stopped_by or self.time_limit.reason or "max_seconds"
+            self.stopped_by = self.stopped_by or self.time_limit.reason or StopReason.MAX_SECONDS
         else:
-            self.stopped_by = "max_disk" if isinstance(error, DiskFullError) else "max_memory"
+            self.stopped_by = (
+                StopReason.MAX_DISK if isinstance(error, DiskFullError) else StopReason.MAX_MEMORY
+            )
 
     def _must_stop(self, frontier: int = 0) -> bool:
         """Return whether to stop here; keep the search on disk if it is time."""
@@ -327,7 +330,7 @@ class TableSearch(BoundedSearch):
         super()._must_stop(self.store.count - self.order.passed)
         if self.stopped_by or (self._checkpoints is not None and self._checkpoints.is_due):
             self._take_over()
-            if self.stopped_by != "max_states":  # see ``_fill``
+            if self.stopped_by != StopReason.MAX_STATES:  # see ``_fill``
                 self._keep()
         return bool(self.stopped_by)
 
@@ -349,7 +352,7 @@ class TableSearch(BoundedSearch):
         most = math.inf if self.limits.max_depth is None else MOST_WORLDS
         is_due = self._fitting(lambda: rounds.learn(self.store.read("rows", numbers), most=most))
         if rounds.is_too_large:
-            self.stopped_by = "large_round"
+            self.stopped_by = StopReason.LARGE_ROUND
         return is_due and not self.stopped_by
 
     def _finds_rounds_that_are_cut(self) -> bool:
@@ -408,7 +411,7 @@ class TableSearch(BoundedSearch):
 
         That happens where a search stops before it has looked for rounds.
         """
-        numbers = on_cycles(self.store) if self.stopped_by == "large_round" else self._going_round()
+        numbers = on_cycles(self.store) if self.stopped_by == StopReason.LARGE_ROUND else self._going_round()
         numbers = numbers[among[numbers]]
         rounds = Expander(self.tables).rounds  # not those of the search, whose steps must stay as they were
         is_due = len(numbers) and self._fitting(lambda: rounds.learn(self.store.read("rows", numbers)))

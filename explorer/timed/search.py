@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 from attrs import field, frozen
 
+from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.boundary import boundary_of
 from everyway.language.clocks import Clocks
@@ -182,7 +183,7 @@ class TimedSearch(BoundedSearch):
         if entered is None or self._is_known(location, entered):
             return None
         if self.limits.max_states is not None and len(self._nodes) >= self.limits.max_states:
-            self.stopped_by = "max_states"
+            self.stopped_by = StopReason.MAX_STATES
             return None
         number = len(self._nodes)
         self._nodes.append(_Node(location, entered, parent, edge, depth))

@@ -62,6 +62,7 @@ from everyway.cli.trust import resume_command
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.deadline import AbortedError, overtime, run_until
 from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import reserving
 from everyway.language import UsageError
 from everyway.language.printable import printable
@@ -193,7 +194,7 @@ def check(
                 request=request,
                 ranks=ranks,
             )
-        if found.stopped_by == "decided":
+        if found.stopped_by == StopReason.DECIDED:
             found = attrs.evolve(found, findings=found.assumptions)  # what never happened still might
         print_report(found, report, words_of(context, model))
         silent, is_over = report.json or report.quiet, overtime(found.drawing_deadline)
@@ -223,6 +224,8 @@ def _tell_how_to_go_on(report: Report, again: str) -> None:
     )  # it also explains a restart
     if report.stopped_by in RAN_OUT and not has_failed:
         # These limits remain, and would stop it again at once; the time begins anew.
-        option = {"max_states": "--max-states", "max_memory": "--memory"}.get(report.stopped_by)
+        option = {StopReason.MAX_STATES: "--max-states", StopReason.MAX_MEMORY: "--memory"}.get(
+            report.stopped_by
+        )
         how = f", add a greater {option} to" if option else ""
         typer.echo(f"saved the search; to go on{how}:\n{printable(again)}", file=results())

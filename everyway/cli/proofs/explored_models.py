@@ -10,6 +10,7 @@ from everyway.cli.progress import progress
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import can_show_all, say
 from everyway.explorer import Outcome
+from everyway.explorer.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import Crossing, cross
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory
@@ -31,7 +32,7 @@ def crossings(theory: type[Theory]) -> tuple[Crossing, ...]:
     for bridge in bridges_to(theory):
         with interruptible() as heeding, progress() as shower:
             found.append(cross(bridge(bridge.instance()), on_progress=heeding(shower)))
-            if found[-1].search.stopped_by == "interrupt":
+            if found[-1].search.stopped_by == StopReason.INTERRUPT:
                 raise KeyboardInterrupt
     return tuple(found)
 

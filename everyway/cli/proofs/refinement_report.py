@@ -10,6 +10,7 @@ from everyway.cli.summary import COLUMN, print_report
 from everyway.cli.terminal import can_show_all, console, print_json, say
 from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer import Check, Finding, Limits, Outcome
+from everyway.explorer.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import Crossing
 from everyway.reports.check_json import as_json
 
@@ -31,7 +32,7 @@ def as_report(crossing: Crossing, limits: Limits | None = None) -> Report:
         search.statistics,
         search.is_complete,
         search.limit_description,
-        search.stopped_by or ("max_depth" if search.statistics.cut else ""),
+        search.stopped_by or (StopReason.MAX_DEPTH if search.statistics.cut else ""),
         tuple(findings),
     )
 

@@ -1,0 +1,23 @@
+"""Why a search ended before it had visited every state."""
+
+from enum import StrEnum
+
+
+class StopReason(StrEnum):
+    """The values of ``Report.stopped_by`` and of the JSON key ``stopped_by``, which are empty for a complete search."""
+
+    MAX_STATES = "max_states"
+    MAX_SECONDS = "max_seconds"
+    MAX_MEMORY = "max_memory"
+    MAX_DISK = "max_disk"
+    MAX_DEPTH = "max_depth"
+    INTERRUPT = "interrupt"
+    """Ctrl-C or SIGTERM."""
+    DECIDED = "decided"
+    """Every property had its verdict, so the remaining states did not matter."""
+    LARGE_ROUND = "large_round"
+    """A livelock was too large to analyse, so the late timeouts in it are unknown."""
+    WALKS = "walks"
+    """A simulation took all its walks."""
+
+    __repr__ = str.__repr__  # released as plain strings
