@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import builtins
 import html
-from collections.abc import Collection, Hashable
+from collections.abc import Collection, Hashable, Iterable
 from enum import Enum
 from fractions import Fraction
 from typing import Any
@@ -24,6 +24,12 @@ class Outcome(Enum):
     """There is a counterexample."""
     UNKNOWN = "unknown"
     """A limit stopped the search before it was decided."""
+
+    @classmethod
+    def worst(cls, outcomes: Iterable[Outcome]) -> Outcome:
+        """Return violated if any outcome is, else unknown if any is, else holds."""
+        found = set(outcomes)
+        return next((one for one in (cls.VIOLATED, cls.UNKNOWN) if one in found), cls.HOLDS)
 
 
 @frozen

@@ -86,11 +86,9 @@ class Report(OldReportAttributes):
         """The worst of the verdicts: violated, else unknown, else holds. A strict check with notices is violated."""
         if self.fails_on_notices:
             return Outcome.VIOLATED
-        outcomes = {verdict.outcome for verdict in self.verdicts}
-        for outcome in (Outcome.VIOLATED, Outcome.UNKNOWN):
-            if outcome in outcomes:
-                return outcome
-        return Outcome.HOLDS if self.verdicts or self.is_complete else Outcome.UNKNOWN
+        if not self.verdicts and not self.is_complete:
+            return Outcome.UNKNOWN
+        return Outcome.worst(verdict.outcome for verdict in self.verdicts)
 
     @property
     def notices(self) -> tuple[Finding, ...]:

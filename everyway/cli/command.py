@@ -15,13 +15,11 @@ from typer.core import TyperCommand
 from everyway.language import EverywayError
 from everyway.language.errors import exits_refused, place_in_model
 from everyway.language.printable import printable_lines
+from everyway.reports.exit_codes import USAGE_ERROR
 
 from .options import normalize_choices, refuse_nonsense
 from .quantities import as_quantity
 from .terminal import discard_output, print_json, results_kept_apart
-
-MISUSE = 2
-INTERRUPTED = 130
 
 _DEBUG = Annotated[bool, typer.Option("--debug", help="Show tracebacks.")]
 
@@ -127,7 +125,7 @@ def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., No
             if debug:
                 raise
             _tell(error, as_json=bool(options.get("json") or options.get("brief")))
-            code = MISUSE
+            code = USAGE_ERROR
         raise typer.Exit(code or 0)
 
     debug = inspect.Parameter("debug", inspect.Parameter.KEYWORD_ONLY, default=False, annotation=_DEBUG)

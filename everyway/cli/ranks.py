@@ -15,13 +15,11 @@ from typing import TYPE_CHECKING
 import typer
 
 from everyway.language import UsageError
-
-from .command import MISUSE
+from everyway.reports.exit_codes import ALL_CODES, USAGE_ERROR
 
 if TYPE_CHECKING:
     from everyway.explorer.large.ranks import Ranks
 
-EXIT_CODES = (0, 1, 2, 3, 130)
 """Those of a check that ended by itself."""
 SEVERAL = "mpi:"
 """What ``--on`` begins with if so many processes are to be started for one search."""
@@ -61,7 +59,7 @@ def run_on_several(on: str) -> None:
         for number in (signal.SIGINT, signal.SIGTERM):
             if signal.getsignal(number) is not signal.SIG_IGN:
                 signal.signal(number, lambda *_: started.terminate())
-    raise typer.Exit(started.returncode if started.returncode in EXIT_CODES else MISUSE)
+    raise typer.Exit(started.returncode if started.returncode in ALL_CODES else USAGE_ERROR)
 
 
 def ranks_of_search(again: str) -> Ranks | None:

@@ -11,24 +11,22 @@ import attrs
 
 from everyway.api.check import Report
 from everyway.api.simulate import Simulation
-from everyway.explorer import Outcome, Verdict
+from everyway.explorer import Verdict
 from everyway.explorer.stop_reason import StopReason
 from everyway.language import System
 from everyway.language.naming import shown
+
+from .exit_codes import exit_code_of
 
 if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace, TraceStep
 
 SCHEMA = "everyway-check/2"
-EXIT_CODES = {Outcome.HOLDS: 0, Outcome.VIOLATED: 1, Outcome.UNKNOWN: 3}
-INTERRUPTED = 130
 
 
 def exit_code(report: Report) -> int:
     """Return the exit code of a check: 0 holds, 1 violated, 3 unknown, 130 interrupted."""
-    if report.stopped_by == StopReason.INTERRUPT and report.outcome is not Outcome.VIOLATED:
-        return INTERRUPTED
-    return EXIT_CODES[report.outcome]
+    return exit_code_of(report.outcome, is_interrupted=report.stopped_by == StopReason.INTERRUPT)
 
 
 def as_json(report: Report) -> dict[str, Any]:

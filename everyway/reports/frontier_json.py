@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 from attrs import asdict
 
 from everyway.api.frontier import trace_of
-from everyway.explorer import Outcome
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing
 from everyway.explorer.mutation.strength import Attempt, Strength
 
-from .check_json import EXIT_CODES, INTERRUPTED, trace_as_json
 from .check_json import as_json as report_as_json
+from .check_json import trace_as_json
+from .exit_codes import exit_code_of
 
 if TYPE_CHECKING:
     from everyway.api.check import Report
@@ -36,9 +36,7 @@ BASE_CHECK_KEYS = (
 
 def exit_code(frontier: Frontier) -> int:
     """Return the exit code of a climb: 0 no mistake found, 1 a promise is broken, 3 unknown, 130 interrupted."""
-    if frontier.is_interrupted and frontier.outcome is not Outcome.VIOLATED:
-        return INTERRUPTED
-    return EXIT_CODES[frontier.outcome]
+    return exit_code_of(frontier.outcome, is_interrupted=frontier.is_interrupted)
 
 
 def as_json(frontier: Frontier) -> dict[str, Any]:

@@ -183,9 +183,7 @@ class Frontier:
         """The worst of the promises' outcomes; violated also if it is strict and has notices."""
         if self.fails_on_notices:
             return Outcome.VIOLATED
-        outcomes = {standing.outcome for standing in self.standings}
-        order = (Outcome.VIOLATED, Outcome.UNKNOWN, Outcome.HOLDS)
-        return next((one for one in order if one in outcomes), Outcome.HOLDS)
+        return Outcome.worst(standing.outcome for standing in self.standings)
 
     @property
     def mistakes(self) -> tuple[Break, ...]:

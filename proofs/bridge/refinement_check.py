@@ -60,8 +60,7 @@ class Crossing:
     @property
     def outcome(self) -> Outcome:
         """Violated if anything is, else unknown if anything is, else holds."""
-        found = {verdict.outcome for verdict in self.verdicts}
-        return next((one for one in (Outcome.VIOLATED, Outcome.UNKNOWN) if one in found), Outcome.HOLDS)
+        return Outcome.worst(verdict.outcome for verdict in self.verdicts)
 
     @property
     def never_taken(self) -> tuple[str, ...]:

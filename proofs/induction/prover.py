@@ -8,7 +8,7 @@ to induction. What z3 cannot tell is unknown, and then nothing is proved.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from enum import Enum
 from pathlib import Path
 from typing import Any
@@ -30,10 +30,6 @@ class Outcome(Enum):
     PROVED = "proved"
     REFUTED = "refuted"
     UNKNOWN = "unknown"
-
-
-EXIT_CODES: Mapping[Outcome, int] = {Outcome.PROVED: 0, Outcome.REFUTED: 1, Outcome.UNKNOWN: 3}
-"""What a command that proves leaves with, as ``everyway check`` does."""
 
 
 class Part(Enum):

@@ -13,8 +13,8 @@ from test_induction import INDUCTIVE, PROVABLE_VARIANTS
 
 from everyway.proofs.catalogue import THEOREMS
 from everyway.proofs.induction import Outcome, prove
-from everyway.proofs.reports.report_json import as_json
 from everyway.proofs.solver import SolverLimits
+from everyway.reports.proof_json import as_json
 
 PAGE = (Path(__file__).resolve().parent.parent.parent / "docs" / "proofs.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)

@@ -11,10 +11,11 @@ from everyway.claims import CLAIMS, SYSTEMS, claims_of
 from everyway.claims.deciding import Decision, Judgement, judge
 from everyway.claims.page import as_html, as_json
 from everyway.cli.climb import place
-from everyway.cli.command import INTERRUPTED, command
+from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.terminal import can_show_all, console, print_json, say
 from everyway.language import UsageError
+from everyway.reports.exit_codes import INTERRUPTED
 
 if TYPE_CHECKING:
     from rich.console import Console

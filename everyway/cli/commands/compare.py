@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from everyway.cli.climb import ClimbOptions, climb_status, place
-from everyway.cli.command import INTERRUPTED, command
+from everyway.cli.command import command
 from everyway.cli.frontier import MOST_LISTED, cause, print_trace
 from everyway.cli.options import (
     EnvironmentOptions,
@@ -24,6 +24,7 @@ from everyway.cli.terminal import can_show_all, console, print_json, say
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.language import Model
 from everyway.language.spelling import match_case
+from everyway.reports.exit_codes import INTERRUPTED
 
 if TYPE_CHECKING:
     from rich.console import Console

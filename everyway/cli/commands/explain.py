@@ -26,7 +26,8 @@ from everyway.cli.terminal import can_show_all, console, print_json, results, sa
 from everyway.counterexamples.story import told
 from everyway.explorer import Outcome
 from everyway.language import Protocol, UsageError
-from everyway.reports.check_json import EXIT_CODES, trace_as_json
+from everyway.reports.check_json import trace_as_json
+from everyway.reports.exit_codes import exit_code_of
 
 SCHEMA = "everyway-logs/1"
 MOST_SECONDS = 60.0
@@ -110,7 +111,7 @@ def explain(
             silent=output.json,
             command="explain",
         )
-    return EXIT_CODES[account.outcome]
+    return exit_code_of(account.outcome)
 
 
 def _is_log(word: str) -> bool:
@@ -199,7 +200,7 @@ def _as_json(account: Account) -> dict[str, Any]:
         "outcome": {Outcome.HOLDS: "explained", Outcome.VIOLATED: "unexplained"}.get(
             account.outcome, "unknown"
         ),
-        "exit_code": EXIT_CODES[account.outcome],
+        "exit_code": exit_code_of(account.outcome),
         "lines": account.lines,
         "explained": account.explained,
         "line": None

@@ -17,13 +17,14 @@ from typing import Any
 
 from everyway import __version__
 from everyway.cli.child_process import CommandResult, run_command
-from everyway.cli.command import MISUSE, command
+from everyway.cli.command import command
 from everyway.cli.manual import page
 from everyway.cli.terminal import results
 from everyway.language import UsageError
 from everyway.language.quantity import parse_duration
 from everyway.reports.error_json import SCHEMA as ERROR_SCHEMA
 from everyway.reports.error_json import error_as_json
+from everyway.reports.exit_codes import USAGE_ERROR
 
 MAX_SECONDS = 300
 MAX_CHARACTERS = 20_000
@@ -190,7 +191,7 @@ def _failure(result: CommandResult, seconds: float) -> dict[str, Any]:
         cure = f"Allow more seconds (at most {MAX_SECONDS}), or make the model smaller."
         return _error("timeout", f"no answer within {seconds:g} seconds.", cure)
     output = (result.stderr.strip() or result.stdout.strip())[-_MAX_ERROR_CHARACTERS:]
-    if result.exit_code == MISUSE and output:
+    if result.exit_code == USAGE_ERROR and output:
         return _error(
             "usage", output.removeprefix("error: "), "The page commands of the tool learn lists the options."
         )

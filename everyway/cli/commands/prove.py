@@ -9,7 +9,7 @@ import typer
 from typer.core import TyperCommand
 
 from everyway.api.loading import file_module, named_module
-from everyway.cli.command import INTERRUPTED, command
+from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.preparation import options_of
 from everyway.cli.proofs.induction import prove_by_induction
@@ -21,6 +21,7 @@ from everyway.language.spelling import is_python_file, match_case
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.picture import checked_suffix
+from everyway.reports.exit_codes import INTERRUPTED
 
 
 class ProveCommand(TyperCommand):

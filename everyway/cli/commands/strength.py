@@ -11,7 +11,7 @@ import typer
 
 from everyway.api.frontier import strength as run
 from everyway.cli.climb import ClimbOptions, place, status
-from everyway.cli.command import INTERRUPTED, command
+from everyway.cli.command import command
 from everyway.cli.options import EnvironmentOptions, MemoryOption, ModelOptions, PropertyOption, ReportOptions
 from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, counted, subject
@@ -20,6 +20,7 @@ from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.explorer.mutation.strength import Attempt, Strength
 from everyway.language.quantity import parse_duration
 from everyway.reports.brief_json import strength_in_brief
+from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_json import strength_as_json
 
 if TYPE_CHECKING:

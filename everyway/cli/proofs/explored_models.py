@@ -14,6 +14,7 @@ from everyway.explorer.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import Crossing, cross
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory
+from everyway.reports.exit_codes import exit_code_of
 
 from .refinement_report import as_report, crossing_values, draw_first
 
@@ -23,7 +24,6 @@ if TYPE_CHECKING:
 _MARKS = {Outcome.HOLDS: "✓", Outcome.VIOLATED: "✗", Outcome.UNKNOWN: "?"}
 _ASCII_MARKS = {Outcome.HOLDS: "+", Outcome.VIOLATED: "x", Outcome.UNKNOWN: "?"}
 _STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN: "yellow"}
-EXIT_CODES = {Outcome.HOLDS: 0, Outcome.VIOLATED: 1, Outcome.UNKNOWN: 3}
 
 
 def crossings(theory: type[Theory]) -> tuple[Crossing, ...]:
@@ -80,5 +80,4 @@ def values(found: Sequence[Crossing]) -> list[dict[str, Any]]:
 
 def exit_code(proof: int, found: Sequence[Crossing]) -> int:
     """Return the exit code of a proof and its comparisons: the proof's, unless that is 0."""
-    codes = {EXIT_CODES[crossing.outcome] for crossing in found}
-    return proof or next((code for code in (1, 3) if code in codes), 0)
+    return proof or exit_code_of(Outcome.worst(crossing.outcome for crossing in found))

@@ -13,10 +13,11 @@ from everyway.cli.terminal import can_show_all, console, print_json, results
 from everyway.counterexamples.theme import ThemeName
 from everyway.models.catalogue import model as find_model
 from everyway.proofs.bridge.refinement_check import Crossing
-from everyway.proofs.induction.prover import EXIT_CODES, Outcome, Proof, prove
+from everyway.proofs.induction.prover import Outcome, Proof, prove
 from everyway.proofs.language import Theory
-from everyway.proofs.reports.report_json import as_json
 from everyway.proofs.solver import SolverLimits
+from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.proof_json import as_json
 
 from .explored_models import crossings, exit_code, print_crossings, values
 from .options import ProofOptions
@@ -54,7 +55,7 @@ def prove_by_induction(theory: type[Theory], name: str, model: str, options: Pro
         print_crossings(explored, out, ascii_only=ascii_only)
     if options.diagram is not None:
         _draw(theory, proof, options)
-    return exit_code(EXIT_CODES[proof.outcome], explored)
+    return exit_code(exit_code_of(proof.outcome), explored)
 
 
 def _draw(theory: type[Theory], proof: Proof, options: ProofOptions) -> None:

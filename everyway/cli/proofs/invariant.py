@@ -15,9 +15,10 @@ from everyway.proofs.bridges import bridges_to
 from everyway.proofs.houdini.invariant import Dropped, Invariant, Stage
 from everyway.proofs.houdini.search import find_invariant
 from everyway.proofs.houdini.template import Template
-from everyway.proofs.induction.prover import EXIT_CODES, Outcome, prove
+from everyway.proofs.induction.prover import Outcome, prove
 from everyway.proofs.language import Conjunct, Theory, format_formula
 from everyway.proofs.reports.wording import title
+from everyway.reports.exit_codes import exit_code_of
 
 from .induction import shown_progress
 from .options import ProofOptions
@@ -46,7 +47,7 @@ def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
         print_json(as_json(name, theory, found, outcome), ascii_only=ascii_only)
     else:
         _Printer(out, ascii_only).print(theory, found, seen, verbose=options.verbose)
-    return EXIT_CODES[outcome]
+    return exit_code_of(outcome)
 
 
 def _found(
@@ -183,7 +184,7 @@ def as_json(name: str, theory: type[Theory], found: Invariant, outcome: Outcome)
         "theorem": name,
         "variant": theory.variant or None,
         "outcome": outcome.value,
-        "exit_code": EXIT_CODES[outcome],
+        "exit_code": exit_code_of(outcome),
         "goals": {goal: result.value for goal, result in found.goals.items()},
         "kept": [values(one) for one in found.kept],
         "needed": [values(one) for one in found.needed],

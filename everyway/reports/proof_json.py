@@ -6,10 +6,11 @@ from typing import Any
 
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.fragment import leaves_fragment
-from everyway.proofs.induction.prover import EXIT_CODES, Obligation, Proof
+from everyway.proofs.induction.prover import Obligation, Proof
 from everyway.proofs.language import Conjunct, Structure, Theory, format_formula
+from everyway.proofs.reports.wording import covers, title
 
-from .wording import covers, title
+from .exit_codes import exit_code_of
 
 SCHEMA = "everyway-prove/1"
 
@@ -28,7 +29,7 @@ def as_json(name: str, theory: type[Theory], proof: Proof) -> dict[str, Any]:
         "covers": covers(proof),
         "note": theory.note or None,
         "outcome": proof.outcome.value,
-        "exit_code": EXIT_CODES[proof.outcome],
+        "exit_code": exit_code_of(proof.outcome),
         "seconds": round(proof.seconds, 3),
         "goals": [_conjunct(goal) for goal in made.goals],
         "lemmas": [_conjunct(lemma) for lemma in made.lemmas],
