@@ -263,7 +263,7 @@ def _coverage(report: Report) -> Iterator[str]:
             yield str(report.growth)
         if report.stopped_by in RAN_OUT and _has_constraint_that_does_not_prune(report.system):
             yield "state_constraint does not prune the search; define within_boundary for that"
-        raised = {
+        raised: dict[str, str] = {
             StopReason.MAX_STATES: "--max-states",
             StopReason.MAX_SECONDS: "--max-seconds",
             StopReason.MAX_MEMORY: "--memory",

@@ -133,7 +133,7 @@ class Walks(BoundedSearch):
     @property
     def limit_description(self) -> str:
         """What kept the walks from saying more, in words."""
-        early = {
+        early: dict[str, str] = {
             StopReason.MAX_SECONDS: f"stopped after {self.limits.max_seconds or 0:g} s, at ",
             StopReason.INTERRUPT: f"interrupted after {self.statistics.seconds:.1f} s, at ",
         }

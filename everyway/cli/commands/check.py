@@ -224,8 +224,7 @@ def _tell_how_to_go_on(report: Report, again: str) -> None:
     )  # it also explains a restart
     if report.stopped_by in RAN_OUT and not has_failed:
         # These limits remain, and would stop it again at once; the time begins anew.
-        option = {StopReason.MAX_STATES: "--max-states", StopReason.MAX_MEMORY: "--memory"}.get(
-            report.stopped_by
-        )
+        flags: dict[str, str] = {StopReason.MAX_STATES: "--max-states", StopReason.MAX_MEMORY: "--memory"}
+        option = flags.get(report.stopped_by)
         how = f", add a greater {option} to" if option else ""
         typer.echo(f"saved the search; to go on{how}:\n{printable(again)}", file=results())
