@@ -25,6 +25,15 @@ class Timeouts(Enum):
     EARLY = "early"
     NEVER = "never"
 
+    @property
+    def description(self) -> str:
+        """The meaning of this mode as a clause for reports, e.g. "timeouts may fire at any time"."""
+        return {
+            Timeouts.LATE: "timeouts fire only when nothing else can happen",
+            Timeouts.EARLY: "timeouts may fire at any time",
+            Timeouts.NEVER: "timeouts never fire",
+        }[self]
+
 
 @frozen
 class Budget:

@@ -40,6 +40,17 @@ class Network(Enum):
     """A bag on which ``duplicates`` also strikes the requests of calls, as with webhooks and job queues."""
 
     @property
+    def description(self) -> str:
+        """The meaning of this network as a clause for reports, e.g. "messages may be reordered"."""
+        return {
+            Network.BAG: "messages may be reordered",
+            Network.SET: "messages may be lost, duplicated or reordered",
+            Network.FIFO: "messages arrive in order",
+            Network.CONNECTION: "messages arrive in order, as over TCP",
+            Network.AT_LEAST_ONCE: "messages and requests are delivered at least once, in any order",
+        }[self]
+
+    @property
     def is_ordered(self) -> bool:
         """Whether messages arrive in the order in which they were sent."""
         return self in (Network.FIFO, Network.CONNECTION)

@@ -771,16 +771,44 @@ class System:
         return str(self.protocol)
 
     @property
+    def conditions(self) -> str:
+        """The fault budget, the timeout mode and the network in plain words, for reports.
+
+        For example: "crashes ≤ 1; timeouts may fire at any time; messages may be reordered".
+        """
+        return f"{self.fault_bounds}; {self.timeouts.description}; {self.network_conditions}"
+
+    @property
+    def fault_bounds(self) -> str:
+        """The fault budget as text, e.g. "crashes ≤ 1, restarts ≤ 1" or "no faults"."""
+        limits = [f"{kind} ≤ {budget}" for kind, budget in self.faults if budget or kind == "heals"]
+        return ", ".join(limits) or "no faults"
+
+    @property
+    def network_conditions(self) -> str:
+        """The networks in plain words, e.g. "messages may be reordered (api-db: messages arrive in order)"."""
+        others = [
+            f"{'-'.join(ends)}: {_member(Network, kind).description}"
+            for ends, kind in self.protocol.links.items()
+        ]
+        others += [
+            f"requests of {name} are delivered at least once"
+            for name, node in self.start.items()
+            if node._calls_at_least_once()
+        ]
+        return self.network.description + (f" ({'; '.join(others)})" if others else "")
+
+    @property
     def bounds(self) -> str:
-        """The bounds as text, e.g. "crashes ≤ 1, late timeouts, bag network"."""
-        spent = [f"{kind} ≤ {budget}" for kind, budget in self.faults if budget or kind == "heals"]
-        return ", ".join(
-            [*(spent or ["no faults"]), f"{self.timeouts.value} timeouts", self.network_description]
-        )
+        """``conditions`` in terms of the options, e.g. "crashes ≤ 1, late timeouts, bag network".
+
+        Checkpoints and JSON reports contain this text, so its wording is stable.
+        """
+        return f"{self.fault_bounds}, {self.timeouts.value} timeouts, {self.network_description}"
 
     @property
     def network_description(self) -> str:
-        """The networks as text, e.g. "bag network (api-db: connection)"."""
+        """``network_conditions`` in terms of the options, e.g. "bag network (api-db: connection)"."""
         others = [
             f"{'-'.join(ends)}: {_member(Network, kind).value}" for ends, kind in self.protocol.links.items()
         ]
