@@ -13,7 +13,7 @@ from typing import Any, Protocol
 from attrs import field, frozen
 
 from everyway.language.errors import ModelError
-from everyway.language.naming import enumerated, shown
+from everyway.language.naming import enumerated, shown, spaced
 
 from .property import Broken, Property, PropertyKind, broken
 
@@ -119,8 +119,6 @@ def implements(
     >>> check(model, implements(TransactionCommit(model.names), as_transaction_commit)).outcome.value
     'holds'
     """
-    from everyway.language.naming import spaced
-
     kind = type(specification)
     words = name or f"implements {spaced(kind.__name__)}"
     lines = promise or " ".join((kind.__doc__ or "").strip().split("\n\n")[0].split())

@@ -14,7 +14,7 @@ from attrs import evolve, frozen
 from everyway.language.errors import ModelError
 from everyway.language.naming import function_name
 
-from .property import AMBIGUOUS_STRING, Predicate, Property, PropertyKind, Role, may_be_a_name
+from .property import AMBIGUOUS_STRING, Predicate, Property, PropertyKind, Role, every_step, may_be_a_name
 
 
 @frozen
@@ -358,8 +358,6 @@ def never_again(predicate: Predicate | None = None, *, name: str = "") -> Any:
 
     This is a safety property, so fairness does not matter.
     """
-    from .property import every_step
-
     if predicate is None:
         return lambda later: never_again(later, name=name)
     if not callable(predicate):

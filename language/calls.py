@@ -3,52 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING
 
-from attrs import evolve, frozen
+from attrs import evolve
 
+from .action import Action
+from .call_changes import Change, Ending
 from .errors import ModelError
-from .message import Call, Envelope, NodeId
-from .network import Link
+from .handler_outcome import Outcome
+from .message import Call, Envelope
 from .node import Node, Process, Server
 from .step import Send, Step
-
-if TYPE_CHECKING:
-    from .action import Action
-    from .behaviour import Outcome
-
-
-@frozen
-class Ending:
-    """A call that ends without an answer on its way."""
-
-    caller: NodeId
-    callee: NodeId
-    by_caller: bool
-    """Whether the caller hangs up; else the callee gives up all requests of the caller."""
-    number: int | None = None
-    """The call in which the caller hangs up; None for all."""
-
-    def applied(self, link: Link) -> Link:
-        """Return the link from the caller to the callee after it."""
-        calls = link.calls
-        return evolve(link, calls=calls.hung_up(self.number) if self.by_caller else calls.abandoned())
-
-
-@frozen
-class Filing:
-    """A server gives a number to the request that it has received."""
-
-    caller: NodeId
-    callee: NodeId
-    number: int
-
-    def applied(self, link: Link) -> Link:
-        """Return the link from the caller to the callee after it."""
-        return evolve(link, calls=link.calls.filed(self.number))
-
-
-Change = Ending | Filing
 
 
 def received(state: Node, envelope: Envelope) -> Node | None:

@@ -8,7 +8,7 @@ from fractions import Fraction
 from attrs import frozen
 
 from .errors import UsageError
-from .quantity import SECONDS_PER_UNIT, exact_seconds, split_terms
+from .units import SECONDS_PER_UNIT, exact_seconds, split_terms
 
 
 @frozen

@@ -12,7 +12,9 @@ from datetime import timedelta
 from fractions import Fraction
 from typing import cast, overload
 
+from .duration import interval
 from .errors import UsageError
+from .units import exact_seconds, split_terms
 
 Duration = float | str | timedelta
 """Seconds, a ``timedelta``, or text such as ``"30s"``."""
@@ -21,19 +23,6 @@ Count = int | float | str
 Size = int | str
 """Bytes, or text such as ``"4G"``."""
 
-SECONDS_PER_UNIT = {
-    name: Fraction(seconds)
-    for names, seconds in {
-        "ns nsec nanosecond nanoseconds": "1e-9",
-        "us µs μs usec microsecond microseconds": "1e-6",  # the micro sign and the Greek letter
-        "ms msec millisecond milliseconds": "1e-3",
-        "s sec secs second seconds": "1",
-        "m min mins minute minutes": "60",
-        "h hr hrs hour hours": "3600",
-        "d day days": "86400",
-    }.items()
-    for name in names.split()
-}
 COUNT_PER_SUFFIX = {"": 1, "k": 10**3, "m": 10**6, "g": 10**9, "b": 10**9}
 BYTES_PER_UNIT = {
     prefix + ending: 1 << 10 * power
@@ -42,11 +31,6 @@ BYTES_PER_UNIT = {
 } | dict.fromkeys(["bb", "bi", "bib", "byte", "bytes"], 1)
 MIN_BARE_BYTES = 1 << 20
 """A smaller size without a unit is refused: ``2048`` is more likely to mean megabytes than bytes."""
-
-_DIGITS = r"\d+(?:_\d+)*"
-_WHOLE = rf"[1-9]\d{{0,2}}(?:,\d{{3}})+(?!\d)|{_DIGITS}"
-_NUMBER = rf"(?:(?:{_WHOLE})(?:\.(?:{_DIGITS})?)?|\.{_DIGITS})(?:e[+-]?0*\d{{1,3}})?"
-_TERM = re.compile(rf"({_NUMBER})\s*([^\W\d_]*)\s*")
 
 
 @overload
@@ -70,8 +54,6 @@ def parse_duration(value: Duration | None, name: str) -> float | None:
     if text in ("inf", "infinity"):
         seconds = math.inf
     elif ".." in text:  # an interval that holds a single duration
-        from .duration import interval
-
         bounds = interval(value, name)
         seconds = bounds.low if bounds.low == bounds.high else None
     else:
@@ -84,23 +66,6 @@ def parse_duration(value: Duration | None, name: str) -> float | None:
         return float(seconds)
     except OverflowError:
         return math.inf
-
-
-def exact_seconds(text: str, name: str, *, default_unit: str) -> Fraction | None:
-    """Return the seconds in text such as ``1.5ms`` or ``1h 30min``; None if it has another form.
-
-    ``default_unit`` applies to a single number without a unit. Raises ``UsageError`` for an unknown unit.
-    """
-    terms = split_terms(text)
-    if not terms or (len(terms) > 1 and not all(unit for _, unit in terms)):
-        return None
-    total = Fraction(0)
-    for number, unit in terms:
-        unit = unit or default_unit
-        if unit not in SECONDS_PER_UNIT:
-            raise UsageError(f"{name} has an unknown unit '{unit}'. Known: ns, us, ms, s, min, h, d.")
-        total += number * SECONDS_PER_UNIT[unit]
-    return total
 
 
 @overload
@@ -157,21 +122,6 @@ def parse_size(value: Size | None, name: str) -> int | None:
                 )
             return int(number * BYTES_PER_UNIT[unit])
     raise UsageError(f"{name} needs a size such as 4G or 512M, not '{value}'.")
-
-
-def split_terms(text: str) -> list[tuple[Fraction, str]]:
-    """Return the numbers in a text, each with the unit after it in lower case; nothing if it holds anything else."""
-    text, terms, position = text.strip().lower(), [], 0
-    while position < len(text):
-        term = _TERM.match(text, position)
-        if term is None:
-            return []
-        try:
-            terms.append((Fraction(re.sub("[,_]", "", term[1])), term[2]))
-        except ValueError:  # more digits than Python converts
-            return []
-        position = term.end()
-    return terms
 
 
 def _split_sign(text: str) -> tuple[int, str]:

@@ -14,7 +14,7 @@ from .message import Call, NodeId
 from .naming import order_key
 
 if TYPE_CHECKING:
-    from .calls import Change
+    from .call_changes import Change
     from .node import Node
     from .timers import TimerUpdate
 

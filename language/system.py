@@ -15,15 +15,17 @@ from typing import Any, TypeVar
 from attrs import evolve
 
 from .action import Action, Kind
-from .behaviour import NOTHING, Answer, Behaviour, Outcome, Unread, check_hashable
+from .behaviour import NOTHING, Answer, Behaviour, Unread, check_hashable
 from .boundary import boundary_of
-from .calls import Change, changes, endings
+from .call_changes import Change
+from .calls import changes, endings
 from .declaration import call_declaration, check_declared, own_annotations
 from .equality import SeenValues
 from .errors import EverywayError, ModelError, UsageError, did_you_mean
 from .fairness import Fairness
 from .faults import FAULT_KINDS, NO_FAULTS, Budget, Faults, Timeouts
 from .handler import Occasion, asked_together, handlers_for, handlers_of, message_types
+from .handler_outcome import Outcome
 from .message import Envelope, NodeId
 from .model_code import ModelCode
 from .naming import hyphenated, order_key

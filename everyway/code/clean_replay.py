@@ -23,7 +23,8 @@ from everyway.language import ModelError, NodeId
 from .execution import Effects, Run
 from .messages import at_node
 from .program import History
-from .runner import Runner, effects_of, with_run
+from .progress import with_run
+from .runner import Runner, effects_of
 
 MAX_REPLAYS = 6
 """The number of histories that are replayed for each node."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from everyway.language import NodeId
 from everyway.language.finding import Finding
@@ -13,9 +13,7 @@ from everyway.language.timers import MAX_OUTLIVED
 from .execution import Effects, Run
 from .messages import Failure
 from .program import Asked, Begun, Event, Fired, History, Program
-
-if TYPE_CHECKING:
-    from .runner import Progress
+from .progress import Progress
 
 
 class Coverage:

@@ -21,7 +21,7 @@ from typing import Any, TypeVar
 from attrs import define, evolve, frozen
 
 from everyway.language import ModelError, NodeId
-from everyway.language.calls import Change, Ending, Filing
+from everyway.language.call_changes import Change, Ending, Filing
 from everyway.language.message import Call
 from everyway.language.naming import enumerated, order_key, spaced
 from everyway.language.step import Send

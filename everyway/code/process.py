@@ -34,9 +34,10 @@ from everyway.language.timers import ANY_TIME, TimerUpdate
 from .clean_replay import CleanReplay
 from .messages import Failure, Request, Result, exact, received
 from .program import Answered, Asked, Begun, Event, Fired, Other, Program, Resumed
+from .progress import Progress, progress_after
 from .promise import ReportsMistakes
 from .promise import no_mistakes as no_mistakes
-from .runner import Progress, Runner, progress_after
+from .runner import Runner
 
 
 @frozen

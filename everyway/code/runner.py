@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from everyway.language import ModelError, NodeId
 from everyway.language.determinism import confirming, is_repeating, set_order_was_used
@@ -16,9 +16,8 @@ from .coverage import Coverage
 from .execution import Effects, Run
 from .messages import at_node
 from .program import Event, History, Program, Resumed, Turn
-from .sandbox import Sandbox, run_sandboxed
-
-T = TypeVar("T")
+from .progress import Progress, with_run
+from .sandbox import Sandbox
 
 MAX_PAUSES = 32
 """The number of points at which one step offers to switch tasks; later ones are reached from the last of these."""
@@ -26,81 +25,7 @@ SPIN_CHECK_INTERVAL = 10_000
 """The number of callbacks between two looks at whether a long step repeats its states."""
 
 
-class Progress:
-    """The state of a process. Histories that end in equal snapshots are the same progress."""
-
-    _is_compared_exactly = True
-    __slots__ = (
-        *(
-            "_content",
-            "_hash",
-            "_id",
-            "_program",
-            "callees",
-            "callers",
-            "due",
-            "history",
-            "is_paused",
-            "lines",
-        ),
-        *("snapshot", "unknown"),
-    )
-
-    def __init__(self, run: Run, history: History) -> None:
-        self._program, self._id, self.history = run.program, run.id, history
-        self.lines, self.due, self.is_paused = run.lines, run.due, run.is_paused
-        self.callers, self.callees = run.callers, run.callees
-        self.snapshot, self.unknown = run.snapshot()
-        self._content = self.snapshot, history if self.unknown else None
-        self._hash = hash(self._content)
-
-    def __eq__(self, other: object) -> bool:
-        return self is other or (
-            isinstance(other, Progress)
-            and self._content == other._content
-            and self._program == other._program
-        )
-
-    def __hash__(self) -> int:
-        return self._hash
-
-    def __reduce__(self) -> Any:
-        return progress_after, (self._program, self._id, self.history)
-
-    def __repr__(self) -> str:
-        return f"<{self}>"
-
-    def __str__(self) -> str:
-        if len(self.lines) == 1:
-            [(name, line)] = self.lines
-            return f"{name} at line {line}" if line else f"{name} queued"
-        lines: dict[str, list[str]] = {}
-        for name, line in self.lines:
-            lines.setdefault(name, []).append(f"{line or 'queued'}")
-        return ", ".join(f"{name} {' + '.join(some)}" for name, some in lines.items()) or "-"
-
-
 Successors = tuple[tuple[Effects, Progress], ...]
-
-
-def with_run(program: Program, id: NodeId, history: History, work: Callable[[Run, Sandbox], T]) -> T:
-    """Run a process through a history, and return the result of some work on it."""
-
-    def sandboxed(sandbox: Sandbox) -> T:
-        run = Run(program, id, sandbox)
-        try:
-            run.replay(history)
-            program.traced.add(history)
-            return work(run, sandbox)
-        finally:
-            run.close()
-
-    return run_sandboxed(program.memory, sandboxed)
-
-
-def progress_after(program: Program, id: NodeId = "", history: History = ()) -> Progress:
-    """Return the state of a process after a history."""
-    return with_run(program, id, history, lambda run, _: Progress(run, history))
 
 
 def effects_of(run: Run, turn: Turn) -> Effects:

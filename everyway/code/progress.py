@@ -1,0 +1,88 @@
+"""The state of a process between two steps, and how a history is replayed to obtain it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+from everyway.language import NodeId
+
+from .execution import Run
+from .program import History, Program
+from .sandbox import Sandbox, run_sandboxed
+
+T = TypeVar("T")
+
+
+class Progress:
+    """The state of a process. Histories that end in equal snapshots are the same progress."""
+
+    _is_compared_exactly = True
+    __slots__ = (
+        *(
+            "_content",
+            "_hash",
+            "_id",
+            "_program",
+            "callees",
+            "callers",
+            "due",
+            "history",
+            "is_paused",
+            "lines",
+        ),
+        *("snapshot", "unknown"),
+    )
+
+    def __init__(self, run: Run, history: History) -> None:
+        self._program, self._id, self.history = run.program, run.id, history
+        self.lines, self.due, self.is_paused = run.lines, run.due, run.is_paused
+        self.callers, self.callees = run.callers, run.callees
+        self.snapshot, self.unknown = run.snapshot()
+        self._content = self.snapshot, history if self.unknown else None
+        self._hash = hash(self._content)
+
+    def __eq__(self, other: object) -> bool:
+        return self is other or (
+            isinstance(other, Progress)
+            and self._content == other._content
+            and self._program == other._program
+        )
+
+    def __hash__(self) -> int:
+        return self._hash
+
+    def __reduce__(self) -> Any:
+        return progress_after, (self._program, self._id, self.history)
+
+    def __repr__(self) -> str:
+        return f"<{self}>"
+
+    def __str__(self) -> str:
+        if len(self.lines) == 1:
+            [(name, line)] = self.lines
+            return f"{name} at line {line}" if line else f"{name} queued"
+        lines: dict[str, list[str]] = {}
+        for name, line in self.lines:
+            lines.setdefault(name, []).append(f"{line or 'queued'}")
+        return ", ".join(f"{name} {' + '.join(some)}" for name, some in lines.items()) or "-"
+
+
+def with_run(program: Program, id: NodeId, history: History, work: Callable[[Run, Sandbox], T]) -> T:
+    """Run a process through a history, and return the result of some work on it."""
+
+    def sandboxed(sandbox: Sandbox) -> T:
+        run = Run(program, id, sandbox)
+        try:
+            run.replay(history)
+            program.traced.add(history)
+            return work(run, sandbox)
+        finally:
+            run.close()
+
+    return run_sandboxed(program.memory, sandboxed)
+
+
+def progress_after(program: Program, id: NodeId = "", history: History = ()) -> Progress:
+    """Return the state of a process after a history."""
+    return with_run(program, id, history, lambda run, _: Progress(run, history))
