@@ -20,12 +20,12 @@ from everyway import Limits, check, climb
 from everyway.claims import CLAIMS, SYSTEMS, Calculation, Case, Claim
 from everyway.claims.deciding import bounds_of, format_value, name_of
 from everyway.claims.statement import describe_model, statement
-from everyway.cli.description import summaries
 from everyway.cli.frontier import describe_standing
 from everyway.explorer.check import as_system
 from everyway.explorer.frontier.climb import enough
 from everyway.language import Model, Protocol
 from everyway.models.catalogue import PLACES, SUMMARIES, model
+from everyway.reports.wording import summaries
 
 HERE = Path(__file__).resolve().parent
 CHECKS, STATES = 30, 400_000

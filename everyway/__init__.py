@@ -5,9 +5,10 @@ interleaving, loss, duplication, crash, restart, partition and timeout up to sta
 """
 
 from everyway import deprecated as _deprecated
-from everyway.api.check import Report, check, probability
+from everyway.api.check import check, probability
 from everyway.api.compare import compare
 from everyway.api.frontier import climb, strength
+from everyway.api.report import Report
 from everyway.api.simulate import Simulation, simulate
 from everyway.explorer import Limits, Outcome, Verdict
 from everyway.invariants.property import (

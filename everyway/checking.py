@@ -1,6 +1,7 @@
 """Deprecated: import ``Report``, ``check`` and ``probability`` from ``everyway``."""
 
-from everyway.api.check import Report, check, probability
+from everyway.api.check import check, probability
+from everyway.api.report import Report
 from everyway.explorer.check import as_system, promised
 from everyway.language.deprecation import warn
 

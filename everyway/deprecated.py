@@ -8,7 +8,7 @@ from: ``models/language/``, ``told`` in ``proofs/language/``, and a few in ``cou
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from everyway import explorer
 from everyway.explorer import (
@@ -32,9 +32,6 @@ from everyway.language.deprecation import (
     warn,
     with_old_arguments,
 )
-
-if TYPE_CHECKING:
-    from everyway.api.check import Report
 
 THREADS_ADVICE = "it has no effect. A search runs on one thread; --on mpi:N spreads it over N processes"
 _EXPLORE_KEYWORDS = {
@@ -122,10 +119,9 @@ def _report_arguments(report: Any, /, *args: Any, **kwargs: Any) -> Call:
     return (report, Check(properties=properties, **given)), kwargs
 
 
-def install(reports: Sequence[type[Report]]) -> None:
+def install(reports: Sequence[type[Any]]) -> None:
     """Add the old names to ``everyway.explorer`` and to the classes of reports; ``everyway/__init__.py`` calls this."""
-    for report in reports:
-        kind: Any = report
+    for kind in reports:
         kind.__init__ = with_old_arguments(
             kind.__init__, dict.fromkeys(("system", "limits", "timing")), _report_arguments, optional="check"
         )

@@ -19,7 +19,8 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any, Unpack
 
 from everyway import conforms as conforms
-from everyway.api.check import Report, run
+from everyway.api.check import run
+from everyway.api.report import Report
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
 from everyway.explorer.check import Properties
 from everyway.explorer.implicit import is_implicit

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -28,8 +28,6 @@ from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol,
 
 if TYPE_CHECKING:
     from everyway.explorer.timed.search import TimedSearch
-
-    from .check import Report
 
 MOST_STATES = 2_000_000
 UNLIMITED_SLACK_SECONDS = 10.0
@@ -180,13 +178,13 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iter
             yield Need(what, without, decided.outcome.value, statistics.states, decided.length)
 
 
-def margins(report: Report, seconds: float) -> dict[str, list[Need]]:
+def margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[str, list[Need]]:
     """Return how far promises that hold are from breaking: what one more fault of each kind does to them.
 
     Only what was worked out in time is returned, by the name of the promise.
     """
-    check, system = report.check, report.system
-    kept = tuple(verdict.property for verdict in report.verdicts if verdict.outcome is Outcome.HOLDS)
+    system = check.system
+    kept = tuple(verdict.property for verdict in verdicts if verdict.outcome is Outcome.HOLDS)
     kept = tuple(prop for prop in kept if prop.kind is not PropertyKind.POSSIBLE)
     found: dict[str, list[Need]] = {prop.name: [] for prop in kept}
     if not kept or check.timing is not None or not isinstance(system, System):

@@ -16,7 +16,8 @@ from everyway.language import UsageError
 from everyway.language.errors import exits_refused
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
-from .check import Report, findings
+from .check import findings
+from .report import Report
 from .signals import interruptible
 
 DEFAULT_WALKS = 10_000

@@ -8,7 +8,6 @@ from pathlib import Path
 
 from attrs import evolve, field, frozen
 
-from everyway.api.check import Report
 from everyway.counterexamples.recording import record
 from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Trace
@@ -22,6 +21,7 @@ from everyway.language.naming import enumerated, hyphenated, spaced
 from everyway.language.quantity import Duration, parse_duration
 
 from .log_reader import LogReader, read
+from .report import Report
 
 LONGEST = 160
 """So much of a line is quoted."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -17,7 +16,8 @@ from everyway.language.naming import hyphenated, shown
 from everyway.language.node import is_given, survives
 from everyway.language.shared import action_names
 from everyway.language.variables import describe_first
-from everyway.models.catalogue import PLACES, SUMMARIES, model
+from everyway.models.catalogue import SUMMARIES
+from everyway.reports.wording import docstring, first_sentence
 
 from .parameters import default_instance
 from .terminal import say
@@ -33,32 +33,6 @@ _WHEN = {
 }
 _WIDEST = 26
 """Where the second column begins at the latest; what is longer has a line of its own."""
-
-
-def docstring(kind: type) -> str:
-    """Return a class's docstring, or that of the class it varies; not what the language says of its own classes."""
-    for base in kind.__mro__:
-        if base is object or base.__module__.startswith("everyway.language"):
-            break
-        if base.__doc__:
-            return inspect.cleandoc(base.__doc__)
-    return ""
-
-
-def first_sentence(kind: type) -> str:
-    """Return the first paragraph of a class's docstring in one line."""
-    return " ".join(docstring(kind).split("\n\n")[0].split())
-
-
-def summaries() -> str:
-    """Return a line for each model of the library: its name, and what it is."""
-    lines = []
-    for name in PLACES:
-        kind = model(name)
-        count = len(kind.variants())
-        variants = f" ({count} variant{'' if count == 1 else 's'})" if count else ""
-        lines.append(f"{name}: {first_sentence(kind)}{variants}\n")
-    return "".join(lines)
 
 
 def print_list(console: Console) -> None:

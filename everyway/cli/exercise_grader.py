@@ -16,7 +16,8 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.api.check import Report, run
+from everyway.api.check import run
+from everyway.api.report import Report
 from everyway.explorer import Check, Limits, Outcome
 from everyway.language import UsageError, did_you_mean
 

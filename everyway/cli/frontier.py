@@ -23,12 +23,13 @@ from everyway.explorer.frontier.frontier import (
 )
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Network, System
-from everyway.language.naming import enumerated
-from everyway.reports.brief_json import frontier_in_brief
+from everyway.language.naming import counted, enumerated
+from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
+from everyway.reports.wording import subject
 
 from .options import ReportOptions
-from .summary import ASCII_MARKS, MARKS, STYLES, counted, print_section, subject
+from .summary import ASCII_MARKS, MARKS, STYLES, print_section
 from .terminal import can_show_all, console, print_json, say
 
 if TYPE_CHECKING:
@@ -303,7 +304,7 @@ def long_enough(frontier: Frontier, seconds: float) -> tuple[str, tuple[str, ...
         return None
 
     def solve() -> tuple[str, ...]:
-        from everyway.cli.commands.timing import condition
+        from everyway.proofs.timing.condition import condition
 
         return condition(timed.check.system, timed.verdict.property, seconds)
 

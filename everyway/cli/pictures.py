@@ -13,7 +13,7 @@ from typing import Any
 
 import typer
 
-from everyway.api.check import Report
+from everyway.api.report import Report
 from everyway.explorer import Outcome
 from everyway.language import UsageError
 from everyway.language.printable import printable

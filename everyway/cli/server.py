@@ -18,7 +18,7 @@ from socketserver import TCPServer
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
-from everyway.api.check import Report
+from everyway.api.report import Report
 from everyway.counterexamples.page import Space, as_html, as_json
 from everyway.language import EverywayError, UsageError
 from everyway.language.printable import printable_lines

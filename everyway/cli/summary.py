@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 import textwrap
-import time
-from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING
 
-from everyway.api.check import Report
-from everyway.explorer import CountedAction, Outcome, Path, Verdict
-from everyway.explorer.memory import format_size
-from everyway.explorer.searching import RAN_OUT
-from everyway.explorer.stop_reason import StopReason
+from everyway.api.report import Report
+from everyway.explorer import Outcome
 from everyway.explorer.vacuity import Unused
-from everyway.invariants.property import PropertyKind
-from everyway.language import Kind, System
-from everyway.language.naming import hyphenated, spaced
+from everyway.language import System
+from everyway.language.naming import counted
 from everyway.language.printable import printable
 from everyway.language.timing import Bounds
 from everyway.reports.check_json import as_json
+from everyway.reports.wording import (
+    describe_action,
+    describe_conditions,
+    describe_coverage,
+    describe_statistics,
+    describe_verdict,
+    subject,
+    violations,
+)
 
 from .options import ReportOptions
 from .terminal import PLAIN, can_show_all, console, print_json, say
@@ -29,8 +33,6 @@ if TYPE_CHECKING:
 MARKS = {Outcome.HOLDS: "✓", Outcome.VIOLATED: "✗", Outcome.UNKNOWN: "?"}
 ASCII_MARKS = {Outcome.HOLDS: "+", Outcome.VIOLATED: "x", Outcome.UNKNOWN: "?"}
 STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN: "yellow"}
-MANY_STATES = 10_000
-"""Of so many states it is told how much memory they took."""
 COLUMN = 10
 """Where the words stand beside "visited", "covered" and "notice"."""
 Sections = dict[str, Iterable[str]]
@@ -71,7 +73,7 @@ def print_report(
     if not options.quiet:
         _print_traces(report, out, ascii_only)
     out.print()
-    sections = sections or {"visited": _visited(report), "covered": _coverage(report)}
+    sections = sections or {"visited": describe_statistics(report), "covered": describe_coverage(report)}
     never_happened = [one for one in report.findings if not one.is_assumption]
     if report.is_complete:
         sections = sections | {"unused": [one.text for one in never_happened if isinstance(one, Unused)]}
@@ -104,53 +106,6 @@ def _print_caveats(report: Report, console: Console, ascii_only: bool) -> None:
         print_section(console, "strict", [text], "bold red", ascii_only=ascii_only)
 
 
-def subject(system: Any) -> str:
-    """Return what was checked: the protocol with its parameters, or a plain system's own words, else its class."""
-    kind = type(system)
-    has_words = any("__str__" in vars(base) or "__repr__" in vars(base) for base in kind.__mro__[:-1])
-    return str(system) if has_words else kind.__name__
-
-
-def describe_verdict(report: Report, verdict: Verdict) -> str:
-    """Return a verdict in words, e.g. "holds in all 360 states"."""
-    states = counted(report.statistics.states, "zone" if report.check.timing else "state")
-    if verdict.outcome is Outcome.UNKNOWN:
-        return f"unknown: {verdict.why}"
-    steps = "" if verdict.length is None else counted(verdict.length, "step")
-    if verdict.property.kind is PropertyKind.POSSIBLE:
-        if verdict.outcome is Outcome.HOLDS:
-            return f"possible: reached in {steps}" if verdict.length else "possible: true from the start"
-        return f"never reached in all {states}"
-    if verdict.property.kind is PropertyKind.TEMPORAL:
-        return _describe_over_time(verdict, states)
-    if verdict.outcome is Outcome.HOLDS:
-        return f"holds in all {states}"
-    reason = f": {verdict.broken.reason}" if verdict.broken is not None and verdict.broken.reason else ""
-    return f"violated in {steps}{reason}" if verdict.length else f"violated from the start{reason}"
-
-
-def _describe_over_time(verdict: Verdict, states: str) -> str:
-    """Return a verdict on a promise over time in words."""
-    if verdict.outcome is Outcome.HOLDS:
-        return f"holds on all fair runs through {states}"
-    length, loop = verdict.length or 0, verdict.loop or 0
-    after = f"after {counted(loop, 'step')} " if loop else ""
-    if loop == length:
-        return f"violated: {after or 'at once '}the run ends"
-    return (
-        f"violated: {after}{counted(length - loop, 'step')} repeat{'' if length - loop > 1 else 's'} for ever"
-    )
-
-
-def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
-    """Return the violations to draw, shortest first; those with the same schedule together with all their names."""
-    by_path: dict[Path, tuple[Verdict, list[str]]] = {}
-    for verdict in report.verdicts:
-        if verdict.outcome is Outcome.VIOLATED and verdict.path is not None:
-            by_path.setdefault(verdict.path, (verdict, []))[1].append(verdict.property.name)
-    return sorted(by_path.values(), key=lambda drawn: drawn[0].length or 0)
-
-
 def _print_verdicts(report: Report, console: Console, ascii_only: bool) -> None:
     from rich.text import Text
 
@@ -160,7 +115,7 @@ def _print_verdicts(report: Report, console: Console, ascii_only: bool) -> None:
     width = min(width, console.width // 2)
     room = max(console.width - width - 5, 20)
     marks = ASCII_MARKS if ascii_only else MARKS
-    bounds = _conditions(report, room)
+    bounds = describe_conditions(report, room)
     for verdict in report.verdicts:
         words, name = printable(describe_verdict(report, verdict)), printable(verdict.property.name)
         style = STYLES[verdict.outcome]
@@ -182,23 +137,6 @@ def _print_verdicts(report: Report, console: Console, ascii_only: bool) -> None:
             console.print(text)
 
 
-def _conditions(report: Report, room: int) -> str:
-    """Return the faults and timeouts under which a promise holds, to stand behind "holds in all ... states".
-
-    Nothing where they do not fit; they stand above the verdicts in any case.
-    """
-    if not isinstance(report.system, System):
-        return ""
-    conditions, _, _ = report.system.bounds.rpartition(", ")  # the network is no bound
-    if report.check.timing:
-        conditions = f"{conditions}, {report.check.timing}"
-    held = [
-        describe_verdict(report, v) for v in report.verdicts if v.outcome is Outcome.HOLDS and v.path is None
-    ]
-    longest = max(map(len, held), default=0) + len(f" ({conditions})")
-    return f" ({conditions})" if longest <= room else ""
-
-
 def _print_traces(report: Report, console: Console, ascii_only: bool) -> None:
     for verdict, names in violations(report):
         from everyway.counterexamples.terminal import to_terminal
@@ -211,88 +149,6 @@ def _print_traces(report: Report, console: Console, ascii_only: bool) -> None:
         if len(names) > 1:
             words = f"The same schedule breaks: {', '.join(names)}."
             say(console, words, "dim", column=2, ascii_only=ascii_only)
-
-
-def _visited(report: Report) -> Iterator[str]:
-    """Yield the size of what was searched, and what it took."""
-    statistics = report.statistics
-    depth = (
-        f"longest path {statistics.depth:,}"
-        if report.check.search == "dfs"
-        else f"depth {statistics.depth:,}"
-    )
-    states = counted(statistics.states, "state")
-    if report.check.timing:
-        states = f"{counted(statistics.states, 'zone')} of {counted(statistics.worlds, 'world')}"
-    yield f"{states}, {counted(statistics.transitions, 'transition')}, {depth}"
-    ends = f"{counted(statistics.starts, 'start')}, {counted(statistics.ends, 'end')}"
-    what = "zones" if report.check.timing else "states"
-    rate = f", {statistics.states / statistics.seconds:,.0f} {what}/s" if statistics.seconds > 0.5 else ""
-    seconds = max(statistics.seconds, time.monotonic() - report.began)  # with verdicts and explanations
-    yield f"{ends}, in {seconds:.2f} s{rate}"
-    if statistics.memory and statistics.states > MANY_STATES:
-        held = format_size(statistics.memory)
-        each = f"{statistics.memory / statistics.states:,.1f} bytes each"
-        kept = "the states on disk" if report.check.spill else f"{held} for the states, {each}"
-        where = f"the first of {statistics.processes} processes" if statistics.processes > 1 else "all"
-        yield f"{kept}; {format_size(statistics.peak)} at most in {where}"
-    if statistics.alike:
-        yield f"states that differ only in the names of {statistics.alike} count as one"
-    elif statistics.asymmetry:
-        yield f"nodes were not interchanged: {statistics.asymmetry}"
-    if statistics.checkpoint_error:
-        yield statistics.checkpoint_error
-
-
-def counted(number: int, noun: str) -> str:
-    """Return a number with its noun, e.g. "1,234 states"."""
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
-
-
-def _coverage(report: Report) -> Iterator[str]:
-    """Yield what the verdicts cover: the whole space or how much of it, and which bounds were touched how often."""
-    states = counted(report.statistics.states, "zone" if report.check.timing else "state")
-    if report.is_complete:
-        boundary = ", within the model's boundary" if report.statistics.pruned else ""
-        yield f"the whole space under these bounds{boundary}" + (
-            ", at all real times: zones decide it exactly" if report.check.timing else ""
-        )
-    else:
-        yield f"not the whole space: {report.stopped}"
-        if report.growth:
-            yield str(report.growth)
-        if report.stopped_by in RAN_OUT and _has_constraint_that_does_not_prune(report.system):
-            yield "state_constraint does not prune the search; define within_boundary for that"
-        raised: dict[str, str] = {
-            StopReason.MAX_STATES: "--max-states",
-            StopReason.MAX_SECONDS: "--max-seconds",
-            StopReason.MAX_MEMORY: "--memory",
-        }
-        if report.stopped_by == StopReason.MAX_DISK:
-            yield "make room there, or name another disk by --spill, to see more"
-        elif (
-            report.stopped_by == StopReason.MAX_MEMORY
-            and report.check.search == "bfs"
-            and not report.check.spill
-        ):
-            yield "raise --memory to see more, or keep the states on disk: --spill DIR"
-        elif report.stopped_by in raised:
-            yield f"raise {raised[report.stopped_by]} to see more"
-        elif report.statistics.cut:
-            yield "raise --max-depth to see more"
-    if report.check.search == "dfs" and any(v.path is not None and v.length for v in report.verdicts):
-        yield "searched depth-first: a shorter schedule may exist; --search bfs finds the shortest"
-    if isinstance(report.system, System):
-        for kind, budget in report.system.faults:
-            if budget:
-                spent = report.statistics.spent[kind]
-                yield f"{kind} ≤ {budget}: used up in {spent:,} of {states}"
-
-
-def _has_constraint_that_does_not_prune(system: Any) -> bool:
-    if not isinstance(system, System) or not system.protocol.declares_state_constraint():
-        return False
-    return not hasattr(system.protocol, "within_boundary")
 
 
 def _print_action_counts(report: Report, console: Console, ascii_only: bool) -> None:
@@ -334,19 +190,3 @@ def _print_values(report: Report, console: Console, ascii_only: bool) -> None:
     console.print()
     say(console, "how many distinct values each part of the state took", "dim")
     console.print(table)
-
-
-def describe_action(action: CountedAction) -> str:
-    """Return a kind of step in words, e.g. "on yes: count vote"."""
-    message = hyphenated(action.message.__name__) if action.message else ""
-    handler = spaced(action.handler)
-    match action.kind:
-        case Kind.DELIVERY:
-            words = f"on {message}: {handler or 'ignored'}"
-        case Kind.OTHER:
-            words = action.label
-        case _:
-            words = ": ".join(part for part in (action.kind.value, handler or message) if part)
-    if action.is_false:
-        words += " (wrongly)"
-    return f"{words} (crashes on the way)" if action.crashed else words

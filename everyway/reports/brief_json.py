@@ -6,28 +6,26 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from everyway.api.check import Report
-from everyway.cli.summary import describe_verdict, subject, violations
+from everyway.api.report import Report
 from everyway.explorer import Finding, Outcome
-from everyway.explorer.vacuity import assumptions, notices
+from everyway.explorer.vacuity import notices
 from everyway.language.naming import shown
 from everyway.language.printable import printable
 
 from .check_json import exit_code
+from .wording import describe_verdict, subject, violations
 
 if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace, TraceStep
-    from everyway.explorer.frontier.frontier import Frontier
-    from everyway.explorer.mutation.strength import Strength
 
 SCHEMA = "everyway-brief/1"
-_RUNS = 2
+MAX_RUNS = 2
 """So many runs are told; of further violations only the reason."""
-_STEPS = 20
+MAX_STEPS = 20
 """Of a longer run the first and the last steps are told."""
-_LINES = 8
+MAX_LINES = 8
 """The most lines of any other list."""
-_WIDTH = 120
+MAX_WIDTH = 120
 """The most characters of a line."""
 
 
@@ -38,7 +36,7 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
     broken = [
         {
             "promises": names,
-            **_run(report.trace(verdict), number < _RUNS),
+            **run_in_brief(report.trace(verdict), number < MAX_RUNS),
             **_explained(report, verdict, number),
         }
         for number, (verdict, names) in enumerate(drawn)
@@ -48,14 +46,14 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
         for one in report.verdicts
         if one.outcome is Outcome.VIOLATED and one.property.name not in told
     ]
-    return _without_empty(
+    return without_empty(
         {
             "schema": SCHEMA,
             "outcome": report.outcome.value,
             "exit_code": exit_code(report),
-            "assumptions": _whole(report.assumptions),
+            "assumptions": full_texts(report.assumptions),
             "strict": "the check fails because of never_happened" if report.fails_on_notices else None,
-            "checked": _cut(f"{subject(report.system)}; {report.check.bounds}", 2 * _WIDTH),
+            "checked": truncate(f"{subject(report.system)}; {report.check.bounds}", 2 * MAX_WIDTH),
             "states": report.statistics.states,
             "stopped": None if report.is_complete else report.stopped,
             "grows": str(report.growth) if report.growth else None,
@@ -68,72 +66,14 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
     )
 
 
-def frontier_in_brief(frontier: Frontier, model: Sequence[str], worth: Strength | None) -> dict[str, Any]:
-    """Return what matters of a climb."""
-    from everyway.api.frontier import trace_of
-    from everyway.cli.frontier import commands, describe_standing, extent_sections, impossible_faults
-
-    from .frontier_json import exit_code as of_climb
-
-    extent, noticed = extent_sections(frontier), None
-    if worth is not None and (tried := len(worth.noticed) + len(worth.unnoticed)):
-        noticed = f"{len(worth.noticed)} of {tried} put into the code"
-    traces = [trace_of(one) for one in frontier.mistakes[:1]]
-    return _without_empty(
-        {
-            "schema": SCHEMA,
-            "outcome": frontier.outcome.value,
-            "exit_code": of_climb(frontier),
-            "assumptions": _whole(assumptions(frontier.findings)),
-            "strict": "the check fails because of its notices" if frontier.fails_on_notices else None,
-            "checked": _cut(f"{subject(frontier.check.system)}, with ever more faults", 2 * _WIDTH),
-            "states": frontier.states,
-            "promises": {
-                one.property.name: _cut(
-                    "; ".join(line.rstrip(".") for line, _ in describe_standing(frontier, one)), 2 * _WIDTH
-                )
-                for one in frontier.standings
-            },
-            "first_mistake": next((_run(trace, True) for trace in traces if trace is not None), None),
-            "mistakes_noticed": noticed,
-            "cannot_occur": _some(impossible_faults(frontier), 3 * _WIDTH),
-            "covered": _cut(" ".join(extent.get("covered", ())), 2 * _WIDTH),
-            "not_covered": _cut(" ".join(extent.get("next", ())).removeprefix("not covered: "), 2 * _WIDTH),
-            "notices": _some(frontier.notices, 3 * _WIDTH),
-            "next": [f"{command} --brief" for command in commands(frontier, model)],
-        }
-    )
-
-
-def strength_in_brief(found: Strength) -> dict[str, Any]:
-    """Return which mistakes no promise notices, each with what else happens than before."""
-    return _without_empty(
-        {
-            "schema": SCHEMA,
-            "outcome": "done",
-            "exit_code": 0,
-            "checked": subject(found.check.system),
-            "noticed": len(found.noticed),
-            "unnoticed": [
-                {
-                    "change": f"{one.method} {one.words} ({one.place})",
-                    "then": None if one.difference is None else _cut(one.difference.words),
-                }
-                for one in found.unnoticed[:_LINES]
-            ],
-            "more_unnoticed": max(0, len(found.unnoticed) - _LINES),
-            "broken_anyway": list(found.broken),
-            "not_tried": found.left,
-        }
-    )
-
-
-def _run(trace: Trace, is_told: bool) -> dict[str, Any]:
-    steps = [f"{step.number} {_cut(_told(step))}" for step in trace.steps]
-    if len(steps) > _STEPS:
-        steps[_STEPS // 3 : _STEPS // 3 - _STEPS] = [f"... {len(steps) - _STEPS} steps are left out ..."]
+def run_in_brief(trace: Trace, is_told: bool) -> dict[str, Any]:
+    steps = [f"{step.number} {truncate(_told(step))}" for step in trace.steps]
+    if len(steps) > MAX_STEPS:
+        steps[MAX_STEPS // 3 : MAX_STEPS // 3 - MAX_STEPS] = [
+            f"... {len(steps) - MAX_STEPS} steps are left out ..."
+        ]
     return {
-        "reason": _cut(trace.sentence, 2 * _WIDTH),
+        "reason": truncate(trace.sentence, 2 * MAX_WIDTH),
         "run": steps if is_told else None,
         "repeats_from_step": trace.loop + 1
         if trace.loop is not None and trace.loop < len(trace.steps)
@@ -151,11 +91,11 @@ def _told(step: TraceStep) -> str:
 
 
 def _explained(report: Report, verdict: Any, number: int) -> dict[str, Any]:
-    if number >= _RUNS:
+    if number >= MAX_RUNS:
         return {}
     trace = report.trace(verdict)
     facts = report.explanation(verdict, trace).facts(trace)
-    return {lead.replace(" ", "_"): _some(lines) for lead, lines in facts}
+    return {lead.replace(" ", "_"): first_lines(lines) for lead, lines in facts}
 
 
 def _next(report: Report, model: Sequence[str]) -> Iterator[str]:
@@ -169,35 +109,37 @@ def _next(report: Report, model: Sequence[str]) -> Iterator[str]:
         yield shlex.join(["everyway", "strength", *model, "--brief"])
 
 
-def _whole(findings: Iterable[Finding]) -> list[str]:
+def full_texts(findings: Iterable[Finding]) -> list[str]:
     """Return findings without shortening any or leaving any out."""
     return [printable(finding.text) for finding in findings]
 
 
 def _never_happened(findings: Sequence[Finding]) -> list[str]:
     """Return the first notices, then what the protocol expects to be unused. Their advice is not cut off."""
-    texts = _whole(dict.fromkeys([*notices(findings), *(one for one in findings if not one.is_assumption)]))
-    return _some(texts, 3 * _WIDTH)
+    texts = full_texts(
+        dict.fromkeys([*notices(findings), *(one for one in findings if not one.is_assumption)])
+    )
+    return first_lines(texts, 3 * MAX_WIDTH)
 
 
-def _some(lines: Sequence[str], width: int = _WIDTH) -> list[str]:
-    more = [f"... and {len(lines) - _LINES} more"] if len(lines) > _LINES else []
-    return [_cut(line, width) for line in lines[:_LINES]] + more
+def first_lines(lines: Sequence[str], width: int = MAX_WIDTH) -> list[str]:
+    more = [f"... and {len(lines) - MAX_LINES} more"] if len(lines) > MAX_LINES else []
+    return [truncate(line, width) for line in lines[:MAX_LINES]] + more
 
 
-def _cut(text: str, width: int = _WIDTH) -> str:
+def truncate(text: str, width: int = MAX_WIDTH) -> str:
     text = printable(text)
     return text if len(text) <= width else f"{text[: width - 3]}..."
 
 
-def _without_empty(values: dict[str, Any]) -> dict[str, Any]:
+def without_empty(values: dict[str, Any]) -> dict[str, Any]:
     """Leave out what says nothing; in lists of objects, too."""
     kept = {}
     for name, value in values.items():
         if isinstance(value, dict):
-            value = _without_empty(value)
+            value = without_empty(value)
         elif isinstance(value, list):
-            value = [_without_empty(one) if isinstance(one, dict) else one for one in value]
+            value = [without_empty(one) if isinstance(one, dict) else one for one in value]
         if value not in (None, [], {}, "") and not (value == 0 and name != "exit_code"):
             kept[name] = value
     return kept

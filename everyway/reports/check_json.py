@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
-from everyway.api.check import Report
+from everyway.api.report import Report
 from everyway.api.simulate import Simulation
 from everyway.explorer import Verdict
 from everyway.explorer.stop_reason import StopReason

@@ -15,8 +15,8 @@ from .check_json import trace_as_json
 from .exit_codes import exit_code_of
 
 if TYPE_CHECKING:
-    from everyway.api.check import Report
     from everyway.api.compare import Comparison
+    from everyway.api.report import Report
 
 SCHEMA = "everyway-frontier/1"
 COMPARISON_SCHEMA = "everyway-comparison/1"

@@ -10,7 +10,6 @@ from typing import Any
 
 from everyway.api.frontier import trace_of
 from everyway.cli.frontier import cause, describe_standing, extent_sections, impossible_faults, survived
-from everyway.cli.summary import counted, subject
 from everyway.counterexamples.canvas import escaped
 from everyway.counterexamples.document import document
 from everyway.counterexamples.svg import to_svg
@@ -19,7 +18,9 @@ from everyway.explorer.frontier.budgets import Counts, is_within
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing, plural
 from everyway.invariants.property import PropertyKind
 from everyway.language import System
-from everyway.language.naming import enumerated
+from everyway.language.naming import counted, enumerated
+
+from .wording import subject
 
 MOST_FAULTS = 3
 """So many faults of each kind are told apart."""

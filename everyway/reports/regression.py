@@ -21,8 +21,8 @@ from typing import Any
 
 import attrs
 
-from everyway.api.check import Report
 from everyway.api.loading import MODULE_PREFIX
+from everyway.api.report import Report
 from everyway.api.schedules import spell
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Verdict

@@ -12,10 +12,8 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.api.check import Report
 from everyway.api.explanation import is_broken_by, margins
-from everyway.cli.description import docstring
-from everyway.cli.summary import describe_verdict
+from everyway.api.report import Report
 from everyway.counterexamples.explanation import Explanation, Need, broke
 from everyway.counterexamples.folding import folds
 from everyway.counterexamples.page import Space, as_html
@@ -30,6 +28,7 @@ from everyway.language import EverywayError, Model, System, UsageError
 from everyway.language.duration import fitting_unit, format_time
 
 from .regression import as_test
+from .wording import describe_verdict, docstring
 
 MOST_EXPANDED = 800
 """So many of the states nearest to the runs have their steps in the page."""
@@ -72,7 +71,7 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
         try_until(
             time.monotonic() + seconds + ABORT_AFTER_SECONDS, lambda: space.explore(MOST_EXPANDED, seconds)
         )
-    spare = margins(report, 0.15 * report.patience)
+    spare = margins(report.check, report.verdicts, 0.15 * report.patience)
     tabs = [run.tab(report, space, start, spare.get(run.verdict.property.name, ())) for run in runs]
     shown = report.shown()
     model = getattr(report.system, "protocol", report.system)

@@ -52,7 +52,7 @@ def test_a_fault_that_is_spent_is_no_way_out() -> None:
 
 def test_of_what_holds_it_is_said_which_fault_would_break_it() -> None:
     report = check(TwoPhaseCommit(), ["agreement", "non-blocking"])
-    found = margins(report, 60)
+    found = margins(report.check, report.verdicts, 60)
     assert [(need.what, need.outcome, need.length) for need in found["non-blocking"]] == [
         ("a lost message", "holds", None),
         ("a crash", "violated", 2),

@@ -27,7 +27,7 @@ from everyway import (
 from everyway.api.frontier import survival
 from everyway.cli.program import app
 from everyway.language.finding import Finding
-from everyway.reports.brief_json import frontier_in_brief
+from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.run_page import page_data
 from everyway.testing import (
     AssumptionWarning,

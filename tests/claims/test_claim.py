@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from everyway import Outcome, System, always, check, possible
-from everyway.api.check import as_system
 from everyway.claims import CLAIMS, Calculation, Case, Expected, Ruling, claims_of
 from everyway.claims.claim import holds, reachable, unreachable, violated
 from everyway.claims.deciding import decide, judge
 from everyway.claims.page import as_html, as_json
+from everyway.explorer.check import as_system
 from everyway.invariants import PropertyKind
 from everyway.models.two_phase_commit import TwoPhaseCommit
 

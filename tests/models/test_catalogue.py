@@ -1,7 +1,7 @@
 """The list of the library's models."""
 
-from everyway.cli.description import summaries
 from everyway.models.catalogue import SUMMARIES, model
+from everyway.reports.wording import summaries
 
 
 def test_the_summaries_are_those_of_the_models():

@@ -10,7 +10,8 @@ from typing import Annotated, Any
 import attrs
 import typer
 
-from everyway.api.check import Report, run
+from everyway.api.check import run
+from everyway.api.report import Report
 from everyway.api.signals import interruptible
 from everyway.cli.climb import ClimbOption, ClimbOptions, climbs, run_climb
 from everyway.cli.command import command

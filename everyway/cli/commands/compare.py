@@ -18,11 +18,12 @@ from everyway.cli.options import (
 )
 from everyway.cli.parameters import default_instance
 from everyway.cli.preparation import environment_of
-from everyway.cli.summary import COLUMN, counted
+from everyway.cli.summary import COLUMN
 from everyway.cli.target import find_target
 from everyway.cli.terminal import can_show_all, console, print_json, say
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.language import Model
+from everyway.language.naming import counted
 from everyway.language.spelling import match_case
 from everyway.reports.exit_codes import INTERRUPTED
 

@@ -11,9 +11,11 @@ import typer
 
 from everyway.cli.command import command
 from everyway.cli.exercise_grader import Exercise, Judgement, exercise, exercises, judge
-from everyway.cli.summary import ASCII_MARKS, MARKS, STYLES, counted, describe_verdict
+from everyway.cli.summary import ASCII_MARKS, MARKS, STYLES
 from everyway.cli.terminal import can_show_all, console, say
 from everyway.language import UsageError
+from everyway.language.naming import counted
+from everyway.reports.wording import describe_verdict
 
 if TYPE_CHECKING:
     from rich.console import Console

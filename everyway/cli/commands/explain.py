@@ -21,11 +21,12 @@ from everyway.cli.options import (
 )
 from everyway.cli.pictures import refuse_other_pages, refuse_unsavable, save_as_page
 from everyway.cli.preparation import WORDS, ModelCommand, subject_of
-from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES, counted
+from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES
 from everyway.cli.terminal import can_show_all, console, print_json, results, say
 from everyway.counterexamples.story import told
 from everyway.explorer import Outcome
 from everyway.language import Protocol, UsageError
+from everyway.language.naming import counted
 from everyway.reports.check_json import trace_as_json
 from everyway.reports.exit_codes import exit_code_of
 

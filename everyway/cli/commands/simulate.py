@@ -33,8 +33,9 @@ from everyway.cli.preparation import (
     words_of,
 )
 from everyway.cli.progress import progress
-from everyway.cli.summary import counted, print_report
+from everyway.cli.summary import print_report
 from everyway.language import System
+from everyway.language.naming import counted
 from everyway.reports.check_json import exit_code
 
 

@@ -14,14 +14,16 @@ from everyway.cli.climb import ClimbOptions, place, status
 from everyway.cli.command import command
 from everyway.cli.options import EnvironmentOptions, MemoryOption, ModelOptions, PropertyOption, ReportOptions
 from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
-from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, counted, subject
+from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS
 from everyway.cli.terminal import can_show_all, console, print_json, say
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.explorer.mutation.strength import Attempt, Strength
+from everyway.language.naming import counted
 from everyway.language.quantity import parse_duration
-from everyway.reports.brief_json import strength_in_brief
 from everyway.reports.exit_codes import INTERRUPTED
+from everyway.reports.frontier_brief_json import strength_in_brief
 from everyway.reports.frontier_json import strength_as_json
+from everyway.reports.wording import subject
 
 if TYPE_CHECKING:
     from everyway.explorer.mutation.strength import Trial

@@ -17,17 +17,17 @@ from everyway.cli.options import (
     properties,
 )
 from everyway.cli.preparation import ModelCommand, faults_of, subject_of
-from everyway.cli.summary import counted
 from everyway.cli.terminal import can_show_all, console, print_json, say
 from everyway.cli.time_bounds import timing_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.check import as_system, find_property, promised
 from everyway.explorer.timed.search import DECIDED
-from everyway.invariants import Property
-from everyway.language import System, UsageError
+from everyway.language import UsageError
+from everyway.language.naming import counted
 from everyway.language.timing import Bounds, Timing
 from everyway.proofs.timing.boundary import Sides, borders
-from everyway.proofs.timing.inequality import Cell, format_inequality
+from everyway.proofs.timing.condition import format_cell
+from everyway.proofs.timing.inequality import Cell
 from everyway.proofs.timing.parameters import parameters_of
 from everyway.proofs.timing.region import Region, region
 
@@ -94,30 +94,10 @@ def timing(
     return 0 if found.is_complete and all(one.is_confirmed for one in sides) else UNKNOWN
 
 
-def condition(system: System, prop: Property, seconds: float) -> tuple[str, ...]:
-    """Return in words for which delays and timeouts a promise holds, as alternatives; empty if time is too short."""
-    timed = as_system(system.protocol, timeouts="early")
-    try:
-        parameters = parameters_of(timed, Timing(), is_delay_unknown=True)
-        found = region(timed, prop, parameters, max_seconds=seconds)
-    except UsageError:  # its timeouts or its network cannot be timed
-        return ()
-    return tuple(_format_cell(found, cell) for cell in found.kept) if found.is_complete else ()
-
-
-def _format_cell(found: Region, cell: Cell) -> str:
-    parameters = found.parameters
-    words = [
-        format_inequality(one, parameters.terms, tuple(reversed(parameters.waits)))
-        for one in sorted(cell, key=lambda one: (sum(map(abs, one.row)), one.row))
-    ]
-    return " and ".join(words) or "always"
-
-
 def _format_cells(found: Region, cells: tuple[Cell, ...]) -> list[str]:
     """Return the pieces in words; of a region that is not known wholly, where they are not joined, only simple ones."""
     shown = cells if found.is_complete else sorted((c for c in cells if len(c) <= _SIMPLE), key=len)
-    words = [_format_cell(found, cell) for cell in shown]
+    words = [format_cell(found, cell) for cell in shown]
     if len(shown) < len(cells):
         words.append(f"{counted(len(cells) - len(shown), 'piece')} of more than {_SIMPLE} inequalities")
     return [f"{'or ' if number else ''}{one}" for number, one in enumerate(words)]
@@ -196,8 +176,8 @@ def _as_json(found: Region, sides: list[Sides], name: str, subject: str, bounds:
         "given": str(found.parameters.given),
         "is_complete": found.is_complete,
         "stopped": found.stopped or None,
-        "holds": [_format_cell(found, cell) for cell in found.kept],
-        "violated": [_format_cell(found, cell) for cell in found.broken],
+        "holds": [format_cell(found, cell) for cell in found.kept],
+        "violated": [format_cell(found, cell) for cell in found.broken],
         "border": [
             {
                 "violated_at": str(one.broken_at),

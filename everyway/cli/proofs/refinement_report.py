@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from everyway.api.check import Report
+from everyway.api.report import Report
 from everyway.cli.options import FormatOptions, ReportOptions
 from everyway.cli.summary import COLUMN, print_report
 from everyway.cli.terminal import can_show_all, console, print_json, say

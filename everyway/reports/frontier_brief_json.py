@@ -1,0 +1,86 @@
+"""Brief JSON for the automatic search and for mutation testing; see ``brief_json.py``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+from everyway.explorer.vacuity import assumptions
+
+from .brief_json import (
+    MAX_LINES,
+    MAX_WIDTH,
+    SCHEMA,
+    first_lines,
+    full_texts,
+    run_in_brief,
+    truncate,
+    without_empty,
+)
+from .wording import subject
+
+if TYPE_CHECKING:
+    from everyway.explorer.frontier.frontier import Frontier
+    from everyway.explorer.mutation.strength import Strength
+
+
+def frontier_in_brief(frontier: Frontier, model: Sequence[str], worth: Strength | None) -> dict[str, Any]:
+    """Return what matters of a climb."""
+    from everyway.api.frontier import trace_of
+    from everyway.cli.frontier import commands, describe_standing, extent_sections, impossible_faults
+
+    from .frontier_json import exit_code as of_climb
+
+    extent, noticed = extent_sections(frontier), None
+    if worth is not None and (tried := len(worth.noticed) + len(worth.unnoticed)):
+        noticed = f"{len(worth.noticed)} of {tried} put into the code"
+    traces = [trace_of(one) for one in frontier.mistakes[:1]]
+    return without_empty(
+        {
+            "schema": SCHEMA,
+            "outcome": frontier.outcome.value,
+            "exit_code": of_climb(frontier),
+            "assumptions": full_texts(assumptions(frontier.findings)),
+            "strict": "the check fails because of its notices" if frontier.fails_on_notices else None,
+            "checked": truncate(f"{subject(frontier.check.system)}, with ever more faults", 2 * MAX_WIDTH),
+            "states": frontier.states,
+            "promises": {
+                one.property.name: truncate(
+                    "; ".join(line.rstrip(".") for line, _ in describe_standing(frontier, one)), 2 * MAX_WIDTH
+                )
+                for one in frontier.standings
+            },
+            "first_mistake": next((run_in_brief(trace, True) for trace in traces if trace is not None), None),
+            "mistakes_noticed": noticed,
+            "cannot_occur": first_lines(impossible_faults(frontier), 3 * MAX_WIDTH),
+            "covered": truncate(" ".join(extent.get("covered", ())), 2 * MAX_WIDTH),
+            "not_covered": truncate(
+                " ".join(extent.get("next", ())).removeprefix("not covered: "), 2 * MAX_WIDTH
+            ),
+            "notices": first_lines(frontier.notices, 3 * MAX_WIDTH),
+            "next": [f"{command} --brief" for command in commands(frontier, model)],
+        }
+    )
+
+
+def strength_in_brief(found: Strength) -> dict[str, Any]:
+    """Return which mistakes no promise notices, each with what else happens than before."""
+    return without_empty(
+        {
+            "schema": SCHEMA,
+            "outcome": "done",
+            "exit_code": 0,
+            "checked": subject(found.check.system),
+            "noticed": len(found.noticed),
+            "unnoticed": [
+                {
+                    "change": f"{one.method} {one.words} ({one.place})",
+                    "then": None if one.difference is None else truncate(one.difference.words),
+                }
+                for one in found.unnoticed[:MAX_LINES]
+            ],
+            "more_unnoticed": max(0, len(found.unnoticed) - MAX_LINES),
+            "broken_anyway": list(found.broken),
+            "not_tried": found.left,
+        }
+    )

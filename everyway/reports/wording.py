@@ -1,0 +1,204 @@
+"""Text that describes a report or a model, shared by the terminal output, the run page and brief JSON."""
+
+from __future__ import annotations
+
+import inspect
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from everyway.api.report import Report
+from everyway.explorer import CountedAction, Outcome, Path, Verdict
+from everyway.explorer.memory import format_size
+from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.stop_reason import StopReason
+from everyway.invariants.property import PropertyKind
+from everyway.language import Kind, System
+from everyway.language.naming import counted, hyphenated, spaced
+from everyway.models.catalogue import PLACES, model
+
+MANY_STATES = 10_000
+"""Of so many states it is told how much memory they took."""
+
+
+def subject(system: Any) -> str:
+    """Return what was checked: the protocol with its parameters, or a plain system's own words, else its class."""
+    kind = type(system)
+    has_words = any("__str__" in vars(base) or "__repr__" in vars(base) for base in kind.__mro__[:-1])
+    return str(system) if has_words else kind.__name__
+
+
+def describe_verdict(report: Report, verdict: Verdict) -> str:
+    """Return a verdict in words, e.g. "holds in all 360 states"."""
+    states = counted(report.statistics.states, "zone" if report.check.timing else "state")
+    if verdict.outcome is Outcome.UNKNOWN:
+        return f"unknown: {verdict.why}"
+    steps = "" if verdict.length is None else counted(verdict.length, "step")
+    if verdict.property.kind is PropertyKind.POSSIBLE:
+        if verdict.outcome is Outcome.HOLDS:
+            return f"possible: reached in {steps}" if verdict.length else "possible: true from the start"
+        return f"never reached in all {states}"
+    if verdict.property.kind is PropertyKind.TEMPORAL:
+        return _describe_over_time(verdict, states)
+    if verdict.outcome is Outcome.HOLDS:
+        return f"holds in all {states}"
+    reason = f": {verdict.broken.reason}" if verdict.broken is not None and verdict.broken.reason else ""
+    return f"violated in {steps}{reason}" if verdict.length else f"violated from the start{reason}"
+
+
+def _describe_over_time(verdict: Verdict, states: str) -> str:
+    """Return a verdict on a promise over time in words."""
+    if verdict.outcome is Outcome.HOLDS:
+        return f"holds on all fair runs through {states}"
+    length, loop = verdict.length or 0, verdict.loop or 0
+    after = f"after {counted(loop, 'step')} " if loop else ""
+    if loop == length:
+        return f"violated: {after or 'at once '}the run ends"
+    return (
+        f"violated: {after}{counted(length - loop, 'step')} repeat{'' if length - loop > 1 else 's'} for ever"
+    )
+
+
+def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
+    """Return the violations to draw, shortest first; those with the same schedule together with all their names."""
+    by_path: dict[Path, tuple[Verdict, list[str]]] = {}
+    for verdict in report.verdicts:
+        if verdict.outcome is Outcome.VIOLATED and verdict.path is not None:
+            by_path.setdefault(verdict.path, (verdict, []))[1].append(verdict.property.name)
+    return sorted(by_path.values(), key=lambda drawn: drawn[0].length or 0)
+
+
+def describe_conditions(report: Report, room: int) -> str:
+    """Return the faults and timeouts under which a promise holds, to stand behind "holds in all ... states".
+
+    Nothing where they do not fit; they stand above the verdicts in any case.
+    """
+    if not isinstance(report.system, System):
+        return ""
+    conditions, _, _ = report.system.bounds.rpartition(", ")  # the network is no bound
+    if report.check.timing:
+        conditions = f"{conditions}, {report.check.timing}"
+    held = [
+        describe_verdict(report, v) for v in report.verdicts if v.outcome is Outcome.HOLDS and v.path is None
+    ]
+    longest = max(map(len, held), default=0) + len(f" ({conditions})")
+    return f" ({conditions})" if longest <= room else ""
+
+
+def describe_statistics(report: Report) -> Iterator[str]:
+    """Yield the size of what was searched, and what it took."""
+    statistics = report.statistics
+    depth = (
+        f"longest path {statistics.depth:,}"
+        if report.check.search == "dfs"
+        else f"depth {statistics.depth:,}"
+    )
+    states = counted(statistics.states, "state")
+    if report.check.timing:
+        states = f"{counted(statistics.states, 'zone')} of {counted(statistics.worlds, 'world')}"
+    yield f"{states}, {counted(statistics.transitions, 'transition')}, {depth}"
+    ends = f"{counted(statistics.starts, 'start')}, {counted(statistics.ends, 'end')}"
+    what = "zones" if report.check.timing else "states"
+    rate = f", {statistics.states / statistics.seconds:,.0f} {what}/s" if statistics.seconds > 0.5 else ""
+    seconds = max(statistics.seconds, time.monotonic() - report.began)  # with verdicts and explanations
+    yield f"{ends}, in {seconds:.2f} s{rate}"
+    if statistics.memory and statistics.states > MANY_STATES:
+        held = format_size(statistics.memory)
+        each = f"{statistics.memory / statistics.states:,.1f} bytes each"
+        kept = "the states on disk" if report.check.spill else f"{held} for the states, {each}"
+        where = f"the first of {statistics.processes} processes" if statistics.processes > 1 else "all"
+        yield f"{kept}; {format_size(statistics.peak)} at most in {where}"
+    if statistics.alike:
+        yield f"states that differ only in the names of {statistics.alike} count as one"
+    elif statistics.asymmetry:
+        yield f"nodes were not interchanged: {statistics.asymmetry}"
+    if statistics.checkpoint_error:
+        yield statistics.checkpoint_error
+
+
+def describe_coverage(report: Report) -> Iterator[str]:
+    """Yield what the verdicts cover: the whole space or how much of it, and which bounds were touched how often."""
+    states = counted(report.statistics.states, "zone" if report.check.timing else "state")
+    if report.is_complete:
+        boundary = ", within the model's boundary" if report.statistics.pruned else ""
+        yield f"the whole space under these bounds{boundary}" + (
+            ", at all real times: zones decide it exactly" if report.check.timing else ""
+        )
+    else:
+        yield f"not the whole space: {report.stopped}"
+        if report.growth:
+            yield str(report.growth)
+        if report.stopped_by in RAN_OUT and _has_constraint_that_does_not_prune(report.system):
+            yield "state_constraint does not prune the search; define within_boundary for that"
+        raised: dict[str, str] = {
+            StopReason.MAX_STATES: "--max-states",
+            StopReason.MAX_SECONDS: "--max-seconds",
+            StopReason.MAX_MEMORY: "--memory",
+        }
+        if report.stopped_by == StopReason.MAX_DISK:
+            yield "make room there, or name another disk by --spill, to see more"
+        elif (
+            report.stopped_by == StopReason.MAX_MEMORY
+            and report.check.search == "bfs"
+            and not report.check.spill
+        ):
+            yield "raise --memory to see more, or keep the states on disk: --spill DIR"
+        elif report.stopped_by in raised:
+            yield f"raise {raised[report.stopped_by]} to see more"
+        elif report.statistics.cut:
+            yield "raise --max-depth to see more"
+    if report.check.search == "dfs" and any(v.path is not None and v.length for v in report.verdicts):
+        yield "searched depth-first: a shorter schedule may exist; --search bfs finds the shortest"
+    if isinstance(report.system, System):
+        for kind, budget in report.system.faults:
+            if budget:
+                spent = report.statistics.spent[kind]
+                yield f"{kind} ≤ {budget}: used up in {spent:,} of {states}"
+
+
+def _has_constraint_that_does_not_prune(system: Any) -> bool:
+    if not isinstance(system, System) or not system.protocol.declares_state_constraint():
+        return False
+    return not hasattr(system.protocol, "within_boundary")
+
+
+def describe_action(action: CountedAction) -> str:
+    """Return a kind of step in words, e.g. "on yes: count vote"."""
+    message = hyphenated(action.message.__name__) if action.message else ""
+    handler = spaced(action.handler)
+    match action.kind:
+        case Kind.DELIVERY:
+            words = f"on {message}: {handler or 'ignored'}"
+        case Kind.OTHER:
+            words = action.label
+        case _:
+            words = ": ".join(part for part in (action.kind.value, handler or message) if part)
+    if action.is_false:
+        words += " (wrongly)"
+    return f"{words} (crashes on the way)" if action.crashed else words
+
+
+def docstring(kind: type) -> str:
+    """Return a class's docstring, or that of the class it varies; not what the language says of its own classes."""
+    for base in kind.__mro__:
+        if base is object or base.__module__.startswith("everyway.language"):
+            break
+        if base.__doc__:
+            return inspect.cleandoc(base.__doc__)
+    return ""
+
+
+def first_sentence(kind: type) -> str:
+    """Return the first paragraph of a class's docstring in one line."""
+    return " ".join(docstring(kind).split("\n\n")[0].split())
+
+
+def summaries() -> str:
+    """Return a line for each model of the library: its name, and what it is."""
+    lines = []
+    for name in PLACES:
+        kind = model(name)
+        count = len(kind.variants())
+        variants = f" ({count} variant{'' if count == 1 else 's'})" if count else ""
+        lines.append(f"{name}: {first_sentence(kind)}{variants}\n")
+    return "".join(lines)
