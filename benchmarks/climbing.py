@@ -10,7 +10,7 @@ from mistakes import MISTAKES
 from everyway.explorer import time_limit
 from everyway.explorer.frontier import climb
 from everyway.explorer.frontier.frontier import frontier_of
-from everyway.explorer.frontier.rungs import Question, forget
+from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
 
 SECONDS = 60.0
 """How much CPU time a climb has."""
@@ -18,7 +18,7 @@ SECONDS = 60.0
 
 def stop_at_a_mistake(running: climb.Climb) -> None:
     """End a climb as soon as a promise is broken that should be kept."""
-    if running.has_found_a_mistake:
+    if running.has_found_bug:
         raise KeyboardInterrupt
 
 
@@ -29,10 +29,12 @@ def main() -> None:
     found = 0
     for protocol, kinds in MISTAKES.items():
         for kind in kinds:
-            running = climb.Climb(kind(), Question(None, ()), within=SECONDS, on_progress=stop_at_a_mistake)
+            running = climb.Climb(
+                kind(), CheckTemplate(None, ()), within=SECONDS, on_progress=stop_at_a_mistake
+            )
             running.run()
             breaks = frontier_of(running).mistakes
-            forget()
+            clear_cache()
             found += bool(breaks)
             first = f"{breaks[0].verdict.property.name}: {breaks[0].combination}" if breaks else "not found"
             print(f"{protocol:12} {kind.__name__:24} {running.seconds:5.1f} s  {first}", flush=True)

@@ -20,11 +20,11 @@ from everyway import Limits, check, climb
 from everyway.claims import CLAIMS, SYSTEMS, Calculation, Case, Claim
 from everyway.claims.deciding import bounds_of, format_value, name_of
 from everyway.claims.statement import describe_model, statement
-from everyway.cli.frontier import describe_standing
 from everyway.explorer.check import as_system
-from everyway.explorer.frontier.climb import enough
+from everyway.explorer.frontier.climb import stop_after
 from everyway.language import Model, Protocol
 from everyway.models.catalogue import PLACES, SUMMARIES, model
+from everyway.reports.frontier_wording import describe_standing
 from everyway.reports.wording import summaries
 
 HERE = Path(__file__).resolve().parent
@@ -162,7 +162,7 @@ def frontiers_page() -> str:
 
 def frontier_of(name: str) -> list[str]:
     """Return what is told of one protocol."""
-    found = climb(model(name), workers=1, within=math.inf, on_progress=enough(CHECKS, STATES))
+    found = climb(model(name), workers=1, within=math.inf, on_progress=stop_after(CHECKS, STATES))
     print(name, f"{found.seconds:.1f} s", file=sys.stderr, flush=True)
     system = found.check.system
     alike: dict[str, list[str]] = {}
@@ -187,7 +187,7 @@ def wrong_variants() -> list[tuple[str, str]]:
 
 def mistake_of(name: str, variant: str) -> str:
     """Return which promise a wrong variant breaks, by what, and in how many steps, as cells."""
-    stop = enough(MOST_CHECKS, MOST_STATES_IN_ALL, is_one_mistake_enough=True)
+    stop = stop_after(MOST_CHECKS, MOST_STATES_IN_ALL, stop_at_first_bug=True)
     found = climb(model(name).variants()[variant], workers=1, within=math.inf, on_progress=stop)
     if not found.mistakes:
         return MISSED

@@ -16,9 +16,10 @@ from everyway.explorer.check import Check, Properties
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, UsageError
+from everyway.language.quantity import parse_duration
 
 from .check import check
-from .frontier import ClimbOptions, climb, seconds
+from .frontier import ClimbOptions, climb
 
 if TYPE_CHECKING:
     from everyway.explorer.executors.pool import Place
@@ -122,8 +123,8 @@ def compare(
         UsageError: if the arguments make no sense together.
     """
     _refuse_strangers(first, second, properties)
-    until = time.monotonic() + seconds(within)
-    share = CLIMBING * seconds(within)
+    until = time.monotonic() + parse_duration(within, "within")
+    share = CLIMBING * parse_duration(within, "within")
     common: Any = {"workers": workers, "on_progress": on_progress, **options}
     one = climb(first, properties, within=share, **common)
     another = climb(second, properties, within=0 if one.is_interrupted else share, **common)

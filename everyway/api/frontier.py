@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from everyway.explorer.executors.pool import Place
     from everyway.explorer.frontier.climb import Climb
     from everyway.explorer.frontier.frontier import Break, Frontier
-    from everyway.explorer.frontier.rungs import Question
-    from everyway.explorer.mutation.strength import Strength, Trial
+    from everyway.explorer.frontier.tasks import CheckTemplate
+    from everyway.explorer.mutation.strength import MutationRun, Strength
 
 
 class ClimbOptions(TypedDict, total=False):
@@ -103,7 +103,7 @@ def strength(
     *,
     within: Duration = DEFAULT_CLIMB,
     workers: Place = None,
-    on_progress: Callable[[Trial], None] | None = None,
+    on_progress: Callable[[MutationRun], None] | None = None,
     frontier: Frontier | None = None,
     max_memory: Size | None = None,
     **options: Unpack[ClimbOptions],
@@ -125,12 +125,12 @@ def strength(
         ModelError: if the model breaks a rule of the language.
         UsageError: if the arguments make no sense together.
     """
-    from everyway.explorer.mutation.strength import Trial
+    from everyway.explorer.mutation.strength import MutationRun
 
     begun = time.monotonic()
     broken = None if frontier is None else {one.verdict.property.name: None for one in frontier.mistakes}
     with _begun(subject, properties, options, within, workers, on_progress, max_memory) as (asked, settings):
-        found = Trial(*asked, broken=None if broken is None else list(broken), **settings).run()
+        found = MutationRun(*asked, broken=None if broken is None else list(broken), **settings).run()
     return attrs.evolve(found, seconds=time.monotonic() - begun)
 
 
@@ -144,10 +144,10 @@ def survival(
     from everyway.explorer.frontier.extent import Extent
     from everyway.explorer.frontier.frontier import frontier_of
 
-    with _begun(subject, properties, options, within, 1, None, None) as ((model, question, _), settings):
+    with _begun(subject, properties, options, within, 1, None, None) as ((model, template, _), settings):
         axes = box(as_system(model), most)
         least, goals = Faults(heals=most.heals), top_of(axes)
-        made = Climb(model, question, least, axes=axes, most_raises=math.inf, goals=goals, **settings)
+        made = Climb(model, template, least, axes=axes, max_raises=math.inf, goals=goals, **settings)
         made.run()
     found = frontier_of(made, [kind for kind, budget in most if budget])
     extent = Extent(made, found.impossible)
@@ -182,14 +182,6 @@ def _replay(found: Break) -> Trace | None:
     )
 
 
-def seconds(within: Duration) -> float:
-    """Return a time in seconds; it may be given as "30s".
-
-    Raises ``UsageError`` if it is none.
-    """
-    return parse_duration(within, "within")
-
-
 @contextmanager
 def _begun(
     subject: Any,
@@ -199,13 +191,13 @@ def _begun(
     workers: Place,
     on_progress: Callable[[Any], None] | None,
     max_memory: Size | None,
-) -> Iterator[tuple[tuple[Model, Question, Faults | None], dict[str, Any]]]:
+) -> Iterator[tuple[tuple[Model, CheckTemplate, Faults | None], dict[str, Any]]]:
     """Yield what is asked of which model and under which faults at least; and until when, where, and who is told.
 
     At the end all that was kept from check to check is let go.
     """
     from everyway.explorer.executors.pool import executor_at, plan_workers
-    from everyway.explorer.frontier.rungs import Question, forget
+    from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
 
     model = subject() if isinstance(subject, type) else subject
     if not isinstance(model, Model):
@@ -215,20 +207,20 @@ def _begun(
     several = isinstance(properties, Iterable) and not isinstance(properties, str)
     asked: Any = properties if several or properties is None else [properties]
     others = {name: value for name, value in options.items() if name != "faults" and value is not None}
-    question = Question(None if asked is None else tuple(asked), tuple(others.items()))
-    deadline = time.monotonic() + seconds(within)
+    template = CheckTemplate(None if asked is None else tuple(asked), tuple(others.items()))
+    deadline = time.monotonic() + parse_duration(within, "within")
     if isinstance(workers, float) or (isinstance(workers, str) and workers.strip()[:1].isdigit()):
         workers = parse_count(workers, "workers")
     workers, memory = plan_workers(workers, parse_size(max_memory, "max_memory"))
     try:
-        with _watched(on_progress) as watch, executor_at(workers, (model, question)) as executor:
+        with _watched(on_progress) as watch, executor_at(workers, (model, template)) as executor:
             left = deadline - time.monotonic()
             yield (
-                (model, question, options.get("faults")),
+                (model, template, options.get("faults")),
                 {"within": left, "max_memory": memory, "executor": executor, "on_progress": watch},
             )
     finally:
-        forget()
+        clear_cache()
 
 
 @contextmanager

@@ -20,7 +20,7 @@ from everyway.api.check import check
 from everyway.claims import CLAIMS, Calculation, Case, Claim, Expected
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.check import as_system
-from everyway.explorer.executors.cluster import connected
+from everyway.explorer.executors.cluster import connect
 from everyway.explorer.executors.local import cores, exit_with_parent
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Protocol, System
@@ -165,7 +165,7 @@ def judge(
             cases = [claim.cases[number] for number in asked[claim.id]]
             yield Judgement(claim, tuple(decide(case, pictures=pictures) for case in cases))
         return
-    with connected(workers) if isinstance(workers, str) else _processes(workers) as pool:
+    with connect(workers) if isinstance(workers, str) else _processes(workers) as pool:
         # Cases hold functions, which cannot be sent to another process; their numbers can.
         running: dict[str, list[Future[Decision]]] = {
             name: [pool.submit(_decide_numbered, name, number, pictures) for number in numbers]

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 def frontier_in_brief(frontier: Frontier, model: Sequence[str], worth: Strength | None) -> dict[str, Any]:
     """Return what matters of a climb."""
     from everyway.api.frontier import trace_of
-    from everyway.cli.frontier import commands, describe_standing, extent_sections, impossible_faults
 
     from .frontier_json import exit_code as of_climb
+    from .frontier_wording import commands, describe_standing, extent_sections, impossible_faults
 
     extent, noticed = extent_sections(frontier), None
     if worth is not None and (tried := len(worth.noticed) + len(worth.unnoticed)):

@@ -8,7 +8,7 @@ from attrs import asdict
 
 from everyway.api.frontier import trace_of
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing
-from everyway.explorer.mutation.strength import Attempt, Strength
+from everyway.explorer.mutation.strength import MutantResult, Strength
 
 from .check_json import as_json as report_as_json
 from .check_json import trace_as_json
@@ -132,7 +132,7 @@ def strength_as_json(found: Strength) -> dict[str, Any]:
     }
 
 
-def _attempt(one: Attempt) -> dict[str, Any]:
+def _attempt(one: MutantResult) -> dict[str, Any]:
     return {
         "change": one.words,
         "method": one.method,

@@ -9,7 +9,6 @@ from functools import partial
 from typing import Any
 
 from everyway.api.frontier import trace_of
-from everyway.cli.frontier import cause, describe_standing, extent_sections, impossible_faults, survived
 from everyway.counterexamples.canvas import escaped
 from everyway.counterexamples.document import document
 from everyway.counterexamples.svg import to_svg
@@ -20,6 +19,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import System
 from everyway.language.naming import counted, enumerated
 
+from .frontier_wording import cause, describe_standing, extent_sections, impossible_faults, survived
 from .wording import subject
 
 MOST_FAULTS = 3

@@ -25,7 +25,7 @@ PATIENCE = "10s"
 
 
 @contextmanager
-def connected(address: str) -> Iterator[Executor]:
+def connect(address: str) -> Iterator[Executor]:
     """Yield what runs tasks at an address: ``dask://host:8786``, or ``mpi`` in a program that MPI has started.
 
     Raises ``UsageError`` if nobody is there, or what is needed is not installed.
@@ -78,7 +78,7 @@ def _mpi() -> Iterator[Executor]:
 
 
 @frozen
-class Travelling(Executor):
+class RemoteExecutor(Executor):
     """An executor whose tasks take the model's source along.
 
     Args:
@@ -91,7 +91,9 @@ class Travelling(Executor):
 
     def submit(self, fn: Callable[..., Answer], /, *args: Any, **kwargs: Any) -> Future[Answer]:
         """Run a function there."""
-        return self.executor.submit(unpacked, sources_of(type(self.model)), pickle.dumps((fn, args, kwargs)))
+        return self.executor.submit(
+            run_with_sources, sources_of(type(self.model)), pickle.dumps((fn, args, kwargs))
+        )
 
 
 def sources_of(kind: type) -> Mapping[str, str]:
@@ -130,7 +132,7 @@ def _installation_folders() -> set[Path]:
     return {Path(one).resolve() for one in (*folders, *site.getsitepackages(), site.getusersitepackages())}
 
 
-def unpacked(sources: Mapping[str, str], call: bytes) -> Any:
+def run_with_sources(sources: Mapping[str, str], call: bytes) -> Any:
     """Run a call that was sent here with the source of its model."""
     _unpack(sources)
     function, arguments, named = pickle.loads(call)

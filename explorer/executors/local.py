@@ -17,9 +17,10 @@ from multiprocessing import get_all_start_methods, get_context
 from pathlib import Path
 from typing import Any
 
-from everyway.explorer.frontier.rungs import obey
 from everyway.language.declaration import call_declaration
 from everyway.language.errors import EverywayError
+
+from .cancellation import set_cancel_condition
 
 SHUTDOWN_SECONDS = 0.3
 """How long workers may take to exit before they are killed."""
@@ -116,7 +117,7 @@ def _begin(ended: Any, parent: int) -> None:
     """Leave Ctrl-C to the process that started this one; it ends all checks."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    obey(lambda: bool(ended.value))
+    set_cancel_condition(lambda: bool(ended.value))
     exit_with_parent(parent)
 
 

@@ -16,14 +16,14 @@ from everyway.explorer.deadline import AbortedError
 from everyway.explorer.memory import DEFAULT_SHARE, free, in_use
 from everyway.language import UsageError
 
-from .cluster import Travelling, connected, has_killed_workers
+from .cluster import RemoteExecutor, connect, has_killed_workers
 
 Task = TypeVar("Task")
-Answer = TypeVar("Answer")
+Result = TypeVar("Answer")
 
-TICK = 0.1
+PROGRESS_INTERVAL_SECONDS = 0.1
 """Seconds between two reports of progress while others work."""
-AHEAD = 64
+QUEUE_DEPTH = 64
 """So many tasks may be given before the first answer is looked at, if others work on them."""
 MIN_WORKER_BYTES = 256 << 20
 """Under a memory limit, fewer processes are started so that each has at least this much."""
@@ -72,36 +72,36 @@ def executor_at(place: Place, shared: Any) -> Iterator[Executor | None]:
             f"that is run or within a function, and name its promises."
         )
     if isinstance(place, Executor):
-        yield Travelling(place, shared[0])
+        yield RemoteExecutor(place, shared[0])
     elif isinstance(place, str):
-        with connected(place) as executor:
-            yield Travelling(executor, shared[0])
+        with connect(place) as executor:
+            yield RemoteExecutor(executor, shared[0])
     else:
         with processes(cores() if place is None else place, shared) as executor:
             yield executor
 
 
 @frozen(eq=False)
-class Job(Generic[Task, Answer]):
+class Job(Generic[Task, Result]):
     """A task that somebody works on."""
 
     task: Task
-    future: Future[Answer]
+    future: Future[Result]
 
     @classmethod
-    def done(cls, task: Task, answer: Answer) -> Job[Task, Answer]:
+    def done(cls, task: Task, result: Result) -> Job[Task, Result]:
         """Return a task whose answer is known."""
-        future: Future[Answer] = Future()
-        future.set_result(answer)
+        future: Future[Result] = Future()
+        future.set_result(result)
         return cls(task, future)
 
-    def answer_if_ready(self) -> Answer | None:
+    def result_if_ready(self) -> Result | None:
         """Return the answer without waiting; None if there is none."""
         is_ready = self.future.done() and not self.future.cancelled() and self.future.exception() is None
         return self.future.result() if is_ready else None
 
 
-class Workers(Generic[Task, Answer]):
+class Workers(Generic[Task, Result]):
     """Lets a function work on one task after the other.
 
     Args:
@@ -111,20 +111,20 @@ class Workers(Generic[Task, Answer]):
     """
 
     def __init__(
-        self, work: Callable[..., Answer], executor: Executor | None, report: Callable[..., None]
+        self, work: Callable[..., Result], executor: Executor | None, report: Callable[..., None]
     ) -> None:
         self._work, self._executor, self._report = work, executor, report
 
     @property
-    def ahead(self) -> int:
+    def queue_depth(self) -> int:
         """How many tasks to give before the first answer is looked at."""
-        return 1 if self._executor is None else AHEAD
+        return 1 if self._executor is None else QUEUE_DEPTH
 
-    def local(self, deadline: float) -> float:
+    def worker_deadline(self, deadline: float) -> float:
         """Return a deadline as the workers can use it; infinity if they may have another clock."""
-        return math.inf if isinstance(self._executor, Travelling) else deadline
+        return math.inf if isinstance(self._executor, RemoteExecutor) else deadline
 
-    def give(self, task: Task) -> Job[Task, Answer]:
+    def submit(self, task: Task) -> Job[Task, Result]:
         """Begin to work on a task."""
         if self._executor is not None:
             with suppress(BrokenExecutor):
@@ -132,7 +132,7 @@ class Workers(Generic[Task, Answer]):
             self._executor = None
         return Job.done(task, self._work(task, self._report))
 
-    def answer(self, job: Job[Task, Answer], deadline: float = math.inf) -> Answer:
+    def result(self, job: Job[Task, Result], deadline: float = math.inf) -> Result:
         """Return the answer; if its worker died, as for lack of memory, it is worked out here.
 
         Raises ``AbortedError`` if there is none by the deadline, a value of ``time.monotonic()``.
@@ -140,7 +140,7 @@ class Workers(Generic[Task, Answer]):
         while True:
             self._report()
             try:
-                return job.future.result(max(0, min(TICK, deadline - time.monotonic())))
+                return job.future.result(max(0, min(PROGRESS_INTERVAL_SECONDS, deadline - time.monotonic())))
             except TimeoutError:
                 if time.monotonic() >= deadline:
                     raise AbortedError from None

@@ -29,12 +29,12 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, Protocol, System
 
 from .axes import Axis, axes_of
-from .bench import Fall, Result
+from .cached_checker import Result, Violation
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
 from .journal import Journal
-from .rungs import ABORT_AFTER_SECONDS, Failure, Question, Task, run
+from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Failure, Task, run
 
-Rung = tuple[int, ...]
+Configuration = tuple[int, ...]
 """A level of each axis."""
 
 UNIT = 2_500
@@ -53,7 +53,7 @@ EASIER = 0.75
 """How much is to be expected of more states: as many times more is worth a little less than as many times the time."""
 UNMEANT = 1.5
 """So many things more a rung counts if no promise is meant to be kept there: what breaks there is no mistake."""
-MOST_RAISES = 3
+MAX_RAISES = 3
 """The climb ends when all rungs with at most so many things more than usual are done."""
 AHEAD = 6
 """How many rungs are chosen before the first of them is known, however many workers there are."""
@@ -85,36 +85,36 @@ class Climb:
     def __init__(
         self,
         model: Model,
-        question: Question,
+        template: CheckTemplate,
         faults: Faults | None = None,
         *,
         axes: Sequence[Axis] | None = None,
-        most_raises: float = MOST_RAISES,
-        goals: Sequence[Rung] = (),
+        max_raises: float = MAX_RAISES,
+        goals: Sequence[Configuration] = (),
         within: float = 60.0,
         max_memory: int | None = None,
         executor: Executor | None = None,
         on_progress: Callable[[Climb], None] | None = None,
     ) -> None:
-        self.model, self.question, self.within = model, question, within
-        self.check = question.check(model, faults)
+        self.model, self.template, self.within = model, template, within
+        self.check = template.check(model, faults)
         self.axes = tuple(axes_of(self.check.system) if axes is None else axes)
         self.properties: dict[str, Property] = {}
-        self.usual: Rung = tuple(axis.usual for axis in self.axes)
+        self.usual: Configuration = tuple(axis.usual for axis in self.axes)
         self.checks = self.states = 0
         self.seconds = 0.0
         self.is_done = self.is_interrupted = False
         """Whether there was time for all rungs that were of interest; whether Ctrl-C ended it."""
-        self.current: Rung = self.usual
+        self.current: Configuration = self.usual
         self.undeclared: EverywayError | None = None
         """Why no node may crash, if the model does not say what survives that."""
-        self.failures: dict[Rung, EverywayError] = {}
+        self.failures: dict[Configuration, EverywayError] = {}
         """The errors of the model, by where they arose."""
-        self.falls: dict[str, dict[Rung, Fall]] = {}
+        self.violations: dict[str, dict[Configuration, Violation]] = {}
         """Where each promise is broken."""
-        self.held: dict[str, set[Rung]] = {}
+        self.held: dict[str, set[Configuration]] = {}
         """Where each promise holds in all states."""
-        self.whole: dict[Rung, Coverage | None] = {}
+        self.whole: dict[Configuration, Coverage | None] = {}
         """The rungs whose states were all visited, with what happened there if that is known."""
         self.coverage = TotalCoverage()
         self.stopped_by: set[str] = set()
@@ -124,19 +124,19 @@ class Climb:
         self.journal: Journal | None = None
         """Has the results of an earlier climb, and keeps those of this one."""
         self._meet(self.check.properties)
-        self._most_raises, self._on_progress = most_raises, on_progress
+        self._max_raises, self._on_progress = max_raises, on_progress
         self._workers: Workers[Task, Result | Failure] = Workers(run, executor, self._report)
-        self._sizes: dict[Rung, int] = {}
+        self._sizes: dict[Configuration, int] = {}
         """How many states a rung has, or at least has."""
         self._goals, self._max_memory, self._deadline = goals, max_memory, math.inf
-        self._repeated: set[Rung] = set()
+        self._repeated: set[Configuration] = set()
         """The rungs that were checked again for the implicit promises alone."""
-        self._cut: set[Rung] = set()
+        self._cut: set[Configuration] = set()
         """The rungs of which states were left out."""
-        self._asked: set[Rung] = set()
+        self._asked: set[Configuration] = set()
         """The parameters with which the model was asked already."""
-        self._seen: set[Rung] = set()
-        self._heap: list[tuple[float, int, Rung, int]] = []
+        self._seen: set[Configuration] = set()
+        self._heap: list[tuple[float, int, Configuration, int]] = []
         self._order = itertools.count()
 
     # What is done next.
@@ -145,22 +145,22 @@ class Climb:
         """Climb. Ctrl-C ends it; what is known by then is kept."""
         begun = time.monotonic()
         self._deadline = begun + self.within
-        running: deque[tuple[Rung, Job[Task, Result | Failure]]] = deque()
+        running: deque[tuple[Configuration, Job[Task, Result | Failure]]] = deque()
         self._reach(self.usual)
         self._reach(tuple(axis.least if axis.kind == "wider" else axis.usual for axis in self.axes))
         try:
             while self._heap or running or self._reach_goals():
                 while self._heap and len(running) < AHEAD and time.monotonic() < self._deadline:
-                    _, _, rung, width = heapq.heappop(self._heap)
-                    if (task := self._task(rung, width)) is not None:
-                        running.append((rung, self._given(rung, task)))
+                    _, _, config, width = heapq.heappop(self._heap)
+                    if (task := self._task(config, width)) is not None:
+                        running.append((config, self._given(config, task)))
                 if not running:
                     if self._heap:
                         break
                     continue
                 self.current, job = running.popleft()
                 try:
-                    result = self._workers.answer(job, self._deadline + ABORT_AFTER_SECONDS)
+                    result = self._workers.result(job, self._deadline + ABORT_AFTER_SECONDS)
                 except AbortedError:
                     job.future.cancel()
                     result = Result.aborted(StopReason.MAX_SECONDS)
@@ -180,37 +180,37 @@ class Climb:
 
     def _reach_goals(self) -> bool:
         """Queue the goals that the climb has not reached by itself; return whether there are any."""
-        for rung in self._goals:
-            self._reach(rung)
+        for config in self._goals:
+            self._reach(config)
         return bool(self._heap)
 
     def _report(self, *_: object) -> None:
         if self._on_progress is not None:
             self._on_progress(self)
 
-    def _given(self, rung: Rung, task: Task) -> Job[Task, Result | Failure]:
+    def _given(self, config: Configuration, task: Task) -> Job[Task, Result | Failure]:
         """Begin a check, unless its result is known."""
-        known = None if self.journal is None else self.journal.recall(_key(rung, task))
-        if known is None or self._is_outdated(known, rung):
-            return self._workers.give(task)
+        known = None if self.journal is None else self.journal.recall(_key(config, task))
+        if known is None or self._is_outdated(known, config):
+            return self._workers.submit(task)
         return Job.done(task, known)
 
-    def _is_outdated(self, known: Result, rung: Rung) -> bool:
+    def _is_outdated(self, known: Result, config: Configuration) -> bool:
         """Return whether a result from a journal without coverage must be checked again."""
         # The checks with a single fault are cheap, and show which faults can occur.
-        return known.coverage is None and self.raises(rung) <= 1
+        return known.coverage is None and self.raises(config) <= 1
 
-    def _task(self, rung: Rung, width: int) -> Task | None:
+    def _task(self, config: Configuration, width: int) -> Task | None:
         """Return what is to be checked at a rung; None if there is nothing to ask, or it makes no sense."""
-        skipped = frozenset(name for name in self.properties if self._is_implied(name, rung))
+        skipped = frozenset(name for name in self.properties if self._is_implied(name, config))
         asked = [prop for name, prop in self.properties.items() if name not in skipped]
-        if not asked or (all(map(is_implicit, asked)) and self.has_found_a_mistake):
+        if not asked or (all(map(is_implicit, asked)) and self.has_found_bug):
             return None
-        if self._adds_nothing(rung, asked):
+        if self._adds_nothing(config, asked):
             if width == FIRST_WIDTH:
-                self._reach_other_parameters(rung)
+                self._reach_other_parameters(config)
             return None
-        parameters, faults = self.subject(rung)
+        parameters, faults = self.subject(config)
         if self.undeclared is not None and faults is not None and faults.crashes:
             return None
         try:
@@ -220,65 +220,65 @@ class Climb:
         limits = Limits(
             None, width * MOST_LEVELS, max(0, self._deadline - time.monotonic()), self._max_memory
         )
-        deadline, records_inputs = self._workers.local(self._deadline), self.journal is not None
-        return Task(self.question, model, faults, skipped, width, limits, deadline, records_inputs)
+        deadline, records_inputs = self._workers.worker_deadline(self._deadline), self.journal is not None
+        return Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs)
 
-    def _adds_nothing(self, rung: Rung, asked: Sequence[Property]) -> bool:
+    def _adds_nothing(self, config: Configuration, asked: Sequence[Property]) -> bool:
         """Return whether a rung differs from one where the promises hold only by a fault that cannot strike there."""
         without = [
-            (axis.name, moved(rung, d, axis.usual - rung[d]))
+            (axis.name, moved(config, d, axis.usual - config[d]))
             for d, axis in enumerate(self.axes)
-            if axis.is_fault and rung[d] > axis.usual
+            if axis.is_fault and config[d] > axis.usual
         ]
         return any(
             self.cannot_strike(kind, lower) and all(lower in self.held[prop.name] for prop in asked)
             for kind, lower in without
         )
 
-    def cannot_strike(self, kind: str, rung: Rung) -> bool:
+    def cannot_strike(self, kind: str, config: Configuration) -> bool:
         """Return whether a fault is known to find no message to strike in the states of a rung."""
-        coverage = self.whole.get(rung)
+        coverage = self.whole.get(config)
         if kind not in MESSAGE_FAULTS or coverage is None:
             return False
-        return self.coverage.cannot_strike(kind, coverage, self.parameters_of(rung))
+        return self.coverage.cannot_strike(kind, coverage, self.parameters_of(config))
 
-    def _is_implied(self, name: str, rung: Rung) -> bool:
+    def _is_implied(self, name: str, config: Configuration) -> bool:
         """Return whether a promise need not be asked at a rung, because of what is known of others."""
         kind = self.properties[name].kind
         if kind is PropertyKind.POSSIBLE:  # more can only make more possible
-            return rung != self.usual or bool(self.held[name])
-        if kind in REPAIRABLE and self._has_fewer_nodes(rung):
+            return config != self.usual or bool(self.held[name])
+        if kind in REPAIRABLE and self._has_fewer_nodes(config):
             return True  # of fewer nodes fewer may fail: two acceptors without one have no majority
-        restarts = self._level("restarts", rung) if kind in REPAIRABLE else 0
+        restarts = self._level("restarts", config) if kind in REPAIRABLE else 0
         return any(
-            is_below(fallen, rung)
-            and not (fallen == rung and rung in self._cut and not fall.is_shortest)
-            and (kind not in REPAIRABLE or restarts <= self._level("restarts", fallen))
-            and (self.is_usual(fallen) or not self.is_usual(rung))
-            for fallen, fall in self.falls[name].items()
+            is_below(violated, config)
+            and not (violated == config and config in self._cut and not violation.is_shortest)
+            and (kind not in REPAIRABLE or restarts <= self._level("restarts", violated))
+            and (self.is_usual(violated) or not self.is_usual(config))
+            for violated, violation in self.violations[name].items()
         ) or any(
-            is_below(rung, held)
+            is_below(config, held)
             and (kind not in REPAIRABLE or restarts == self._level("restarts", held))
-            and all(a == b or axis.is_fault for a, b, axis in zip(rung, held, self.axes, strict=True))
+            and all(a == b or axis.is_fault for a, b, axis in zip(config, held, self.axes, strict=True))
             for held in self.held[name]
         )
 
     @property
-    def has_found_a_mistake(self) -> bool:
+    def has_found_bug(self) -> bool:
         """Whether a promise is broken that should be kept, and not only since a parameter is lower than usual."""
-        for name, falls in self.falls.items():
-            for rung in falls:
-                usual = tuple(max(level, axis.usual) for level, axis in zip(rung, self.axes, strict=True))
-                is_confirmed = usual == rung or (usual in self._sizes and usual not in self.held[name])
-                if is_confirmed and self.is_meant(name, rung):
+        for name, violations in self.violations.items():
+            for config in violations:
+                usual = tuple(max(level, axis.usual) for level, axis in zip(config, self.axes, strict=True))
+                is_confirmed = usual == config or (usual in self._sizes and usual not in self.held[name])
+                if is_confirmed and self.is_within_assumptions(name, config):
                     return True
         return False
 
     # What a result tells.
 
-    def _learn(self, rung: Rung, width: int, result: Result | Failure) -> None:
+    def _learn(self, config: Configuration, width: int, result: Result | Failure) -> None:
         if isinstance(result, Failure):
-            self._refuse(rung, result)
+            self._refuse(config, result)
             return
         if result.stopped_by == StopReason.INTERRUPT:
             raise KeyboardInterrupt
@@ -287,64 +287,66 @@ class Climb:
             self.stuck_call = self.stuck_call or result.stuck_call
             if not result.states:
                 return
-        self._asked.add(self.parameters_of(rung))
+        self._asked.add(self.parameters_of(config))
         self.checks += 1
         self.states += result.states
         if result.coverage is not None:
             self.coverage.add(
-                result.coverage, self.subject(rung)[1], self.parameters_of(rung), result.is_complete
+                result.coverage, self.subject(config)[1], self.parameters_of(config), result.is_complete
             )
         if not {*result.broken, *result.held} <= self.properties.keys():
-            self._meet(self.check_at(rung).properties)
-        for name, fall in result.broken.items():
-            if self._is_implied(name, rung):
+            self._meet(self.check_at(config).properties)
+        for name, violation in result.broken.items():
+            if self._is_implied(name, config):
                 continue  # it was only met here
-            known = self.falls[name].get(rung, fall)
-            self.falls[name][rung] = min(fall, known, key=lambda one: (one.length, not one.is_shortest))
-            for lower in self._lower(rung):
+            known = self.violations[name].get(config, violation)
+            self.violations[name][config] = min(
+                violation, known, key=lambda one: (one.length, not one.is_shortest)
+            )
+            for lower in self._lower(config):
                 self._reach(lower, is_urgent=True)
         for name in result.held:
-            self.held[name].add(rung)
-        self._sizes[rung] = max(self._sizes.get(rung, 1), result.states * (2 if result.is_cut else 1))
+            self.held[name].add(config)
+        self._sizes[config] = max(self._sizes.get(config, 1), result.states * (2 if result.is_cut else 1))
         if result.is_cut:
-            self._cut.add(rung)
+            self._cut.add(config)
             if width < LARGEST_WIDTH and result.stopped_by not in (
                 StopReason.MAX_SECONDS,
                 StopReason.MAX_MEMORY,
             ):
-                self._push(rung, width * GROWTH)
+                self._push(config, width * GROWTH)
         else:
-            self._cut.discard(rung)
+            self._cut.discard(config)
         if result.is_complete:
-            self.whole[rung] = result.coverage
+            self.whole[config] = result.coverage
         elif (
             result.stopped_by == StopReason.DECIDED
             and not result.is_cut
-            and self._lacks_implicit(rung, result)
+            and self._lacks_implicit(config, result)
         ):
-            self._repeated.add(rung)
-            self._push(rung, width)
-        if width == FIRST_WIDTH and not self._is_idle(rung):
-            for next_one in self._next(rung, is_cut=result.is_cut):
+            self._repeated.add(config)
+            self._push(config, width)
+        if width == FIRST_WIDTH and not self._is_idle(config):
+            for next_one in self._next(config, is_cut=result.is_cut):
                 self._reach(next_one)
-        elif width == FIRST_WIDTH and self._unused_faults(rung):
-            self._reach_other_parameters(rung)
+        elif width == FIRST_WIDTH and self._unused_faults(config):
+            self._reach_other_parameters(config)
 
-    def _lacks_implicit(self, rung: Rung, result: Result) -> bool:
+    def _lacks_implicit(self, config: Configuration, result: Result) -> bool:
         """Return whether a check ended before it had decided the implicit promises."""
         implicit = {name for name, prop in self.properties.items() if is_implicit(prop)}
-        return rung not in self._repeated and not implicit <= result.broken.keys()
+        return config not in self._repeated and not implicit <= result.broken.keys()
 
-    def _reach_other_parameters(self, rung: Rung) -> None:
+    def _reach_other_parameters(self, config: Configuration) -> None:
         """Try a fault that did not strike with larger parameters, where it may."""
         for d, axis in enumerate(self.axes):
-            if axis.kind not in ("fault", "narrows") and rung[d] + 1 < len(axis.values):
-                self._reach(moved(rung, d, 1))
+            if axis.kind not in ("fault", "narrows") and config[d] + 1 < len(axis.values):
+                self._reach(moved(config, d, 1))
 
-    def _unused_faults(self, rung: Rung) -> set[str]:
+    def _unused_faults(self, config: Configuration) -> set[str]:
         """Return the raised faults that never occurred in the complete check of a rung."""
-        coverage = self.whole.get(rung)
-        raised = zip(self.axes, rung, strict=True)
+        coverage = self.whole.get(config)
+        raised = zip(self.axes, config, strict=True)
         kinds = {axis.name for axis, level in raised if axis.is_fault and level > axis.usual}
         return set() if coverage is None else kinds.difference(coverage.struck)
 
@@ -352,15 +354,15 @@ class Climb:
         """Take note of promises; some are made only with certain parameters."""
         for prop in properties:
             self.properties.setdefault(prop.name, prop)
-            self.falls.setdefault(prop.name, {})
+            self.violations.setdefault(prop.name, {})
             self.held.setdefault(prop.name, set())
 
-    def check_at(self, rung: Rung) -> Check:
+    def check_at(self, config: Configuration) -> Check:
         """Return the single check of a rung."""
-        parameters, faults = self.subject(rung)
-        return self.question.check(evolve(self.model, **parameters), faults)
+        parameters, faults = self.subject(config)
+        return self.template.check(evolve(self.model, **parameters), faults)
 
-    def _refuse(self, rung: Rung, failure: Failure) -> None:
+    def _refuse(self, config: Configuration, failure: Failure) -> None:
         """Note that a check failed.
 
         Raises the error if it shows a mistake in the model: it arose with the usual parameters.
@@ -368,145 +370,145 @@ class Climb:
         if failure.is_undeclared:
             self.undeclared = failure.error
         elif failure.is_late:
-            if self.is_usual(rung):
+            if self.is_usual(config):
                 raise failure.error
-            self.failures[rung] = failure.error
+            self.failures[config] = failure.error
 
-    def _lower(self, rung: Rung) -> Iterator[Rung]:
+    def _lower(self, config: Configuration) -> Iterator[Configuration]:
         """Yield what must be asked to know whether a break needs all that was raised; and the usual parameters, as with
         fewer retries than usual nearly everything breaks."""
         usual = tuple(
             max(level, axis.usual) if axis.kind == "wider" else level
-            for level, axis in zip(rung, self.axes, strict=True)
+            for level, axis in zip(config, self.axes, strict=True)
         )
-        if usual != rung:
+        if usual != config:
             yield usual
         for d, axis in enumerate(self.axes):
-            if rung[d] > axis.usual and axis.kind != "narrows":
-                yield moved(rung, d, -1)
+            if config[d] > axis.usual and axis.kind != "narrows":
+                yield moved(config, d, -1)
 
-    def _next(self, rung: Rung, *, is_cut: bool) -> Iterator[Rung]:
+    def _next(self, config: Configuration, *, is_cut: bool) -> Iterator[Configuration]:
         """Yield the rungs that a rung leads to: if it has too many states, first of all itself with less to happen."""
         narrowed = tuple(
             axis.usual + 1 if axis.kind == "narrows" else level
-            for level, axis in zip(rung, self.axes, strict=True)
+            for level, axis in zip(config, self.axes, strict=True)
         )
-        if is_cut and narrowed != rung:
+        if is_cut and narrowed != config:
             yield narrowed
             return
         for d, axis in enumerate(self.axes):
-            if axis.kind != "narrows" and rung[d] + 1 < len(axis.values):
-                yield moved(rung, d, 1)
-            if is_cut and axis.kind == "size" and axis.least < rung[d] <= axis.usual:
-                yield moved(rung, d, -1)
+            if axis.kind != "narrows" and config[d] + 1 < len(axis.values):
+                yield moved(config, d, 1)
+            if is_cut and axis.kind == "size" and axis.least < config[d] <= axis.usual:
+                yield moved(config, d, -1)
 
-    def _is_idle(self, rung: Rung) -> bool:
+    def _is_idle(self, config: Configuration) -> bool:
         """Return whether the last raise changed nothing, so that whatever it leads to is reached without it."""
-        if rung not in self.whole:
+        if config not in self.whole:
             return False
-        return bool(self._unused_faults(rung)) or any(
+        return bool(self._unused_faults(config)) or any(
             axis.kind != "narrows"
             and level > (axis.usual if axis.kind != "wider" else axis.least)
-            and moved(rung, d, -1) in self.whole
-            and self._sizes[moved(rung, d, -1)] == self._sizes[rung]
-            for d, (axis, level) in enumerate(zip(self.axes, rung, strict=True))
+            and moved(config, d, -1) in self.whole
+            and self._sizes[moved(config, d, -1)] == self._sizes[config]
+            for d, (axis, level) in enumerate(zip(self.axes, config, strict=True))
         )
 
     # In which order.
 
-    def _reach(self, rung: Rung, *, is_urgent: bool = False) -> None:
-        if self._level("restarts", rung) > max(
-            self._level("crashes", rung), self._level("restarts", self.usual)
+    def _reach(self, config: Configuration, *, is_urgent: bool = False) -> None:
+        if self._level("restarts", config) > max(
+            self._level("crashes", config), self._level("restarts", self.usual)
         ):
             return  # nobody is there to come up again
-        if rung not in self._seen and self.raises(rung) <= self._most_raises:
-            self._seen.add(rung)
-            self._push(rung, FIRST_WIDTH, is_urgent=is_urgent)
+        if config not in self._seen and self.raises(config) <= self._max_raises:
+            self._seen.add(config)
+            self._push(config, FIRST_WIDTH, is_urgent=is_urgent)
 
-    def _push(self, rung: Rung, width: int, *, is_urgent: bool = False) -> None:
-        states = min(self._foretold(rung), width * LEVELS)
-        rarity = self.raises(rung) + 0.5 * self._lowered(rung)
-        if rung == self.usual:
+    def _push(self, config: Configuration, width: int, *, is_urgent: bool = False) -> None:
+        states = min(self._foretold(config), width * LEVELS)
+        rarity = self.raises(config) + 0.5 * self._lowered(config)
+        if config == self.usual:
             rarity -= 1  # whether it holds with nothing failing is what everybody wants to know first
         unknown = [
             name
-            for name, falls in self.falls.items()
-            if rung not in falls and not self._is_implied(name, rung)
+            for name, violations in self.violations.items()
+            if config not in violations and not self._is_implied(name, config)
         ]
-        if not any(self.is_meant(name, rung) for name in unknown):
+        if not any(self.is_within_assumptions(name, config) for name in unknown):
             rarity += UNMEANT
-        asking = UNIT if self.parameters_of(rung) in self._asked else COLD
+        asking = UNIT if self.parameters_of(config) in self._asked else COLD
         price = EASIER * math.log(asking + states) + RARER * rarity
-        heapq.heappush(self._heap, (0.0 if is_urgent else price, next(self._order), rung, width))
+        heapq.heappush(self._heap, (0.0 if is_urgent else price, next(self._order), config, width))
 
-    def raises(self, rung: Rung) -> int:
+    def raises(self, config: Configuration) -> int:
         """Return how many things a rung has more than usual. A restart is none: what crashes may come up again."""
         return sum(
             level - axis.usual
-            for level, axis in zip(rung, self.axes, strict=True)
+            for level, axis in zip(config, self.axes, strict=True)
             if level > axis.usual and axis.kind != "narrows" and axis.name != "restarts"
         )
 
-    def _lowered(self, rung: Rung) -> float:
+    def _lowered(self, config: Configuration) -> float:
         return sum(
             (axis.usual - level) * (0.2 if axis.kind == "wider" else 1)
-            for level, axis in zip(rung, self.axes, strict=True)
+            for level, axis in zip(config, self.axes, strict=True)
             if level < axis.usual
         )
 
-    def _foretold(self, rung: Rung) -> float:
+    def _foretold(self, config: Configuration) -> float:
         """Return how many states a rung is likely to have: as many times more than without its last raise as that made
         a difference elsewhere."""
-        if rung in self._sizes:
-            return self._sizes[rung]
+        if config in self._sizes:
+            return self._sizes[config]
         guesses = []
-        for d, level in enumerate(rung):
-            below = moved(rung, d, -1)
+        for d, level in enumerate(config):
+            below = moved(config, d, -1)
             if level == 0 or below not in self._sizes:
                 continue
             ratios = [
-                self._sizes[moved(rung, e, -1)] / self._sizes[moved(below, e, -1)]
+                self._sizes[moved(config, e, -1)] / self._sizes[moved(below, e, -1)]
                 for e, other in enumerate(below)
-                if other and e != d and {moved(rung, e, -1), moved(below, e, -1)} <= self._sizes.keys()
+                if other and e != d and {moved(config, e, -1), moved(below, e, -1)} <= self._sizes.keys()
             ]
             guesses.append(self._sizes[below] * max(ratios, default=4.0))
         return max(guesses, default=4.0 * COLD)
 
     # What rungs are.
 
-    def subject(self, rung: Rung) -> tuple[dict[str, Any], Faults | None]:
+    def subject(self, config: Configuration) -> tuple[dict[str, Any], Faults | None]:
         """Return the parameters and the faults of a rung."""
-        at = {axis: axis.values[level] for axis, level in zip(self.axes, rung, strict=True)}
+        at = {axis: axis.values[level] for axis, level in zip(self.axes, config, strict=True)}
         parameters = {axis.name: value for axis, value in at.items() if not axis.is_fault}
         if not isinstance(self.check.system, System):
             return parameters, None
         raised = {axis.name: value for axis, value in at.items() if axis.is_fault}
         return parameters, evolve(self.check.system.faults, **raised)
 
-    def is_meant(self, name: str, rung: Rung) -> bool:
+    def is_within_assumptions(self, name: str, config: Configuration) -> bool:
         """Return whether the protocol should keep a promise at a rung."""
-        _, faults = self.subject(rung)
+        _, faults = self.subject(config)
         assumptions = self.model.assumes if isinstance(self.model, Protocol) else ()
         return faults is None or all(one.allows(name, faults) for one in assumptions)
 
-    def is_usual(self, rung: Rung) -> bool:
+    def is_usual(self, config: Configuration) -> bool:
         """Return whether no parameter is lower than usual."""
-        return all(level >= axis.usual for axis, level in zip(self.axes, rung, strict=True))
+        return all(level >= axis.usual for axis, level in zip(self.axes, config, strict=True))
 
-    def parameters_of(self, rung: Rung) -> Rung:
+    def parameters_of(self, config: Configuration) -> Configuration:
         """Return the levels of the parameters, without those of the faults."""
-        return tuple(level for axis, level in zip(self.axes, rung, strict=True) if not axis.is_fault)
+        return tuple(level for axis, level in zip(self.axes, config, strict=True) if not axis.is_fault)
 
-    def _has_fewer_nodes(self, rung: Rung) -> bool:
+    def _has_fewer_nodes(self, config: Configuration) -> bool:
         return any(
-            axis.kind == "size" and level < axis.usual for axis, level in zip(self.axes, rung, strict=True)
+            axis.kind == "size" and level < axis.usual for axis, level in zip(self.axes, config, strict=True)
         )
 
-    def _level(self, name: str, rung: Rung) -> int:
-        return next((level for axis, level in zip(self.axes, rung, strict=True) if axis.name == name), 0)
+    def _level(self, name: str, config: Configuration) -> int:
+        return next((level for axis, level in zip(self.axes, config, strict=True) if axis.name == name), 0)
 
 
-def enough(checks: int, states: int, *, is_one_mistake_enough: bool = False) -> Callable[[Climb], None]:
+def stop_after(checks: int, states: int, *, stop_at_first_bug: bool = False) -> Callable[[Climb], None]:
     """Return a progress callback that ends a climb, at the same check on every machine.
 
     Args:
@@ -517,22 +519,22 @@ def enough(checks: int, states: int, *, is_one_mistake_enough: bool = False) -> 
 
     def stop(climb: Climb) -> None:
         is_over = climb.checks >= checks or climb.states >= states
-        if is_over or (is_one_mistake_enough and climb.has_found_a_mistake):
+        if is_over or (stop_at_first_bug and climb.has_found_bug):
             raise KeyboardInterrupt
 
     return stop
 
 
-def _key(rung: Rung, task: Task) -> str:
+def _key(config: Configuration, task: Task) -> str:
     """Return what tells a check of a climb from all others."""
-    return f"{rung} {task.width} {sorted(task.skipped)}"
+    return f"{config} {task.width} {sorted(task.skipped)}"
 
 
-def is_below(one: Rung, other: Rung) -> bool:
+def is_below(one: Configuration, other: Configuration) -> bool:
     """Return whether no level of one rung is higher than that of the other."""
     return all(low <= high for low, high in zip(one, other, strict=True))
 
 
-def moved(rung: Rung, d: int, by: int) -> Rung:
+def moved(config: Configuration, d: int, by: int) -> Configuration:
     """Return a rung with the level of axis ``d`` changed."""
-    return (*rung[:d], rung[d] + by, *rung[d + 1 :])
+    return (*config[:d], config[d] + by, *config[d + 1 :])

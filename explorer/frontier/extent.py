@@ -14,7 +14,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import EverywayError, System
 
 from .budgets import CheckedBudget, Counts, Survival
-from .climb import REPAIRABLE, Climb, Rung, is_below, moved
+from .climb import REPAIRABLE, Climb, Configuration, is_below, moved
 
 
 class Extent:
@@ -27,31 +27,31 @@ class Extent:
 
     def __init__(self, climb: Climb, impossible: Collection[str]) -> None:
         self._climb, self._impossible = climb, impossible
-        self._checked = {rung: self._checked_budget(rung) for rung in climb.whole}
-        self._survivals: dict[tuple[str, Rung], Survival] = {}
-        self._decided: dict[Rung, bool] = {}
-        self._crashable: dict[Rung, int | None] = {}
+        self._checked = {config: self._checked_budget(config) for config in climb.whole}
+        self._survivals: dict[tuple[str, Configuration], Survival] = {}
+        self._decided: dict[Configuration, bool] = {}
+        self._crashable: dict[Configuration, int | None] = {}
         self._names = [
             name for name, prop in climb.properties.items() if prop.kind is not PropertyKind.POSSIBLE
         ]
 
-    def survival(self, name: str, rung: Rung) -> Survival:
+    def survival(self, name: str, config: Configuration) -> Survival:
         """Return the fault budgets under which a promise holds with the parameters of a rung."""
-        climb, parameters = self._climb, self._climb.parameters_of(rung)
+        climb, parameters = self._climb, self._climb.parameters_of(config)
         if (name, parameters) not in self._survivals:
             held = sorted(climb.held[name] & self._checked.keys())
             self._survivals[name, parameters] = Survival(
                 tuple(self._checked[one] for one in held if climb.parameters_of(one) == parameters),
                 climb.properties[name].kind in REPAIRABLE,
-                self._max_down(rung) if parameters == climb.parameters_of(climb.usual) else None,
+                self._max_down(config) if parameters == climb.parameters_of(climb.usual) else None,
             )
         return self._survivals[name, parameters]
 
-    def holds(self, name: str, rung: Rung) -> bool:
+    def holds(self, name: str, config: Configuration) -> bool:
         """Return whether a promise is known to hold at a rung."""
         if self._climb.properties[name].kind is PropertyKind.POSSIBLE:
             return self._climb.usual in self._climb.held[name]
-        return self.survival(name, rung).holds(self._counts(rung))
+        return self.survival(name, config).holds(self._counts(config))
 
     @cached_property
     def independent_kinds(self) -> tuple[str, ...]:
@@ -60,13 +60,13 @@ class Extent:
         return tuple(
             axis.name
             for d, axis in enumerate(climb.axes)
-            for rung in [moved(climb.usual, d, 0 if axis.usual else 1)]
-            if axis.is_fault and rung in self._checked and self._checked[rung].occurred.get(axis.name)
+            for config in [moved(climb.usual, d, 0 if axis.usual else 1)]
+            if axis.is_fault and config in self._checked and self._checked[config].occurred.get(axis.name)
         )
 
-    def _max_down(self, rung: Rung) -> int | None:
+    def _max_down(self, config: Configuration) -> int | None:
         """Return how many nodes can crash with the parameters of a rung; None if the model refuses these."""
-        climb, parameters = self._climb, self._climb.parameters_of(rung)
+        climb, parameters = self._climb, self._climb.parameters_of(config)
         if parameters not in self._crashable:
             self._crashable[parameters] = None
             if isinstance(first := climb.check.system, System):
@@ -75,70 +75,70 @@ class Extent:
                 )
                 with suppress(EverywayError, ValueError):
                     is_usual = parameters == climb.parameters_of(climb.usual)
-                    system = first if is_usual else as_system(self._model_at(rung))
+                    system = first if is_usual else as_system(self._model_at(config))
                     self._crashable[parameters] = sum(system._concerns(budget, name) for name in system.start)
         return self._crashable[parameters]
 
-    def _model_at(self, rung: Rung) -> Any:
-        at = zip(self._climb.axes, rung, strict=True)
+    def _model_at(self, config: Configuration) -> Any:
+        at = zip(self._climb.axes, config, strict=True)
         return evolve(
             self._climb.model, **{axis.name: axis.value(level) for axis, level in at if not axis.is_fault}
         )
 
-    def _counts(self, rung: Rung) -> Counts:
+    def _counts(self, config: Configuration) -> Counts:
         return {
             axis.name: level
-            for axis, level in zip(self._climb.axes, rung, strict=True)
+            for axis, level in zip(self._climb.axes, config, strict=True)
             if axis.is_fault and level
         }
 
-    def _checked_budget(self, rung: Rung) -> CheckedBudget:
-        climb, counts = self._climb, self._counts(rung)
-        coverage = climb.whole[rung]
+    def _checked_budget(self, config: Configuration) -> CheckedBudget:
+        climb, counts = self._climb, self._counts(config)
+        coverage = climb.whole[config]
         if coverage is None:
             return CheckedBudget(counts, {k: n for k, n in counts.items() if k not in self._impossible})
         unlimited = {kind for kind in counts if kind not in coverage.exhausted or kind not in coverage.struck}
-        unlimited |= {axis.name for axis in climb.axes if climb.cannot_strike(axis.name, rung)}
+        unlimited |= {axis.name for axis in climb.axes if climb.cannot_strike(axis.name, config)}
         occurred = {
-            kind: count if kind in coverage.exhausted else self._most_used(kind, rung)
+            kind: count if kind in coverage.exhausted else self._most_used(kind, config)
             for kind, count in counts.items()
             if kind in coverage.struck
         }
         return CheckedBudget(counts, occurred, frozenset(unlimited))
 
-    def _most_used(self, kind: str, rung: Rung) -> int:
+    def _most_used(self, kind: str, config: Configuration) -> int:
         """Return the largest budget of a kind that a check with at most the faults of a rung used up; at least 1."""
         climb = self._climb
         used = (
             self._counts(other).get(kind, 0)
             for other, coverage in climb.whole.items()
             if coverage is not None and kind in coverage.exhausted
-            if is_below(other, rung) and climb.parameters_of(other) == climb.parameters_of(rung)
+            if is_below(other, config) and climb.parameters_of(other) == climb.parameters_of(config)
         )
         return max([1, *used])
 
     # What all promises have in common.
 
-    def covered(self) -> list[Rung]:
+    def covered(self) -> list[Configuration]:
         """Return the rungs at which every promise is decided: the largest of each axis, then the largest of all."""
         usual = self._climb.usual
-        rungs = [
-            rung
-            for rung, checked in sorted(self._checked.items())
-            if checked.occurred == checked.counts and self._is_raised(rung) and self._is_decided(rung)
+        configs = [
+            config
+            for config, checked in sorted(self._checked.items())
+            if checked.occurred == checked.counts and self._is_raised(config) and self._is_decided(config)
         ]
 
-        def largest(some: list[Rung]) -> list[Rung]:
+        def largest(some: list[Configuration]) -> list[Configuration]:
             return [one for one in some if not any(one != other and is_below(one, other) for other in some)]
 
-        by_axes: dict[tuple[str, ...], list[Rung]] = {}
-        for rung in rungs:
-            by_axes.setdefault(self._raised(rung), []).append(rung)
+        by_axes: dict[tuple[str, ...], list[Configuration]] = {}
+        for config in configs:
+            by_axes.setdefault(self._raised(config), []).append(config)
         alone = [one for axes, some in by_axes.items() if is_single(axes) for one in largest(some)]
-        found = [*sorted(alone, key=self._order), *sorted(largest(rungs), key=self._size, reverse=True)]
+        found = [*sorted(alone, key=self._order), *sorted(largest(configs), key=self._size, reverse=True)]
         return list(dict.fromkeys(found)) or ([usual] if self._is_decided(usual) else [])
 
-    def not_covered(self) -> list[Rung]:
+    def not_covered(self) -> list[Configuration]:
         """Return the smallest rungs at which a promise is not decided; a level may be one beyond its axis."""
         climb = self._climb
         if not self._names:
@@ -146,90 +146,90 @@ class Extent:
         if not self._is_decided(climb.usual):
             return [climb.usual]
         known = {climb.usual, *filter(self._is_raised, self._checked)}
-        candidates = {above for rung in known if self._is_decided(rung) for above in self._above(rung)}
-        undecided = [rung for rung in candidates if not self._is_decided(rung)]
+        candidates = {above for config in known if self._is_decided(config) for above in self._above(config)}
+        undecided = [config for config in candidates if not self._is_decided(config)]
         smallest = [one for one in undecided if not any(one != o and is_below(o, one) for o in undecided)]
         return sorted(
             filter(self._is_valid, smallest),
-            key=lambda rung: (
-                (0, 0, self._order(rung))
-                if is_single(self._raised(rung))
-                else (1, self._size(rung), self._order(rung))
+            key=lambda config: (
+                (0, 0, self._order(config))
+                if is_single(self._raised(config))
+                else (1, self._size(config), self._order(config))
             ),
         )
 
-    def _above(self, rung: Rung) -> Iterator[Rung]:
+    def _above(self, config: Configuration) -> Iterator[Configuration]:
         for d, axis in enumerate(self._climb.axes):
-            is_at_bound = axis.is_bounded and rung[d] + 1 == len(axis.values)
+            is_at_bound = axis.is_bounded and config[d] + 1 == len(axis.values)
             if axis.kind != "narrows" and not is_at_bound:
-                above = moved(rung, d, 1)
+                above = moved(config, d, 1)
                 is_possible = set(self._impossible).isdisjoint(self._raised(above))
                 if is_possible and self._can_crash(above):
                     yield above
 
-    def _can_crash(self, rung: Rung) -> bool:
+    def _can_crash(self, config: Configuration) -> bool:
         """Return whether each restart of a rung has a crash, and each crash without restart a node of its own."""
-        counts = self._counts(rung)
+        counts = self._counts(config)
         down = counts.get("crashes", 0) - counts.get("restarts", 0)
         if down <= 1:
             return down >= 0
-        most = self._max_down(rung)
+        most = self._max_down(config)
         return most is None or down <= most
 
-    def _is_valid(self, rung: Rung) -> bool:
+    def _is_valid(self, config: Configuration) -> bool:
         """Return whether the model accepts the parameters of a rung."""
         try:
-            self._model_at(rung)
+            self._model_at(config)
         except (EverywayError, ValueError):
             return False
         return True
 
-    def _is_decided(self, rung: Rung) -> bool:
+    def _is_decided(self, config: Configuration) -> bool:
         """Return whether each promise is known to hold at a rung, or to be broken there or by less."""
-        if rung not in self._decided:
-            self._decided[rung] = bool(self._names) and all(
-                self.holds(name, rung) or self._is_broken(name, rung) or self._is_absent(name, rung)
+        if config not in self._decided:
+            self._decided[config] = bool(self._names) and all(
+                self.holds(name, config) or self._is_broken(name, config) or self._is_absent(name, config)
                 for name in self._names
             )
-        return self._decided[rung]
+        return self._decided[config]
 
-    def _is_broken(self, name: str, rung: Rung) -> bool:
+    def _is_broken(self, name: str, config: Configuration) -> bool:
         climb = self._climb
         repairs = climb.properties[name].kind in REPAIRABLE
-        restarts = self._counts(rung).get("restarts", 0)
+        restarts = self._counts(config).get("restarts", 0)
         return any(
-            is_below(fallen, rung)
-            and climb.is_usual(fallen)
-            and not (repairs and self._counts(fallen).get("restarts", 0) < restarts)
-            for fallen in climb.falls[name]
+            is_below(violated, config)
+            and climb.is_usual(violated)
+            and not (repairs and self._counts(violated).get("restarts", 0) < restarts)
+            for violated in climb.violations[name]
         )
 
-    def _is_absent(self, name: str, rung: Rung) -> bool:
+    def _is_absent(self, name: str, config: Configuration) -> bool:
         """Return whether the model does not make a promise with the parameters of a rung."""
-        climb, parameters = self._climb, self._climb.parameters_of(rung)
+        climb, parameters = self._climb, self._climb.parameters_of(config)
         if name in {prop.name for prop in climb.check.properties}:
             return False
         is_checked = any(climb.parameters_of(one) == parameters for one in climb.whole)
-        met = (*climb.held[name], *climb.falls[name])
+        met = (*climb.held[name], *climb.violations[name])
         return is_checked and not any(climb.parameters_of(one) == parameters for one in met)
 
-    def _is_raised(self, rung: Rung) -> bool:
+    def _is_raised(self, config: Configuration) -> bool:
         """Return whether a rung has more than usual of something, and less of nothing."""
-        at = zip(self._climb.axes, rung, strict=True)
+        at = zip(self._climb.axes, config, strict=True)
         is_narrowed = any(axis.kind == "narrows" and level != axis.usual for axis, level in at)
-        return rung != self._climb.usual and self._climb.is_usual(rung) and not is_narrowed
+        return config != self._climb.usual and self._climb.is_usual(config) and not is_narrowed
 
-    def _raised(self, rung: Rung) -> tuple[str, ...]:
+    def _raised(self, config: Configuration) -> tuple[str, ...]:
         return tuple(
-            axis.name for axis, level in zip(self._climb.axes, rung, strict=True) if level > axis.usual
+            axis.name for axis, level in zip(self._climb.axes, config, strict=True) if level > axis.usual
         )
 
-    def _size(self, rung: Rung) -> int:
-        return self._climb.raises(rung)
+    def _size(self, config: Configuration) -> int:
+        return self._climb.raises(config)
 
-    def _order(self, rung: Rung) -> tuple[list[int], Rung]:
+    def _order(self, config: Configuration) -> tuple[list[int], Configuration]:
         """Sort by the axes that are raised, in their order."""
-        return [d for d, axis in enumerate(self._climb.axes) if rung[d] > axis.usual], rung
+        return [d for d, axis in enumerate(self._climb.axes) if config[d] > axis.usual], config
 
 
 def is_single(axes: Collection[str]) -> bool:

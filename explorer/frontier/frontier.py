@@ -16,9 +16,9 @@ from everyway.language import System
 from everyway.language.finding import Finding
 from everyway.language.naming import enumerated
 
-from .bench import Fall, as_in
 from .budgets import Counts, Survival
-from .climb import Climb, Rung, is_below
+from .cached_checker import Violation, normalize_path
+from .climb import Climb, Configuration, is_below
 from .coverage import UNUSED_BUDGET
 from .extent import Extent
 
@@ -236,8 +236,8 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         tuple(notices),
         findings,
         impossible,
-        tuple(combination(climb, rung) for rung in extent.covered()),
-        tuple(combination(climb, rung) for rung in extent.not_covered()),
+        tuple(combination(climb, config) for config in extent.covered()),
+        tuple(combination(climb, config) for config in extent.not_covered()),
         StopReason.MAX_MEMORY in climb.stopped_by,
         stuck_call=climb.stuck_call,
     )
@@ -247,8 +247,8 @@ def _untried(climb: Climb) -> Iterator[Finding]:
     """Yield what could not be checked because of an error in the model."""
     if climb.undeclared is not None:
         yield Finding("crashes-not-tried", f"no crash was tried: {str(climb.undeclared).splitlines()[0]}")
-    for rung, error in [*climb.failures.items()][:1]:
-        yield Finding("check-failed", f"{combination(climb, rung)}: {error}")
+    for config, error in [*climb.failures.items()][:1]:
+        yield Finding("check-failed", f"{combination(climb, config)}: {error}")
 
 
 def _unused(climb: Climb, impossible: Mapping[str, str], required: Collection[str]) -> Iterator[Finding]:
@@ -273,7 +273,9 @@ def _restrictions(climb: Climb) -> Iterator[Finding]:
 
 
 def _breaks(climb: Climb, prop: Property) -> tuple[Break, ...]:
-    breaks = [_break(climb, prop, rung, climb.falls[prop.name][rung]) for rung in _least(climb, prop)]
+    breaks = [
+        _break(climb, prop, config, climb.violations[prop.name][config]) for config in _least(climb, prop)
+    ]
     return tuple(sorted(breaks, key=lambda one: (not one.is_mistake, one.combination.size, one.length)))
 
 
@@ -294,39 +296,39 @@ def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break,
 # What breaks a promise.
 
 
-def _least(climb: Climb, prop: Property) -> Iterator[Rung]:
+def _least(climb: Climb, prop: Property) -> Iterator[Configuration]:
     """Yield the rungs with the fewest faults and the smallest sizes that break a promise.
 
     Where it breaks only since a parameter is lower than usual, that is no fault of the protocol.
     """
-    best: dict[Rung, Rung] = {}
-    for rung in climb.falls[prop.name]:
-        usual = tuple(max(level, axis.usual) for level, axis in zip(rung, climb.axes, strict=True))
+    best: dict[Configuration, Configuration] = {}
+    for config in climb.violations[prop.name]:
+        usual = tuple(max(level, axis.usual) for level, axis in zip(config, climb.axes, strict=True))
         if usual in climb.held[prop.name]:
             continue
         more = tuple(
             0 if axis.kind == "narrows" else level - axis.usual
             for level, axis in zip(usual, climb.axes, strict=True)
         )
-        if more not in best or _distance(climb, rung) < _distance(climb, best[more]):
-            best[more] = rung
-    for more, rung in best.items():
+        if more not in best or _distance(climb, config) < _distance(climb, best[more]):
+            best[more] = config
+    for more, config in best.items():
         if not any(other != more and is_below(other, more) for other in best):
-            yield rung
+            yield config
 
 
-def _distance(climb: Climb, rung: Rung) -> int:
-    return sum(abs(level - axis.usual) for level, axis in zip(rung, climb.axes, strict=True))
+def _distance(climb: Climb, config: Configuration) -> int:
+    return sum(abs(level - axis.usual) for level, axis in zip(config, climb.axes, strict=True))
 
 
-def _break(climb: Climb, prop: Property, rung: Rung, fall: Fall) -> Break:
-    check = climb.check_at(rung)
+def _break(climb: Climb, prop: Property, config: Configuration, violation: Violation) -> Break:
+    check = climb.check_at(config)
     check = evolve(check, properties=[one for one in check.properties if one.name == prop.name])
-    path = None if fall.path is None else as_in(check.system, fall.path)
+    path = None if violation.path is None else normalize_path(check.system, violation.path)
     asked = check.properties[0]
     broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else _reason(asked, path)
-    verdict = Verdict(asked, Outcome.VIOLATED, path, broken, fall.is_shortest, loop=fall.loop)
-    return Break(combination(climb, rung), check, verdict, climb.is_meant(prop.name, rung))
+    verdict = Verdict(asked, Outcome.VIOLATED, path, broken, violation.is_shortest, loop=violation.loop)
+    return Break(combination(climb, config), check, verdict, climb.is_within_assumptions(prop.name, config))
 
 
 def _reason(prop: Property, path: Any) -> Any:
@@ -341,9 +343,9 @@ def _reason(prop: Property, path: Any) -> Any:
     )
 
 
-def combination(climb: Climb, rung: Rung) -> Combination:
+def combination(climb: Climb, config: Configuration) -> Combination:
     """Return a rung in terms of the model."""
-    at = list(zip(climb.axes, rung, strict=True))
+    at = list(zip(climb.axes, config, strict=True))
     return Combination(
         {axis.name: level for axis, level in at if axis.is_fault and level},
         {axis.name: axis.value(level) for axis, level in at if not axis.is_fault and level != axis.usual},
@@ -358,7 +360,7 @@ def _grown(climb: Climb) -> dict[str, Any]:
     ]
     for d, axis in enumerate(climb.axes):
         for level in range(axis.usual, len(axis.values)):
-            rung = (*climb.usual[:d], level, *climb.usual[d + 1 :])
-            if not axis.is_fault and level > axis.usual and asked and all(rung in held for held in asked):
+            config = (*climb.usual[:d], level, *climb.usual[d + 1 :])
+            if not axis.is_fault and level > axis.usual and asked and all(config in held for held in asked):
                 found[axis.name] = axis.values[level]
     return found

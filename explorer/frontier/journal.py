@@ -28,7 +28,7 @@ from everyway.explorer.tables.identity import budgets, changed_setting
 from everyway.language import EverywayError, Faults, System, UsageError
 
 from .axes import Axis, axes_of
-from .bench import Bench, Result
+from .cached_checker import CachedChecker, Result
 
 FORMAT = "everyway-climb/2"
 READABLE = (FORMAT, "everyway-climb/1")
@@ -205,7 +205,7 @@ class Journal:
 
     def _compare_results(self, *, is_upgraded: bool) -> None:
         """Run some stored checks again, and raise an error if they end differently."""
-        bench = Bench(self.check, tests_purity=False)
+        checker = CachedChecker(self.check, tests_purity=False)
         with recording_inputs(enabled=self._provenance.has_user_code) as inputs:
             for key in self._smallest(RERUN_STATES_AFTER_UPGRADE if is_upgraded else RERUN_STATES):
                 (levels, width, skipped), stored = _parse(key), self._results[key]
@@ -213,7 +213,7 @@ class Journal:
                 states = stored.states + 1 if stored.is_complete else RERUN_STATES
                 limits = Limits(max_states=states, max_seconds=RERUN_SECONDS)
                 try:
-                    result = bench.run(self._faults_at(levels), skipped, width, limits)
+                    result = checker.run(self._faults_at(levels), skipped, width, limits)
                 except EverywayError:
                     result = None
                 if result is not None and result.stopped_by in BY_CHANCE:

@@ -21,12 +21,13 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.deadline import AbortedError, run_until
+from everyway.explorer.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
 from everyway.explorer.executors.pool import Job, Workers
 from everyway.explorer.frontier.axes import FAULTS, axes_of
-from everyway.explorer.frontier.bench import Bench
-from everyway.explorer.frontier.climb import Climb, enough
+from everyway.explorer.frontier.cached_checker import CachedChecker
+from everyway.explorer.frontier.climb import Climb, stop_after
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, frontier_of
-from everyway.explorer.frontier.rungs import Question, abort_condition, forget, heed, seconds_left
+from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import give_back
@@ -56,7 +57,7 @@ class Difference:
 
 
 @frozen
-class Attempt:
+class MutantResult:
     """One mutant, and whether a promise notices the mistake."""
 
     words: str
@@ -85,7 +86,7 @@ class Strength:
 
     check: Check
     """What was asked, with nothing failing."""
-    attempts: tuple[Attempt, ...]
+    attempts: tuple[MutantResult, ...]
     """The mutants that were tried."""
     left: int
     """The number of those for which there was no time or memory."""
@@ -100,19 +101,19 @@ class Strength:
         return _are_all_broken(self.check, self.broken)
 
     @property
-    def noticed(self) -> tuple[Attempt, ...]:
+    def noticed(self) -> tuple[MutantResult, ...]:
         """The mistakes that a promise notices."""
         return tuple(one for one in self.attempts if one.noticed_by)
 
     @property
-    def unnoticed(self) -> tuple[Attempt, ...]:
+    def unnoticed(self) -> tuple[MutantResult, ...]:
         """Those that nobody notices."""
         return tuple(one for one in self.attempts if one.difference is not None)
 
 
 @frozen
 class _Task:
-    question: Question
+    template: CheckTemplate
     model: Model
     faults: Faults | None
     number: int
@@ -123,7 +124,7 @@ class _Task:
     max_memory: int | None
 
 
-class Trial:
+class MutationRun:
     """Tries all mutants of a model.
 
     Args:
@@ -142,45 +143,45 @@ class Trial:
     def __init__(
         self,
         model: Model,
-        question: Question,
+        template: CheckTemplate,
         faults: Faults | None = None,
         *,
         broken: Sequence[str] | None = None,
         within: float = 60.0,
         max_memory: int | None = None,
         executor: Executor | None = None,
-        on_progress: Callable[[Trial], None] | None = None,
+        on_progress: Callable[[MutationRun], None] | None = None,
     ) -> None:
         self.within, self._begun = within, time.monotonic()
-        self.attempts: list[Attempt] = []
-        self.check = question.check(model, faults)
+        self.attempts: list[MutantResult] = []
+        self.check = template.check(model, faults)
         self.mutants = mutants_of(model)
-        self._model, self._question, self._faults, self._known = model, question, faults, broken
+        self._model, self._template, self._faults, self._known = model, template, faults, broken
         self._on_progress, self._max_memory = on_progress, max_memory
-        self._workers: Workers[_Task, Attempt | AbortedError | None] = Workers(
+        self._workers: Workers[_Task, MutantResult | AbortedError | None] = Workers(
             attempt, executor, self._report
         )
 
     def run(self) -> Strength:
         """Try them, some of every method first, so that they speak for all if there is no time for the others."""
         waiting = deque(_mixed(self.mutants))
-        running: deque[Job[_Task, Attempt | AbortedError | None]] = deque()
+        running: deque[Job[_Task, MutantResult | AbortedError | None]] = deque()
         broken: tuple[str, ...] = ()
         deadline, aborted = self._begun + self.within, 0
         try:
             broken = tuple(self._known) if self._known is not None else run_until(deadline, self._broken)
             if _are_all_broken(self.check, broken):
                 return Strength(self.check, (), len(waiting), broken, self.seconds)
-            question = evolve(self._question, excluded=frozenset(broken), tests_purity=False)
+            template = evolve(self._template, excluded=frozenset(broken), tests_purity=False)
             seconds = max(MUTANT_TIME_SHARE * self.within, MIN_MUTANT_SECONDS)
-            limits = seconds, self._workers.local(deadline), self._max_memory
+            limits = seconds, self._workers.worker_deadline(deadline), self._max_memory
             while waiting or running:
-                while waiting and len(running) < self._workers.ahead:
+                while waiting and len(running) < self._workers.queue_depth:
                     running.append(
-                        self._workers.give(_Task(question, self._model, self._faults, waiting[0], *limits))
+                        self._workers.submit(_Task(template, self._model, self._faults, waiting[0], *limits))
                     )
                     waiting.popleft()
-                found = self._workers.answer(running[0], deadline)
+                found = self._workers.result(running[0], deadline)
                 if isinstance(found, AbortedError):
                     aborted += 1
                 elif found is not None:
@@ -193,7 +194,7 @@ class Trial:
             for job in running:
                 job.future.cancel()
         # Answers are taken in order, so some may be waiting behind a slow one.
-        late = [found for job in running if isinstance(found := job.answer_if_ready(), Attempt)]
+        late = [found for job in running if isinstance(found := job.result_if_ready(), MutantResult)]
         self.attempts += late
         is_interrupted = bool(waiting or running) and not self._is_over
         left = len(waiting) + len(running) - len(late)
@@ -213,7 +214,7 @@ class Trial:
     def _broken(self) -> tuple[str, ...]:
         """Return the promises that the model breaks as it is."""
         mistakes = _climbed(
-            self._model, self._question, self._faults, self._report, self._max_memory
+            self._model, self._template, self._faults, self._report, self._max_memory
         ).mistakes
         return tuple(dict.fromkeys(one.verdict.property.name for one in mistakes))
 
@@ -239,23 +240,27 @@ def _mixed(mutants: Sequence[Mutant]) -> list[int]:
     return [number for _, number in sorted(order)]
 
 
-def attempt(task: _Task, on_progress: Callable[..., None] | None = None) -> Attempt | AbortedError | None:
+def attempt(
+    task: _Task, on_progress: Callable[..., None] | None = None
+) -> MutantResult | AbortedError | None:
     """Try one mutant; return None if its code cannot be run, and the error if it ran out of time or memory."""
     deadline = time.monotonic() + seconds_left(task.seconds, task.deadline)
     try:
         return run_until(
-            deadline, lambda: _attempt(task, on_progress or heed), abort_condition(task.max_memory)
+            deadline,
+            lambda: _attempt(task, on_progress or raise_if_cancelled),
+            abort_condition(task.max_memory),
         )
     except AbortedError:
         pass
-    forget()
+    clear_cache()
     give_back()
     return AbortedError()
 
 
-def _attempt(task: _Task, on_progress: Callable[..., None]) -> Attempt | None:
+def _attempt(task: _Task, on_progress: Callable[..., None]) -> MutantResult | None:
     mutant = mutants_of(task.model)[task.number]
-    untried, question = Attempt(mutant.words, mutant.method, mutant.place), task.question
+    untried, template = MutantResult(mutant.words, mutant.method, mutant.place), task.template
     while True:
         with mutant.alive() as is_alive:
             if not is_alive:
@@ -263,11 +268,11 @@ def _attempt(task: _Task, on_progress: Callable[..., None]) -> Attempt | None:
             try:
                 found = _climbed(
                     task.model,
-                    question,
+                    template,
                     task.faults,
                     on_progress,
                     task.max_memory,
-                    is_one_mistake_enough=True,
+                    stop_at_first_bug=True,
                 )
             except EverywayError:
                 return evolve(untried, noticed_by="an error")
@@ -279,20 +284,20 @@ def _attempt(task: _Task, on_progress: Callable[..., None]) -> Attempt | None:
         name = first.verdict.property.name
         if not _is_broken_anyway(task, first):
             return evolve(untried, noticed_by=name, combination=first.combination, length=first.length)
-        question = evolve(question, excluded=question.excluded | {name})
+        template = evolve(template, excluded=template.excluded | {name})
 
 
 def _is_broken_anyway(task: _Task, found: Break) -> bool:
     """Return whether the model without the mutation breaks the same promise under the same faults."""
     faults = found.check.system.faults if isinstance(found.check.system, System) else None
-    return found.verdict.property.name in _broken_under(task.question, task.model, faults)
+    return found.verdict.property.name in _broken_under(task.template, task.model, faults)
 
 
 @lru_cache(maxsize=64)
-def _broken_under(question: Question, model: Model, faults: Faults | None) -> frozenset[str]:
+def _broken_under(template: CheckTemplate, model: Model, faults: Faults | None) -> frozenset[str]:
     """Return the promises that the unchanged model breaks under some faults, within ``STATES`` states."""
-    bench = Bench(question.check(model, faults), tests_purity=False)
-    result = bench.run(faults or Faults(), limits=Limits(max_states=STATES))
+    checker = CachedChecker(template.check(model, faults), tests_purity=False)
+    result = checker.run(faults or Faults(), limits=Limits(max_states=STATES))
     if result.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
     return frozenset(result.broken)
@@ -300,28 +305,28 @@ def _broken_under(question: Question, model: Model, faults: Faults | None) -> fr
 
 def _climbed(
     model: Model,
-    question: Question,
+    template: CheckTemplate,
     faults: Faults | None,
     on_progress: Callable[..., None],
     max_memory: int | None,
     *,
-    is_one_mistake_enough: bool = False,
+    stop_at_first_bug: bool = False,
 ) -> Frontier:
     """Return the frontier of a short climb."""
-    stop = enough(CHECKS, STATES, is_one_mistake_enough=is_one_mistake_enough)
+    stop = stop_after(CHECKS, STATES, stop_at_first_bug=stop_at_first_bug)
 
     def report(climb: Climb) -> None:
         on_progress()
         stop(climb)
 
-    forget()  # what was kept is of other code
+    clear_cache()  # what was kept is of other code
     # With one set of parameters the model is asked only once, and that takes most of the time.
-    axes = [axis for axis in axes_of(question.check(model, faults).system) if axis.is_fault]
+    axes = [axis for axis in axes_of(template.check(model, faults).system) if axis.is_fault]
     made = Climb(
-        model, question, faults, axes=axes, within=math.inf, max_memory=max_memory, on_progress=report
+        model, template, faults, axes=axes, within=math.inf, max_memory=max_memory, on_progress=report
     )
     made.run()
-    forget()
+    clear_cache()
     on_progress()  # the climb has caught it if this ended it
     return frontier_of(made)
 
@@ -331,7 +336,7 @@ def _climbed(
 
 def _difference(mutant: Mutant, task: _Task, on_progress: Callable[..., None]) -> Difference | None:
     """Return the shortest run on which a mutant does something else, with as few faults as possible."""
-    system = task.question.check(task.model, task.faults).system
+    system = task.template.check(task.model, task.faults).system
     budgets: list[Faults | None] = [task.faults]
     if isinstance(system, System):
         concerned = {axis.name for axis in axes_of(system)} & set(FAULTS) - {"restarts"}
@@ -340,7 +345,7 @@ def _difference(mutant: Mutant, task: _Task, on_progress: Callable[..., None]) -
         budgets += [evolve(system.faults, crashes=one, restarts=one)] if "crashes" in concerned else []
     for faults in budgets:
         with suppress(EverywayError):  # such as fields that do not say whether they survive a crash
-            right, wrong = (task.question.check(task.model, faults).system for _ in range(2))
+            right, wrong = (task.template.check(task.model, faults).system for _ in range(2))
             found = _compared(mutant, right, wrong, on_progress)
             if found is not None:
                 return found

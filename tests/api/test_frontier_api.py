@@ -26,7 +26,7 @@ from everyway import (
     volatile,
 )
 from everyway.explorer import Outcome
-from everyway.explorer.frontier.climb import enough
+from everyway.explorer.frontier.climb import stop_after
 from everyway.reports.frontier_json import as_json
 from everyway.testing import CounterexampleFound, assert_survives
 
@@ -200,7 +200,7 @@ def test_the_answer_does_not_depend_on_how_many_processes_there_are() -> None:
 def test_a_climb_goes_on_with_what_was_known(tmp_path: Path) -> None:
     whole = as_json(climb(OneJob(), within=60, workers=1))
     stopped = climb(
-        OneJob(), within=60, workers=1, checkpoints=tmp_path / "kept", on_progress=enough(9, 10**9)
+        OneJob(), within=60, workers=1, checkpoints=tmp_path / "kept", on_progress=stop_after(9, 10**9)
     )
     assert (stopped.checks, stopped.is_interrupted) == (9, True)
     with open(tmp_path / "kept" / "climb.jsonl", "a") as file:

@@ -174,7 +174,7 @@ def upgrade(monkeypatch):
 
 @pytest.mark.slow
 def test_a_change_of_everyways_source_alone_stops_nothing(tmp_path, upgrade, monkeypatch):
-    options = {"workers": 1, "checkpoints": tmp_path / "climb", "on_progress": climbing.enough(3, 10**9)}
+    options = {"workers": 1, "checkpoints": tmp_path / "climb", "on_progress": climbing.stop_after(3, 10**9)}
     climb(TwoPhaseCommit(1), **options)
     commit(tmp_path / "search", 100)
     upgrade()

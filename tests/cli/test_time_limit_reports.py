@@ -9,9 +9,9 @@ from typer.testing import CliRunner
 from everyway import Limits, Node, Protocol, always, check, choice, durable, possible
 from everyway.api.frontier import climb
 from everyway.cli import pictures
-from everyway.cli.frontier import describe_standing
 from everyway.cli.program import app
 from everyway.explorer import time_limit
+from everyway.reports.frontier_wording import describe_standing
 
 
 @frozen

@@ -19,7 +19,7 @@ from everyway import (
     durable,
     parameter,
 )
-from everyway.cli.frontier import survived
+from everyway.reports.frontier_wording import survived
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_survives
 
 ENGINES = pytest.mark.parametrize("engine", ["auto", "reference"])

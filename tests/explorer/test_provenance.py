@@ -12,7 +12,7 @@ import pytest
 from everyway import Limits, UsageError, check, climb
 from everyway.explorer import inputs, provenance, sources
 from everyway.explorer.fingerprint import Fingerprints
-from everyway.explorer.frontier.climb import enough
+from everyway.explorer.frontier.climb import stop_after
 
 MODEL = """
 import functools, importlib, json, os, types
@@ -141,7 +141,7 @@ def search(model, folder, **options):
 
 
 def climb_up(model, folder, workers=1, **options):
-    climb(model, within=600, workers=workers, checkpoints=folder, on_progress=enough(2, 10**9), **options)
+    climb(model, within=600, workers=workers, checkpoints=folder, on_progress=stop_after(2, 10**9), **options)
 
 
 @pytest.mark.parametrize("run", [search, pytest.param(climb_up, marks=pytest.mark.slow)])

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from everyway import Faults, Outcome, Protocol, check, climb
-from everyway.explorer.frontier.climb import enough
+from everyway.explorer.frontier.climb import stop_after
 from everyway.models.catalogue import model
 
 SCRIPT = runpy.run_path(str(Path(__file__).parents[2] / "benchmarks" / "library.py"))
@@ -32,7 +32,7 @@ SMALL = {
 @pytest.mark.parametrize("name", [name for name in CORRECT_MODELS if issubclass(model(name), Protocol)])
 def test_the_first_checks_of_the_automatic_search_find_no_mistake(name):
     subject = model(name)(**SMALL.get(name, {}))
-    found = climb(subject, workers=1, within=math.inf, on_progress=enough(checks=5, states=2_000))
+    found = climb(subject, workers=1, within=math.inf, on_progress=stop_after(checks=5, states=2_000))
     assert [(one.verdict.property.name, str(one.combination)) for one in found.mistakes] == []
 
 

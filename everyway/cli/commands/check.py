@@ -13,7 +13,12 @@ import typer
 from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.api.signals import interruptible
-from everyway.cli.climb import ClimbOption, ClimbOptions, climbs, run_climb
+from everyway.cli.automatic_search import (
+    ClimbOption,
+    ClimbOptions,
+    run_automatic_search,
+    wants_automatic_search,
+)
 from everyway.cli.command import command
 from everyway.cli.options import (
     DeadlockOption,
@@ -162,12 +167,12 @@ def check(
     subject = subject_of(context, model)
     options: Any = {**environment_of(environment), "fairness": fairness or None}
     is_asked = climb or bool(climbing.within or (on and not on.startswith(SEVERAL)))
-    if climbs(context, subject, is_asked=is_asked):
+    if wants_automatic_search(context, subject, is_asked=is_asked):
         if ranks is not None:
             raise UsageError("several processes share a single search: give it bounds, such as --crashes 1.")
         options["properties"] = property or None
         options["deadlock"] = False if property and deadlock is None else deadlock
-        return run_climb(context, subject, model, options, climbing, checkpoint, page, report)
+        return run_automatic_search(context, subject, model, options, climbing, checkpoint, page, report)
     if max_states is None and not (spill or ranks or on):  # whoever asks for these expects more
         max_states = DEFAULT_MAX_STATES
     options |= {

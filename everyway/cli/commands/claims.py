@@ -10,7 +10,7 @@ import typer
 from everyway.claims import CLAIMS, SYSTEMS, claims_of
 from everyway.claims.deciding import Decision, Judgement, judge
 from everyway.claims.page import as_html, as_json
-from everyway.cli.climb import place
+from everyway.cli.automatic_search import parse_workers
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.terminal import can_show_all, console, print_json, say
@@ -100,7 +100,7 @@ def claims(
     judged: list[Judgement] = []
     is_whole = True
     try:
-        for judgement in judge(asked, quick=quick, pictures=report is not None, workers=place(on)):
+        for judgement in judge(asked, quick=quick, pictures=report is not None, workers=parse_workers(on)):
             system = judgement.claim.system
             if not output.json and (not judged or judged[-1].claim.system != system):
                 if judged and not with_cases:

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from everyway.cli.climb import ClimbOptions, climb_status, place
+from everyway.cli.automatic_search import ClimbOptions, climb_status, parse_workers
 from everyway.cli.command import command
-from everyway.cli.frontier import MOST_LISTED, cause, print_trace
+from everyway.cli.frontier_summary import print_trace
 from everyway.cli.options import (
     EnvironmentOptions,
     FormatOptions,
@@ -26,6 +26,7 @@ from everyway.language import Model
 from everyway.language.naming import counted
 from everyway.language.spelling import match_case
 from everyway.reports.exit_codes import INTERRUPTED
+from everyway.reports.frontier_wording import MAX_LISTED, cause
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -69,7 +70,7 @@ def compare(
             another,
             property or None,
             within=climbing.within or DEFAULT_CLIMB,
-            workers=place(climbing.on),
+            workers=parse_workers(climbing.on),
             on_progress=show,
             **options,
         )
@@ -93,11 +94,11 @@ def _print(found: Comparison, out: Console, ascii_only: bool) -> None:
     for name in dict.fromkeys(one.promise for one in found.differences):
         tell(name, "bold", " !=" if ascii_only else " ≠", 3)
         unlike = [one for one in found.differences if one.promise == name]
-        for one in unlike[:MOST_LISTED]:
+        for one in unlike[:MAX_LISTED]:
             tell(f"{found.names[one.breaker]}: broken {cause(one.broken)}", "red")
             tell(f"{found.names[1 - one.breaker]}: holds there, in all {counted(one.states, 'state')}")
-        if len(unlike) > MOST_LISTED:
-            tell(f"and under {len(unlike) - MOST_LISTED} more")
+        if len(unlike) > MAX_LISTED:
+            tell(f"and under {len(unlike) - MAX_LISTED} more")
     for mark, names, words in (
         ("=", found.alike, "no difference found"),
         ("?", found.undecided, "only one was seen to break it, and there was no time to decide the other"),

@@ -8,7 +8,7 @@ from typing import Annotated
 import attrs
 import typer
 
-from everyway.cli.climb import OnOption, WithinOption
+from everyway.cli.automatic_search import OnOption, WithinOption
 from everyway.cli.command import command
 from everyway.cli.options import (
     DiagramOption,

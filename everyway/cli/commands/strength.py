@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Any
 import typer
 
 from everyway.api.frontier import strength as run
-from everyway.cli.climb import ClimbOptions, place, status
+from everyway.cli.automatic_search import ClimbOptions, parse_workers, status
 from everyway.cli.command import command
 from everyway.cli.options import EnvironmentOptions, MemoryOption, ModelOptions, PropertyOption, ReportOptions
 from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS
 from everyway.cli.terminal import can_show_all, console, print_json, say
 from everyway.explorer.limits import DEFAULT_CLIMB
-from everyway.explorer.mutation.strength import Attempt, Strength
+from everyway.explorer.mutation.strength import MutantResult, Strength
 from everyway.language.naming import counted
 from everyway.language.quantity import parse_duration
 from everyway.reports.exit_codes import INTERRUPTED
@@ -26,7 +26,7 @@ from everyway.reports.frontier_json import strength_as_json
 from everyway.reports.wording import subject
 
 if TYPE_CHECKING:
-    from everyway.explorer.mutation.strength import Trial
+    from everyway.explorer.mutation.strength import MutationRun
 
 
 @command(
@@ -66,7 +66,7 @@ def strength(
             asked,
             list(property) or None,
             within=limit,
-            workers=place(climbing.on),
+            workers=parse_workers(climbing.on),
             on_progress=show,
             max_memory=memory_of(memory),
             **options,
@@ -105,7 +105,7 @@ def _headline(found: Strength) -> str:
     return f"{others} notice {len(found.noticed)} of {mistakes}"
 
 
-def _print_unnoticed(one: Attempt, out: Any, ascii_only: bool, marks: Any) -> None:
+def _print_unnoticed(one: MutantResult, out: Any, ascii_only: bool, marks: Any) -> None:
     from everyway.explorer import Outcome
 
     lead = f" {marks[Outcome.UNKNOWN]}"
@@ -143,14 +143,14 @@ def _tried(found: Strength) -> Iterator[str]:
 
 
 @contextmanager
-def _progress(*, is_wanted: bool) -> Iterator[Callable[[Trial], None] | None]:
+def _progress(*, is_wanted: bool) -> Iterator[Callable[[MutationRun], None] | None]:
     """Yield what shows how far it is, on a terminal; None where nobody would see it."""
     with status(is_wanted=is_wanted) as say_so:
         if say_so is None:
             yield None
             return
 
-        def show(trial: Trial) -> None:
+        def show(trial: MutationRun) -> None:
             missed = sum(one.difference is not None for one in trial.attempts)
             left = max(0, trial.within - trial.seconds)
             say_so(

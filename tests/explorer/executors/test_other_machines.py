@@ -22,7 +22,7 @@ import everyway
 from everyway import UsageError, climb, strength
 from everyway.claims import claims_of
 from everyway.claims.deciding import judge
-from everyway.explorer.executors.cluster import sources_of, unpacked
+from everyway.explorer.executors.cluster import run_with_sources, sources_of
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
 
@@ -121,7 +121,9 @@ def test_a_worker_imports_a_model_anew_after_it_was_edited(
     (tmp_path / "travelled.py").write_text("def answer(): return 0")
     monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
     call = pickle.dumps((importlib.import_module("travelled").answer, (), {}))
-    answers = [unpacked({"travelled.py": f"def answer(): return {number}"}, call) for number in (1, 1, 2, 1)]
+    answers = [
+        run_with_sources({"travelled.py": f"def answer(): return {number}"}, call) for number in (1, 1, 2, 1)
+    ]
     monkeypatch.delitem(sys.modules, "travelled")
     assert answers == [1, 1, 2, 1]
 

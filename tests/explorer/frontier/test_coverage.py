@@ -28,14 +28,14 @@ from everyway import (
     strength,
     timeout,
 )
-from everyway.cli.frontier import describe_standing, extent_sections
 from everyway.code import client, process, service
 from everyway.explorer import Check
-from everyway.explorer.frontier.bench import Bench, Result
-from everyway.explorer.frontier.climb import enough
+from everyway.explorer.frontier.cached_checker import CachedChecker, Result
+from everyway.explorer.frontier.climb import stop_after
 from everyway.explorer.mutation import strength as mutation
 from everyway.reports.frontier_json import exit_code
 from everyway.reports.frontier_page import frontier_page, known
+from everyway.reports.frontier_wording import describe_standing, extent_sections
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_survives
 
 anything = always(lambda world: True, name="anything")
@@ -79,8 +79,8 @@ class Silent(Protocol):
 
 
 def test_faults_without_anything_to_strike_are_reported_and_searched_once():
-    rungs = []
-    found = search(Silent(), on_progress=lambda climb: rungs.append(climb.subject(climb.current)[1]))
+    configs = []
+    found = search(Silent(), on_progress=lambda climb: configs.append(climb.subject(climb.current)[1]))
     assert found.impossible == dict.fromkeys(
         ["losses", "duplicates", "partitions"], "no node sends a message"
     )
@@ -92,8 +92,8 @@ def test_faults_without_anything_to_strike_are_reported_and_searched_once():
         "crashes",
         "restarts",
     }
-    assert max(faults.partitions.count for faults in rungs) == 1
-    assert not any(faults.partitions and faults.crashes.count > 1 for faults in rungs)
+    assert max(faults.partitions.count for faults in configs) == 1
+    assert not any(faults.partitions and faults.crashes.count > 1 for faults in configs)
     assert frontier_page(found).count(">cannot occur<") == 3
 
 
@@ -156,7 +156,7 @@ class Crowd(Protocol):
 
 
 def test_a_fault_may_strike_only_at_a_larger_size():
-    found = search(Crowd(), heard_once, on_progress=enough(60, 10**6, is_one_mistake_enough=True))
+    found = search(Crowd(), heard_once, on_progress=stop_after(60, 10**6, stop_at_first_bug=True))
     assert [str(one.combination) for one in found.mistakes] == ["1 duplicate (greeters = 2)"]
     assert "duplicates" not in found.impossible
     assert not any("duplicates" in one.faults for one in found["heard once"].survived)
@@ -169,7 +169,7 @@ def test_a_search_without_a_mistake_names_its_extent():
     )
     assert all(one.parameters.get("greeters", 1) <= 2 for one in found.not_covered)
     assert "4 crashes with restart" not in [one.describe() for one in found.covered]
-    stopped = search(Transfer(), anything, on_progress=enough(1, 10**6))
+    stopped = search(Transfer(), anything, on_progress=stop_after(1, 10**6))
     assert extent_sections(stopped) == {
         "covered": ["nothing failing"],
         "next": ["not covered: 1 loss; 1 duplicate; 1 crash; 1 partition"],
@@ -218,7 +218,7 @@ def test_an_impure_promise_is_refused():
 
 
 def test_coverage_survives_the_journal():
-    result = Bench(Check.of(Sleeping())).run(Faults(crashes=1, losses=1))
+    result = CachedChecker(Check.of(Sleeping())).run(Faults(crashes=1, losses=1))
     stored = json.loads(json.dumps(asdict(result), default=sorted))
     assert Result(**stored).coverage == result.coverage
 
@@ -276,7 +276,7 @@ class Typo(Webhooks):
 
 
 def test_calls_are_duplicated_only_at_least_once():
-    stop = enough(10, 10**6, is_one_mistake_enough=True)
+    stop = stop_after(10, 10**6, stop_at_first_bug=True)
     found = search(Webhooks(), on_progress=stop)
     assert "at-least-once" in found.impossible["duplicates"]
     assert [one.property.name for one in found.standings] == ["credited once", "credited"]
@@ -285,7 +285,7 @@ def test_calls_are_duplicated_only_at_least_once():
 
 @pytest.mark.parametrize("asked", ["credited once", "credited"])
 def test_an_exception_in_the_code_is_found_whichever_promise_is_asked(asked):
-    found = search(Typo(), asked, on_progress=enough(10, 10**6, is_one_mistake_enough=True))
+    found = search(Typo(), asked, on_progress=stop_after(10, 10**6, stop_at_first_bug=True))
     assert [(one.verdict.property.name, one.combination.size) for one in found.mistakes] == [
         ("no mistakes", 0)
     ]
@@ -296,7 +296,7 @@ def test_an_exception_in_the_code_is_found_whichever_promise_is_asked(asked):
 
 @pytest.mark.slow
 def test_a_promise_that_is_broken_anyway_notices_no_mutant():
-    too_short = search(Transfer(), on_progress=enough(1, 10**6))
+    too_short = search(Transfer(), on_progress=stop_after(1, 10**6))
     found = strength(Transfer(), within=math.inf, workers=1, frontier=too_short)
     # Transfer itself is broken by a duplicate, so the promise is no evidence against a mutant there.
     assert {str(one.combination) for one in found.noticed} == {"nothing failing"}

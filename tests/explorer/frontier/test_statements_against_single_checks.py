@@ -30,7 +30,7 @@ from everyway import (
 )
 from everyway.api.frontier import survival
 from everyway.explorer import Check, explore
-from everyway.explorer.frontier.climb import enough
+from everyway.explorer.frontier.climb import stop_after
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.reports.frontier_page import known
 
@@ -167,7 +167,7 @@ SEEDS = [2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 3, 4, 5
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_statements_about_a_generated_system(seed):
     model = Generated(str(seed))
-    verify(model, climb(model, within=math.inf, workers=1, on_progress=enough(60, 30_000)))
+    verify(model, climb(model, within=math.inf, workers=1, on_progress=stop_after(60, 30_000)))
 
 
 @pytest.mark.parametrize("seed", SEEDS)

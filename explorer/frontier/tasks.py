@@ -5,33 +5,31 @@ from __future__ import annotations
 import math
 import time
 from collections import OrderedDict
-from collections.abc import Callable
 from typing import Any
 
 from attrs import evolve, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.deadline import AbortedError, run_until
+from everyway.explorer.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
 from everyway.explorer.inputs import recording_inputs
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import give_back, in_use
+from everyway.explorer.memory import give_back
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.language import EverywayError, Faults
 from everyway.language.errors import UndeclaredFieldError, exits_refused
 
-from .bench import Bench, Result
+from .cached_checker import CachedChecker, Result
 
-MOST_BENCHES = 12
+MAX_CACHED_CHECKERS = 12
 """For so many combinations of parameters the tables are kept."""
 ABORT_AFTER_SECONDS = 0.7
 """A check that is still running this long after its time limit is aborted, and its results are lost."""
-ABORT_AT_MEMORY = 1.1
-"""The same for memory, as a multiple of the limit."""
 
 
 @frozen
-class Question:
+class CheckTemplate:
     """What a climb asks of a model, whatever its parameters and the faults are."""
 
     properties: tuple[Any, ...] | None
@@ -57,7 +55,7 @@ class Question:
 class Task:
     """One check of a climb."""
 
-    question: Question
+    template: CheckTemplate
     model: Any
     """The model with its parameters."""
     faults: Faults | None
@@ -83,7 +81,7 @@ class Failure:
     """Whether it arose during the search, rather than because the parameters make no sense together."""
 
 
-_benches: OrderedDict[tuple[Question, Any], Bench] = OrderedDict()
+_checkers: OrderedDict[tuple[CheckTemplate, Any], CachedChecker] = OrderedDict()
 
 
 def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Failure:
@@ -96,71 +94,42 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Fai
     try:
         result = run_until(
             deadline + ABORT_AFTER_SECONDS,
-            lambda: _run(task, on_progress or heed),
+            lambda: _run(task, on_progress or raise_if_cancelled),
             abort_condition(task.limits.max_memory),
         )
     except AbortedError:
-        forget()  # the tables may be inconsistent
+        clear_cache()  # the tables may be inconsistent
         result = Result.aborted(
             StopReason.MAX_SECONDS if time.monotonic() >= deadline else StopReason.MAX_MEMORY
         )
     if isinstance(result, Result) and result.stopped_by == StopReason.MAX_MEMORY:
-        forget()
+        clear_cache()
         give_back()
     return result
 
 
-def seconds_left(seconds: float | None, deadline: float) -> float:
-    """Return the time for a task that starts now; it may have waited in a queue."""
-    return min(math.inf if seconds is None else seconds, deadline - time.monotonic())
-
-
-def abort_condition(max_memory: int | None) -> Callable[[], bool] | None:
-    """Return the condition, besides its deadline, under which a task is aborted; None if there is none."""
-    if max_memory is None:
-        return None if _must_end is bool else _must_end
-    return lambda: _must_end() or in_use() > ABORT_AT_MEMORY * max_memory
-
-
 def _run(task: Task, on_progress: ProgressCallback) -> Result | Failure:
-    bench = None
+    checker = None
     try:
         with exits_refused(), recording_inputs(enabled=task.records_inputs) as inputs:
-            bench = _bench(task)
-            result = bench.run(task.faults or Faults(), task.skipped, task.width, task.limits, on_progress)
+            checker = _checker(task)
+            result = checker.run(task.faults or Faults(), task.skipped, task.width, task.limits, on_progress)
         return evolve(result, inputs=inputs)
     except EverywayError as error:
-        return Failure(error, isinstance(error, UndeclaredFieldError), bench is not None)
+        return Failure(error, isinstance(error, UndeclaredFieldError), checker is not None)
 
 
-def _bench(task: Task) -> Bench:
-    key = task.question, task.model
-    bench = _benches.pop(key, None) or Bench(
-        task.question.check(task.model, task.faults), tests_purity=task.question.tests_purity
+def _checker(task: Task) -> CachedChecker:
+    key = task.template, task.model
+    checker = _checkers.pop(key, None) or CachedChecker(
+        task.template.check(task.model, task.faults), tests_purity=task.template.tests_purity
     )
-    _benches[key] = bench
-    if len(_benches) > MOST_BENCHES:
-        _benches.popitem(last=False)
-    return bench
+    _checkers[key] = checker
+    if len(_checkers) > MAX_CACHED_CHECKERS:
+        _checkers.popitem(last=False)
+    return checker
 
 
-def forget() -> None:
+def clear_cache() -> None:
     """Let go of all tables."""
-    _benches.clear()
-
-
-# In a process of its own.
-
-_must_end: Callable[[], bool] = bool
-
-
-def obey(must_end: Callable[[], bool]) -> None:
-    """Let all checks of this process end as soon as a function says so."""
-    global _must_end
-    _must_end = must_end
-
-
-def heed(*_: object) -> None:
-    """Progress callback that ends what runs here once the process was told to end."""
-    if _must_end():
-        raise KeyboardInterrupt
+    _checkers.clear()

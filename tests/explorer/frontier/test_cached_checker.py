@@ -6,7 +6,7 @@ import pytest
 
 from everyway import Faults, Outcome, Protocol
 from everyway.explorer import Check, explore
-from everyway.explorer.frontier.bench import Bench
+from everyway.explorer.frontier.cached_checker import CachedChecker
 from everyway.models.bully import Bully
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -31,13 +31,13 @@ BUDGETS = [
     ids=str,
 )
 def test_the_same_states_and_verdicts_whatever_was_asked_before(protocol: Protocol) -> None:
-    bench = Bench(Check.of(protocol))
+    checker = CachedChecker(Check.of(protocol))
     for faults in BUDGETS:
-        found = bench.run(faults)
+        found = checker.run(faults)
         single = explore(Check.of(protocol, faults=faults, symmetry=False, stop_when_decided=True))
         verdicts = single.verdicts()
         assert found.states == single.statistics.states, faults
-        assert {name: fall.length for name, fall in found.broken.items()} == {
+        assert {name: violation.length for name, violation in found.broken.items()} == {
             verdict.property.name: verdict.length
             for verdict in verdicts
             if verdict.outcome is Outcome.VIOLATED

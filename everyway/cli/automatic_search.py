@@ -105,7 +105,7 @@ SHARED = NO_BOUNDS | {
 """The options that make sense for all checks of a climb."""
 
 
-def climbs(context: typer.Context, subject: Any, *, is_asked: bool) -> bool:
+def wants_automatic_search(context: typer.Context, subject: Any, *, is_asked: bool) -> bool:
     """Return whether a command leaves it to us to choose the bounds of a model.
 
     Raises ``UsageError`` if it asks for a climb, and for something that only a single check can do.
@@ -120,7 +120,7 @@ def climbs(context: typer.Context, subject: Any, *, is_asked: bool) -> bool:
     return not (given - NO_BOUNDS or context.args) and isinstance(subject, Protocol)
 
 
-def run_climb(
+def run_automatic_search(
     context: typer.Context,
     subject: Any,
     model: ModelOptions,
@@ -145,7 +145,7 @@ def run_climb(
     from everyway.api.frontier import climb, strength
     from everyway.reports.frontier_json import exit_code
 
-    from .frontier import long_enough, print_frontier
+    from .frontier_summary import print_frontier, timing_condition
 
     begun, limit = time.monotonic(), parse_duration(climbing.within or DEFAULT_CLIMB, "--within")
     deadline = begun + limit
@@ -154,7 +154,7 @@ def run_climb(
     is_interrupted = base.get("stopped_by") == StopReason.INTERRUPT
     seconds = _seconds_until(begun + CLIMBING * limit)
     # A traceback does not come out of another process.
-    options["workers"] = 1 if context.params.get("debug") else place(climbing.on)
+    options["workers"] = 1 if context.params.get("debug") else parse_workers(climbing.on)
     with climb_status(is_wanted=not report.quiet) as show:
         found = climb(
             subject,
@@ -174,7 +174,7 @@ def run_climb(
         from everyway.reports.frontier_page import draw_runs
 
         runs = draw_runs(found, is_over)
-    times = long_enough(found, _seconds_until(deadline) / 2)
+    times = timing_condition(found, _seconds_until(deadline) / 2)
     worth = None
     # That they hold says little if they are weak.
     if found.outcome is Outcome.HOLDS and not found.is_interrupted:
@@ -218,7 +218,7 @@ def _replay_breaks(found: Frontier, must_abort: Callable[[], bool]) -> None:
         trace_of(one, must_abort)
 
 
-def place(on: str) -> str | int | None:
+def parse_workers(on: str) -> str | int | None:
     """Return where checks run, as ``climb`` takes it."""
     return int(on) if on.isdecimal() and int(on) else on or None
 
@@ -249,7 +249,9 @@ def climb_status(*, is_wanted: bool) -> Iterator[Callable[[Climb], None] | None]
 
         def show(climb: Climb) -> None:
             broken = [
-                name for name, falls in climb.falls.items() if any(climb.is_meant(name, one) for one in falls)
+                name
+                for name, violations in climb.violations.items()
+                if any(climb.is_within_assumptions(name, one) for one in violations)
             ]
             words = f"{climb.checks:,} checks · {max(0, climb.within - climb.seconds):.0f} s left"
             words += f" · {combination(climb, climb.current)}"

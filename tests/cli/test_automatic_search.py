@@ -9,7 +9,7 @@ import transfer as accounts
 from attrs import frozen
 
 from everyway import Node, Protocol, always, climb
-from everyway.cli.frontier import commands
+from everyway.reports.frontier_wording import commands
 
 
 @pytest.fixture

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import re
 import shlex
-import time
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from everyway.api.frontier import trace_of
 from everyway.explorer import Outcome
-from everyway.explorer.deadline import try_until
 from everyway.explorer.frontier.extent import is_single
 from everyway.explorer.frontier.frontier import (
     Break,
@@ -24,86 +22,16 @@ from everyway.explorer.frontier.frontier import (
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.naming import counted, enumerated
-from everyway.reports.frontier_brief_json import frontier_in_brief
-from everyway.reports.frontier_json import as_json
-from everyway.reports.wording import subject
-
-from .options import ReportOptions
-from .summary import ASCII_MARKS, MARKS, STYLES, print_section
-from .terminal import can_show_all, console, print_json, say
 
 if TYPE_CHECKING:
-    from rich.console import Console
-
     from everyway.explorer.mutation.strength import Strength
 
-MOST_LISTED = 4
+MAX_LISTED = 4
 """So many combinations that break a promise are listed."""
 MOST_BEYOND = 2
 """So many are listed that it survives, beside all those of a certain number of faults."""
 MAX_MIXED = 2
 """How many combinations of several faults or sizes are listed as covered, and as not covered."""
-
-
-def print_frontier(
-    frontier: Frontier,
-    options: ReportOptions,
-    words: Sequence[str],
-    worth: Strength | None = None,
-    times: tuple[str, tuple[str, ...]] | None = None,
-    base: Mapping[str, Any] | None = None,
-) -> None:
-    """Print a frontier: each promise with what it survives and what breaks it, and the shortest counterexample.
-
-    Args:
-        frontier: the frontier.
-        options: how to print it.
-        words: the model as it was named on the command line, for the commands that show more.
-        worth: which mistakes in its code the promises noticed, if that was tried.
-        times: what ``long_enough`` returned.
-        base: the fields of the JSON that come from the base check.
-    """
-    if options.brief:
-        print_json(frontier_in_brief(frontier, words, worth), ascii_only=options.ascii)
-        return
-    if options.json:
-        noticed = (
-            None if worth is None else {"noticed": len(worth.noticed), "unnoticed": len(worth.unnoticed)}
-        )
-        timing = None if times is None else {"property": times[0], "holds": times[1]}
-        values = {**as_json(frontier), "strength": noticed, "timing": timing, **(base or {})}
-        print_json(values, ascii_only=options.ascii)
-        return
-    out = console()
-    ascii_only = options.ascii or not can_show_all(out)
-    system = frontier.check.system
-    say(out, subject(system), "bold", ascii_only=ascii_only)
-    if isinstance(system, System):
-        setting = f"{system.timeouts.value} timeouts, {system.network_description}"
-        say(out, f"checked with ever more faults; {setting}", "dim", ascii_only=ascii_only)
-    out.print()
-    _print_standings(frontier, out, ascii_only)
-    if frontier.assumptions or frontier.impossible or frontier.fails_on_notices:
-        out.print()
-    print_section(out, "assumes", frontier.assumptions, "yellow", ascii_only=ascii_only)
-    print_section(out, "faults", impossible_faults(frontier), ascii_only=ascii_only)
-    if frontier.fails_on_notices:
-        print_section(
-            out, "strict", ["the check fails because of its notices"], "bold red", ascii_only=ascii_only
-        )
-    if frontier.mistakes and not options.quiet:
-        print_trace(frontier.mistakes[0], out, ascii_only)
-    out.print()
-    sections = {
-        "visited": _visited(frontier),
-        **extent_sections(frontier),
-        "strength": _worth(worth),
-        "timing": _times(times),
-        "more": commands(frontier, words),
-        "notice": iter(frontier.notices),
-    }
-    for lead, lines in sections.items():
-        print_section(out, lead, lines, "yellow" if lead == "notice" else "", ascii_only=ascii_only)
 
 
 def impossible_faults(frontier: Frontier) -> list[str]:
@@ -137,32 +65,13 @@ def _listed(combinations: Sequence[Combination]) -> str:
     return "; ".join(words) + (f"; and {counted(more, 'other combination')}" if more > 0 else "")
 
 
-def _print_standings(frontier: Frontier, out: Console, ascii_only: bool) -> None:
-    """Print what is known of each promise; those of which the same is known together."""
-    marks = ASCII_MARKS if ascii_only else MARKS
-    if not frontier.standings:
-        say(out, "It promises nothing, so there was nothing to decide.", "yellow")
-    alike: dict[tuple[Outcome, tuple[tuple[str, bool], ...]], list[str]] = {}
-    for standing in frontier.standings:
-        alike.setdefault((standing.outcome, tuple(describe_standing(frontier, standing))), []).append(
-            standing.property.name
-        )
-    for (outcome, lines), names in alike.items():
-        style = STYLES[outcome]
-        mark = f" {marks[outcome]}"
-        say(out, ", ".join(names), "bold", lead=mark, lead_style=style, column=3, ascii_only=ascii_only)
-        for line, is_bad in lines:
-            is_loud = is_bad or outcome is Outcome.UNKNOWN
-            say(out, line, style if is_loud else "", column=5, ascii_only=ascii_only)
-
-
 def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[str, bool]]:
     """Yield what is told of a promise, and whether it is about a mistake."""
     mistakes = [one for one in standing.breaks if one.is_mistake]
-    for one in mistakes[:MOST_LISTED]:
+    for one in mistakes[:MAX_LISTED]:
         yield f"broken {cause(one)}", True
-    if len(mistakes) > MOST_LISTED:
-        yield f"and by {len(mistakes) - MOST_LISTED} other combinations", True
+    if len(mistakes) > MAX_LISTED:
+        yield f"and by {len(mistakes) - MAX_LISTED} other combinations", True
     if standing.property.kind is PropertyKind.POSSIBLE:
         if not mistakes:
             yield ("possible" if standing.outcome is Outcome.HOLDS else "not seen yet"), False
@@ -178,9 +87,9 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
     expected = [one for one in standing.breaks if not one.is_mistake]
     if expected:
         listed = [
-            f"{one.combination.describe()} ({counted(one.length, 'step')})" for one in expected[:MOST_LISTED]
+            f"{one.combination.describe()} ({counted(one.length, 'step')})" for one in expected[:MAX_LISTED]
         ]
-        more = f", and {len(expected) - MOST_LISTED} more" if len(expected) > MOST_LISTED else ""
+        more = f", and {len(expected) - MAX_LISTED} more" if len(expected) > MAX_LISTED else ""
         yield f"not meant to survive {'; '.join(listed)}{more}", False
 
 
@@ -233,19 +142,8 @@ def _is_beyond(one: Combination, number: int, kinds: Collection[str]) -> bool:
     return bool(faults) and (sum(faults.values()) > number or not faults.keys() <= set(kinds))
 
 
-def print_trace(found: Break, out: Console, ascii_only: bool) -> None:
-    """Print the counterexample of a break below a line."""
-    from everyway.counterexamples.terminal import to_terminal
-
-    trace = trace_of(found)
-    if trace is None:
-        return
-    out.print()
-    out.rule(style="dim", characters="-" if ascii_only else "─")
-    out.print(to_terminal(trace, ascii_only=ascii_only))
-
-
-def _visited(frontier: Frontier) -> Iterator[str]:
+def visited_lines(frontier: Frontier) -> Iterator[str]:
+    """Yield the size of the search and why it ended."""
     checks, states = counted(frontier.checks, "check"), counted(frontier.states, "state")
     yield f"{checks}, {states} in all, in {frontier.seconds:.1f} s"
     if frontier.grown and frontier.mistakes:  # otherwise the sizes are listed as covered
@@ -261,7 +159,8 @@ def _visited(frontier: Frontier) -> Iterator[str]:
         yield "there is more to look at: --within takes another time, such as 10s or 300s"
 
 
-def _worth(found: Strength | None) -> Iterator[str]:
+def strength_lines(found: Strength | None) -> Iterator[str]:
+    """Yield how many mutants the promises detected."""
     if found is not None and (found.noticed or found.unnoticed):
         mistakes = counted(len(found.noticed) + len(found.unnoticed), "mistake")
         yield f"the promises noticed {len(found.noticed)} of {mistakes} put into the code"
@@ -273,9 +172,9 @@ def commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
     words = [*words, *network]
     shown = frontier.mistakes[:1]
     others = [one for standing in frontier.standings for one in standing.breaks if one not in shown]
-    for one in others[: MOST_LISTED - 1]:
+    for one in others[: MAX_LISTED - 1]:
         yield shlex.join(["everyway", "check", *words, *timeouts, *_options(one)])
-    timed = _timed(frontier)
+    timed = timing_break(frontier)
     if timed is not None:
         promise = timed.verdict.property.name.replace(" ", "-")
         yield shlex.join(["everyway", "timing", *words, "-p", promise])
@@ -294,30 +193,13 @@ def _environment(system: Any) -> tuple[list[str], list[str]]:
     )
 
 
-def long_enough(frontier: Frontier, seconds: float) -> tuple[str, tuple[str, ...]] | None:
-    """Return a promise that only premature timeouts break, and for which delays and timeouts it holds, in words.
-
-    None if there is no such promise, or it takes longer than so many seconds.
-    """
-    timed = _timed(frontier)
-    if timed is None or frontier.is_interrupted:
-        return None
-
-    def solve() -> tuple[str, ...]:
-        from everyway.proofs.timing.condition import condition
-
-        return condition(timed.check.system, timed.verdict.property, seconds)
-
-    words = try_until(time.monotonic() + seconds, solve)
-    return (timed.verdict.property.name, words) if words else None
-
-
-def _times(found: tuple[str, tuple[str, ...]] | None) -> Iterator[str]:
+def timing_lines(found: tuple[str, tuple[str, ...]] | None) -> Iterator[str]:
+    """Yield the condition on delays and timeouts under which a promise holds."""
     if found is not None:
         yield f"with delays from dmin to dmax, {found[0]} holds iff {' or '.join(found[1])}"
 
 
-def _timed(frontier: Frontier) -> Break | None:
+def timing_break(frontier: Frontier) -> Break | None:
     """Return what only a premature timeout breaks, if anything: first of all what is shown."""
     breaks = [one for standing in frontier.standings for one in standing.breaks]
     return next((one for one in (*frontier.mistakes[:1], *breaks) if _takes_time(one)), None)

@@ -28,12 +28,12 @@ from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
 
 from .coverage import Coverage, measure_coverage, with_budgets
 
-WIDEST = 1 << 40
+UNLIMITED_WIDTH = 1 << 40
 """More states than a level can have."""
 
 
 @frozen
-class Fall:
+class Violation:
     """A run that breaks a promise."""
 
     path: Path | None
@@ -63,7 +63,7 @@ class Result:
     """Whether states were left out, for lack of width, time or memory; not if all was decided before."""
     stopped_by: str
     """What stopped the search, as in ``Report.stopped_by``."""
-    broken: dict[str, Fall]
+    broken: dict[str, Violation]
     """The promises that are broken, by name."""
     held: frozenset[str]
     """The names of those that hold in all states."""
@@ -94,7 +94,7 @@ class _Search(TableSearch):
             yield state if self._budget is None else evolve(state, left=self._budget)
 
 
-class Bench:
+class CachedChecker:
     """The checks of one model with certain parameters.
 
     Args:
@@ -115,7 +115,7 @@ class Bench:
         self,
         faults: Faults,
         skipped: frozenset[str] = frozenset(),
-        width: int = WIDEST,
+        width: int = UNLIMITED_WIDTH,
         limits: Limits | None = None,
         on_progress: ProgressCallback | None = None,
     ) -> Result:
@@ -147,12 +147,12 @@ class Bench:
         )
         search.run()
         self._known = search.worker
-        broken: dict[str, Fall] = {}
+        broken: dict[str, Violation] = {}
         held: set[str] = set()
         with search.time_limit.extended(), suppress(Ended, MemoryError):
             for prop in asked:
                 found = _decide(search, prop)
-                if isinstance(found, Fall):
+                if isinstance(found, Violation):
                     broken[prop.name] = found
                 elif found is Outcome.HOLDS:
                     held.add(prop.name)
@@ -202,35 +202,37 @@ def _under_every_fault(system: System) -> System:
     )
 
 
-def _decide(search: _Search, prop: Property) -> Fall | Outcome:
+def _decide(search: _Search, prop: Property) -> Violation | Outcome:
     """Return how a promise is broken; otherwise whether it holds or is unknown."""
     if prop.kind is PropertyKind.TEMPORAL:
         verdict = over_time(search, prop, [])
         is_broken = verdict.outcome is Outcome.VIOLATED
-        return Fall(verdict.path, verdict.loop, is_shortest=False) if is_broken else verdict.outcome
+        return Violation(verdict.path, verdict.loop, is_shortest=False) if is_broken else verdict.outcome
     holds = prop in search.found if prop.kind is PropertyKind.POSSIBLE else search.is_complete
-    return _fall(search, prop) or (Outcome.HOLDS if holds else Outcome.UNKNOWN)
+    return _violation(search, prop) or (Outcome.HOLDS if holds else Outcome.UNKNOWN)
 
 
-def _fall(search: _Search, prop: Property) -> Fall | None:
+def _violation(search: _Search, prop: Property) -> Violation | None:
     """Return how a promise that is not temporal is broken, if it is."""
     if prop.kind is PropertyKind.POSSIBLE:
         is_exhaustive = search.is_complete and not search.statistics.pruned
-        return Fall(None) if is_exhaustive and prop not in search.found else None
+        return Violation(None) if is_exhaustive and prop not in search.found else None
     if prop.kind is PropertyKind.RECOVERABLE:
         is_trapped = trapped(search, prop)
         if not is_trapped.any():
             return None
         path = search.path_to(search.order.nearest(is_trapped))
-        return Fall(path, is_shortest=search.is_complete)
+        return Violation(path, is_shortest=search.is_complete)
     if prop not in search.found:
         return None
     number, is_step = search.found[prop]
     path = search.path_to(number, prop if is_step else None)
-    return Fall(path, is_shortest=search.order.first_cut is None or len(path) <= search.order.first_cut + 2)
+    return Violation(
+        path, is_shortest=search.order.first_cut is None or len(path) <= search.order.first_cut + 2
+    )
 
 
-def as_in(system: Any, path: Path) -> Path:
+def normalize_path(system: Any, path: Path) -> Path:
     """Return a path as the system has it whose budget it began with: where no node can crash, starts are not told
     apart."""
     if not isinstance(system, System) or system.faults.crashes:

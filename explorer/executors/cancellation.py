@@ -1,0 +1,38 @@
+"""Deadlines, memory limits and cancellation of the tasks that run in a worker."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable
+
+from everyway.explorer.memory import in_use
+
+ABORT_AT_MEMORY = 1.1
+"""A task is aborted when its process uses this multiple of the memory limit."""
+
+_is_cancelled: Callable[[], bool] = bool
+
+
+def seconds_left(seconds: float | None, deadline: float) -> float:
+    """Return the time for a task that starts now; it may have waited in a queue."""
+    return min(math.inf if seconds is None else seconds, deadline - time.monotonic())
+
+
+def abort_condition(max_memory: int | None) -> Callable[[], bool] | None:
+    """Return the condition, besides its deadline, under which a task is aborted; None if there is none."""
+    if max_memory is None:
+        return None if _is_cancelled is bool else _is_cancelled
+    return lambda: _is_cancelled() or in_use() > ABORT_AT_MEMORY * max_memory
+
+
+def set_cancel_condition(is_cancelled: Callable[[], bool]) -> None:
+    """Let all checks of this process end as soon as a function says so."""
+    global _is_cancelled
+    _is_cancelled = is_cancelled
+
+
+def raise_if_cancelled(*_: object) -> None:
+    """Progress callback that ends what runs here once the process was told to end."""
+    if _is_cancelled():
+        raise KeyboardInterrupt
