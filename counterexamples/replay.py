@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve
 
-from everyway.invariants.fair_runs import keeps, unfairness
+from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.errors import EverywayError
 from everyway.language.fairness import fairness_classes
@@ -170,7 +170,7 @@ def _flaw_over_time(system: Any, prop: Property, run: Schedule, loop: int) -> Br
     unfair = unfairness(system, run, loop, fairness_classes(system))
     if unfair:
         raise ReplayError(f"the run that was to violate '{prop.name}' is not fair: {unfair}")
-    if keeps(prop.formula, run, loop):
+    if lasso_satisfies(prop.formula, run, loop):
         raise ReplayError(f"the run that was to violate '{prop.name}' does not")
     violations = [violation for _, state in run[loop:] if (violation := prop.judge(state)) is not None]
     return min(

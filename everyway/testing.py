@@ -29,7 +29,7 @@ from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
-from everyway.language.errors import exits_refused
+from everyway.language.errors import forbid_exit
 from everyway.language.printable import printable_lines
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
@@ -353,7 +353,7 @@ def load_module(path: Path | str) -> ModuleType:
 def _checked(subject: Any, properties: Properties, options: CheckOptions) -> Report:
     __tracebackhide__ = True
     try:
-        with exits_refused():
+        with forbid_exit():
             report = run(Check.of(subject, properties, **options))
     except EverywayError as error:
         # The mistake is in the test or in its model; the frames inside everyway would only hide it.

@@ -14,7 +14,7 @@ import attrs
 from attrs import field, frozen
 
 from everyway.invariants.property import Property, PropertyKind, no_deadlock
-from everyway.invariants.state_constraint import constrained
+from everyway.invariants.state_constraint import apply_constraints
 from everyway.language import (
     FAULT_KINDS,
     Budget,
@@ -321,7 +321,7 @@ def _asked(system: Any, properties: Properties, deadlock: bool | None) -> list[P
     for name in names:
         if names.count(name) > 1:
             raise UsageError(f"two properties are called '{name}'; give one of them another name=...")
-    return constrained(asked, system)
+    return apply_constraints(asked, system)
 
 
 def _known_by_name(system: Any) -> list[Property]:

@@ -20,7 +20,7 @@ import attrs
 import numpy as np
 from attrs import define, field
 
-from everyway.invariants.fair_runs import asked_of
+from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language.declaration import call_declaration
 from everyway.language.errors import UsageError
@@ -66,7 +66,7 @@ class Provenance:
         model = system.protocol if isinstance(system, System) else system
         roots: dict[str, Any] = {
             "the parameters": model,
-            "the promises": [*properties, *asked_of(properties)],
+            "the promises": [*properties, *properties_to_evaluate(properties)],
         }
         with recording_inputs(enabled=not type(model).__module__.startswith("everyway.")) as inputs:
             if isinstance(system, System):

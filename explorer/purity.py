@@ -14,10 +14,10 @@ from collections import Counter, deque
 from collections.abc import Sequence
 from typing import Any
 
-from everyway.invariants.fair_runs import asked_of
+from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.boundary import boundary_of
-from everyway.language.determinism import PURE, SetOrder, rebuilt, set_order_was_used
+from everyway.language.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
 from everyway.language.errors import ModelError
 from everyway.language.model_code import ModelCode
 from everyway.language.naming import enumerated
@@ -55,7 +55,7 @@ class Purity:
     def __init__(self, system: Any, properties: Sequence[Property]) -> None:
         self._system = system
         self._boundary = boundary_of(system)
-        self._properties = asked_of([prop for prop in properties if not is_implicit(prop)])
+        self._properties = properties_to_evaluate([prop for prop in properties if not is_implicit(prop)])
         evaluated = [prop.predicate for prop in self._properties] + [prop.when for prop in properties]
         self._code = ModelCode(evaluated)
         self._system_code = system.code if isinstance(system, System) else ModelCode([type(system), system])
@@ -156,8 +156,8 @@ class Purity:
         with self._system_code.instrumented(order), self._code.instrumented(order):
             for (state, steps), before in zip(sample, answers, strict=True):
                 # Rebuild both states, so that they share no objects.
-                copy = rebuilt(state)
-                others = [(action, rebuilt(after)) for action, after in steps] if self._judges_steps else []
+                copy = rebuild(state)
+                others = [(action, rebuild(after)) for action, after in steps] if self._judges_steps else []
                 again = self._answers(copy, others)
                 if again != before:
                     raise self._nondeterminism(state, steps, before, again)
@@ -168,7 +168,7 @@ class Purity:
                 ):
                     raise ModelError(
                         f"{self._steps_source()} returned something else when called again, in the state: {state}\n"
-                        f"{PURE}",
+                        f"{PURITY_RULE}",
                         code="impure",
                     )
 
@@ -188,7 +188,7 @@ class Purity:
         ]
         name = next(name for name, one, other in zip(names, before, again, strict=True) if one != other)
         return ModelError(
-            f"property '{name}' returned something else when evaluated again, in the state: {state}\n{PURE}",
+            f"property '{name}' returned something else when evaluated again, in the state: {state}\n{PURITY_RULE}",
             code="impure",
         )
 

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from everyway.invariants.fair_runs import asked_of
+from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language.shared import Shared
 from everyway.language.system import System
@@ -95,7 +95,7 @@ def _things(system: System | Shared, properties: Sequence[Property]) -> Iterator
         kinds = [type(system.protocol), *system.node_classes, *map(type, system._memory)]
     for kind in kinds:
         yield from kind.__mro__
-    for prop in [*properties, *asked_of(properties)]:
+    for prop in [*properties, *properties_to_evaluate(properties)]:
         yield inspect.unwrap(prop.predicate)
         if prop.when is not None:
             yield inspect.unwrap(prop.when)

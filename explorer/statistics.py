@@ -9,7 +9,7 @@ from attrs import define, field, frozen
 
 from everyway.invariants.property import Broken, Property
 from everyway.language.action import Action, Kind
-from everyway.language.rounds import MOST_WORLDS
+from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 
 from .limits import Limits
 from .stop_reason import StopReason
@@ -118,7 +118,7 @@ def describe_limit(stopped_by: str, limits: Limits, statistics: Statistics) -> s
             return f"interrupted after {statistics.seconds:.1f} s, at {seen}"
         case StopReason.LARGE_ROUND:
             return (
-                f"not decided: left to itself, the system goes round through more than {MOST_WORLDS:,} states, and "
+                f"not decided: left to itself, the system goes round through more than {MAX_LOOKAHEAD_WORLDS:,} states, and "
                 f"late timeouts there were not looked at"
             )
         case StopReason.DECIDED:

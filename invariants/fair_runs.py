@@ -19,7 +19,7 @@ ClassOf = Callable[[Any], FairnessClass | None]
 Run = Sequence[tuple[Any, Any]]
 
 
-def asked_of(properties: Iterable[Property]) -> list[Property]:
+def properties_to_evaluate(properties: Iterable[Property]) -> list[Property]:
     """Return the properties to evaluate on states and steps; promises over time are replaced by their atoms.
 
     The premise of a ``recoverable`` property is added as an atom.
@@ -45,7 +45,7 @@ def premises_of(promise: Property) -> list[Property]:
     return [atom for atom in atoms if atom.predicate is promise.when and atom.role is Role.PREMISE]
 
 
-def keeps(formula: Formula, run: Run, loop: int) -> bool:
+def lasso_satisfies(formula: Formula, run: Run, loop: int) -> bool:
     """Return whether a lasso satisfies a formula.
 
     Args:

@@ -26,7 +26,7 @@ from .property import Predicate, Property, PropertyKind
 from .temporal import Atom, Either, Formula, finally_, globally
 
 
-def constrained(properties: Iterable[Property], system: Any) -> list[Property]:
+def apply_constraints(properties: Iterable[Property], system: Any) -> list[Property]:
     """Restrict the properties of whole runs to the system's state constraint and boundary."""
     found = list(properties)
     if (constraint := _constraint_of(system)) is not None:

@@ -21,18 +21,18 @@ from attrs.exceptions import FrozenInstanceError
 from .action import Action, Kind
 from .calls import after_step, received
 from .declaration import check_declared
-from .determinism import PURE, SetOrder, rebuilt, set_order_was_used
+from .determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
 from .equality import SeenValues
 from .errors import EverywayError, ModelError, PlacedError, did_you_mean, origin
 from .handler import Handler, Occasion, handlers_for, message_handlers
-from .handler_outcome import Outcome
+from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope, NodeId
 from .model_code import ModelCode
 from .naming import enumerated, order_key, shown
 from .node import Node, Process, Server
 from .step import LATER, Step
 from .timers import Wait
-from .variables import Entry, Layout, Now, Read, Unseen, each_way
+from .variables import Entry, MissingCell, Now, Read, VariableLayout, each_way
 
 KINDS = {
     Occasion.DELIVERY: Kind.DELIVERY,
@@ -44,14 +44,14 @@ KINDS = {
 
 
 @frozen
-class Unread:
+class NeedsCell:
     """What a node does depends on a variable whose value it was not given."""
 
     place: int
     """The variable's cell."""
 
 
-Answer = tuple[Outcome, ...] | Unread
+Answer = tuple[HandlerOutcome, ...] | NeedsCell
 Seen = frozenset[Entry]
 """The variables that a node was given."""
 NOTHING: Seen = frozenset()
@@ -87,7 +87,7 @@ _NOTHING = Fraction(0)
 class Behaviour:
     """The behaviour of a protocol's nodes, computed on demand and cached.
 
-    A node that uses variables answers by what it reads: it is asked with none of them, and if it is ``Unread``, again
+    A node that uses variables answers by what it reads: it is asked with none of them, and if it is ``NeedsCell``, again
     with that one, until it has seen enough.
 
     Args:
@@ -111,7 +111,7 @@ class Behaviour:
         is_kept: Callable[[Envelope], bool],
         processes: Collection[NodeId],
         crashes: bool,
-        layout: Layout,
+        layout: VariableLayout,
     ) -> None:
         self._names = names
         self._layout = layout
@@ -120,7 +120,7 @@ class Behaviour:
         self._is_kept = is_kept
         self._processes = processes
         self._known_outcomes: dict[Invocation, Answer | None] = {}
-        self._triggered: dict[tuple[Node, Wait], tuple[Outcome, ...]] = {}
+        self._triggered: dict[tuple[Node, Wait], tuple[HandlerOutcome, ...]] = {}
         self._code = code
         self._seen_values = seen_values
         self._unconfirmed: list[tuple[Invocation, Handler, Any, tuple[NodeId, ...]]] = []
@@ -164,8 +164,8 @@ class Behaviour:
                 after = evolve(state, calls=state.calls - {callee})
                 invocation = Invocation(occasion, after, None, callee, handler=alone, seen=seen, before=state)
                 more = self._outcomes(invocation, patient) or ()
-                if isinstance(found, Unread) or isinstance(more, Unread):
-                    return found if isinstance(found, Unread) else more
+                if isinstance(found, NeedsCell) or isinstance(more, NeedsCell):
+                    return found if isinstance(found, NeedsCell) else more
                 found += more
         return found
 
@@ -178,7 +178,7 @@ class Behaviour:
             return evolve(action, is_late=False, is_false=True, note="times out too soon")
 
         answer = self.on_occasion(Occasion.TIMEOUT, state, seen, handlers=handlers)
-        if isinstance(answer, Unread):
+        if isinstance(answer, NeedsCell):
             return answer
         return tuple(
             evolve(one, action=too_soon(one.action), interrupted=tuple(map(too_soon, one.interrupted)))
@@ -188,7 +188,9 @@ class Behaviour:
     def on_untriggered_choice(self, state: Node, seen: Seen = NOTHING) -> Answer:
         """Return the choices of a ``Server`` that do not wait for time."""
         answer = self.on_occasion(Occasion.CHOICE, state, seen)
-        return answer if isinstance(answer, Unread) else tuple(one for one in answer if not one.is_triggered)
+        return (
+            answer if isinstance(answer, NeedsCell) else tuple(one for one in answer if not one.is_triggered)
+        )
 
     def on_trigger(self, state: Node, seen: Seen = NOTHING, *, wait: Wait) -> Answer:
         """Return the choices and timeouts of a ``Server`` that wait for time, either now or after time has passed."""
@@ -202,7 +204,7 @@ class Behaviour:
                     timers=evolve(one.timers, wait=wait),
                 )
                 for occasion in (Occasion.CHOICE, Occasion.TIMEOUT)
-                for one in cast("tuple[Outcome, ...]", self.on_occasion(occasion, state, seen))
+                for one in cast("tuple[HandlerOutcome, ...]", self.on_occasion(occasion, state, seen))
                 if one.timers is not None and one.is_triggered
             )
         return self._triggered[state, wait]
@@ -222,8 +224,8 @@ class Behaviour:
         if isinstance(result, _Missing):
             try:
                 result = self._call_handlers(invocation, handlers)
-            except Unseen as unseen:
-                result = Unread(unseen.place)
+            except MissingCell as unseen:
+                result = NeedsCell(unseen.place)
             self._known_outcomes[invocation] = result
             # Confirming in growing batches finds impure handlers early, yet repeats each call only once.
             if 2 * len(self._unconfirmed) > self.calls:
@@ -232,8 +234,8 @@ class Behaviour:
 
     def _call_handlers(
         self, invocation: Invocation, handlers: tuple[Handler, ...]
-    ) -> tuple[Outcome, ...] | None:
-        outcomes: list[Outcome] = []
+    ) -> tuple[HandlerOutcome, ...] | None:
+        outcomes: list[HandlerOutcome] = []
         is_deferred = False
         for handler in handlers:
             answers = self._call_handler(invocation, handler)
@@ -305,12 +307,12 @@ class Behaviour:
         return tuple(answers)
 
     def _reader(self, seen: Seen) -> Read:
-        """Return what gives the values of variables, and raises ``Unseen`` for those that were not given."""
+        """Return what gives the values of variables, and raises ``MissingCell`` for those that were not given."""
         held = {self._layout.place_of(entry): entry.value for entry in seen}
 
         def read(place: int) -> Any:
             if place not in held:
-                raise Unseen(place)
+                raise MissingCell(place)
             return held[place]
 
         return read
@@ -324,13 +326,13 @@ class Behaviour:
         for order in SetOrder if calls else ():
             with self._code.instrumented(order):
                 for invocation, handler, result, awaited in calls:
-                    arguments = [rebuilt(value) for value in (invocation.state, *_arguments(invocation))]
-                    seen = frozenset(rebuilt(entry) for entry in invocation.seen)
+                    arguments = [rebuild(value) for value in (invocation.state, *_arguments(invocation))]
+                    seen = frozenset(rebuild(entry) for entry in invocation.seen)
                     try:
                         repeated = self._answers(
                             invocation, handler, arguments[0], tuple(arguments[1:]), seen
                         )
-                    except Unseen as unseen:
+                    except MissingCell as unseen:
                         name = self._layout.names[unseen.place]
                         raise _nondeterminism(invocation, handler, f"it also reads {name}") from None
                     if result != repeated:
@@ -370,7 +372,7 @@ class Behaviour:
         awaited: tuple[NodeId, ...],
         total: Fraction | float,
         writes: tuple[Entry, ...],
-    ) -> Outcome:
+    ) -> HandlerOutcome:
         place = partial(_place, invocation, handler)
         node = invocation.state.id
         if type(step.state) is not type(invocation.state):
@@ -425,13 +427,13 @@ class Behaviour:
             self._first_equal(entry, place, entry.variable)
         before = invocation.before or invocation.state
         is_server = isinstance(state, Server)  # what it says belongs to a call of its own
-        says_again = state == before and not all(map(self._is_kept, action.sent)) and not is_server
-        if says_again and writes:
+        only_resends = state == before and not all(map(self._is_kept, action.sent)) and not is_server
+        if only_resends and writes:
             read = self._reader(invocation.seen)
-            says_again = all(read(self._layout.place_of(entry)) == entry.value for entry in writes)
+            only_resends = all(read(self._layout.place_of(entry)) == entry.value for entry in writes)
         at_work = invocation.state if invocation.envelope else before
-        return Outcome(
-            action, state, at_work, interrupted, awaited, says_again, step.changes, timers=step.timers
+        return HandlerOutcome(
+            action, state, at_work, interrupted, awaited, only_resends, step.changes, timers=step.timers
         )
 
     def _envelopes(self, sender: NodeId, place: Callable[[], str], send: Any) -> tuple[list[Envelope], bool]:
@@ -483,12 +485,12 @@ def _total_weight(invocation: Invocation, handler: Handler, steps: tuple[Step, .
     return sum(given, _NOTHING)
 
 
-def _ignoring(invocation: Invocation) -> Outcome:
+def _ignoring(invocation: Invocation) -> HandlerOutcome:
     state, envelope = invocation.state, invocation.envelope
     action = Action(Kind.DELIVERY, node=state.id, envelope=envelope, label="ignore it")
     is_answer = envelope is not None and envelope.call is Call.ANSWER
     # Whoever ignores a request is at none then; but an ignored answer has ended its call.
-    return Outcome(action, state if is_answer else invocation.before or state, state)
+    return HandlerOutcome(action, state if is_answer else invocation.before or state, state)
 
 
 def _partial_sends(
@@ -654,7 +656,7 @@ def _describe_change(value: Any, before: tuple[int, dict[str, Any]]) -> str | No
 
 def _nondeterminism(invocation: Invocation, handler: Handler, difference: str) -> ModelError:
     return ModelError(
-        f"{_place(invocation, handler)} returned something else for the same arguments: {difference}.\n{PURE}",
+        f"{_place(invocation, handler)} returned something else for the same arguments: {difference}.\n{PURITY_RULE}",
         code="impure",
     )
 

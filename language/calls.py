@@ -9,7 +9,7 @@ from attrs import evolve
 from .action import Action
 from .call_changes import Change, Ending
 from .errors import ModelError
-from .handler_outcome import Outcome
+from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope
 from .node import Node, Process, Server
 from .step import Send, Step
@@ -55,7 +55,7 @@ def after_step(before: Process, after: Node, step: Step) -> tuple[Node, tuple[Se
     return evolve(after, caller=caller, calls=calls), tuple(sent)
 
 
-def changes(outcome: Outcome, action: Action, after: Node) -> Iterable[Change]:
+def changes(outcome: HandlerOutcome, action: Action, after: Node) -> Iterable[Change]:
     """Return what a step, or what a crash left of it, changes of calls after it has sent its messages."""
     if isinstance(outcome.before, Server) and not action.crashed:
         return outcome.changes

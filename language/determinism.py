@@ -35,7 +35,7 @@ from .errors import ModelError
 from .factories import default_factories, omitted_factories
 from .naming import order_key
 
-PURE = (
+PURITY_RULE = (
     "The result may depend on nothing but the arguments: no randomness, no clock, no global variable, no object "
     "identity, no iteration over a set without sorting it."
 )
@@ -135,17 +135,17 @@ class _ReorderedSet(set[Any]):
 _REORDERED: dict[type, type] = {frozenset: ReorderedFrozenSet, set: _ReorderedSet}
 
 
-def rebuilt(value: Any) -> Any:
+def rebuild(value: Any) -> Any:
     """Return an equal value that shares no container with the original, with its sets reordered."""
     kind: Any = type(value)
     if kind is tuple:
-        return tuple([rebuilt(item) for item in value])
+        return tuple([rebuild(item) for item in value])
     if kind is frozenset:
         return reordered(value)
     if not attrs.has(kind):
         return value
     fields = constructor_fields(kind)
-    return kind(**{alias: rebuilt(getattr(value, name)) for name, alias in fields.items()})
+    return kind(**{alias: rebuild(getattr(value, name)) for name, alias in fields.items()})
 
 
 # Called by instrumented functions.

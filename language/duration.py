@@ -36,7 +36,7 @@ class Interval:
         return f"{_digits(self.low, unit)}..{format_time(self.high, unit)}"
 
 
-def interval(words: str, option: str) -> Interval:
+def parse_interval(words: str, option: str) -> Interval:
     """Parse an interval: ``5ms`` (exactly), ``1..10ms``, ``1ms..`` or ``any``.
 
     A unit after the second number also applies to the first. ``option`` is named in error messages.
@@ -68,7 +68,7 @@ def interval(words: str, option: str) -> Interval:
     return found
 
 
-def share(words: str, option: str) -> Fraction:
+def parse_fraction(words: str, option: str) -> Fraction:
     """Parse a fraction written as ``1%`` or ``0.01``.
 
     Raises ``UsageError`` if it is not a number, or outside [0, 1).

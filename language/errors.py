@@ -64,7 +64,7 @@ def did_you_mean(wrong: str, known: Iterable[str]) -> str:
 
 
 @contextmanager
-def exits_refused() -> Iterator[None]:
+def forbid_exit() -> Iterator[None]:
     """Raise ``ModelError`` when a model calls ``sys.exit()``, whose exit code would be taken for a verdict."""
     try:
         yield

@@ -245,7 +245,7 @@ def handlers_for(kind: type[Node], occasion: Occasion) -> tuple[Handler, ...]:
     return tuple(handler for handler in handlers_of(kind) if handler.trigger.occasion is occasion)
 
 
-def asked_together(kind: type[Node], occasion: Occasion) -> tuple[tuple[Handler, ...], ...]:
+def handler_groups(kind: type[Node], occasion: Occasion) -> tuple[tuple[Handler, ...], ...]:
     """Return the handlers for one occasion, in groups that are asked together.
 
     One that uses variables is asked alone, so once for each combination of values that it reads itself.

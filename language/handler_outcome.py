@@ -14,7 +14,7 @@ from .timers import TimerUpdate
 
 
 @frozen
-class Outcome:
+class HandlerOutcome:
     """One possible step of a node: the action, and the node's next state."""
 
     action: Action
@@ -25,7 +25,7 @@ class Outcome:
     """The action interrupted by a crash, one variant per set of messages already sent."""
     awaited: tuple[NodeId, ...] = ()
     """For a timeout: the nodes whose messages it waits for."""
-    says_again: bool = False
+    only_resends: bool = False
     """Whether the node only sends messages, and changes nothing: it may have sent the same before."""
     changes: tuple[Change, ...] = ()
     """What a ``Server`` changes of its calls after sending."""
@@ -39,7 +39,7 @@ class Outcome:
         """Whether the step waits for a timer, or may come after any time."""
         return self.timers is not None and self.timers.trigger is not None
 
-    def without(self, on_their_way: Collection[Envelope], *, is_timed: bool = False) -> Outcome | None:
+    def without(self, on_their_way: Collection[Envelope], *, is_timed: bool = False) -> HandlerOutcome | None:
         """Return what is left of saying something again when some messages are still on their way; an answer always is.
 
         None if that is nothing: the node had no other reason to act, unless its time has run out.

@@ -133,7 +133,7 @@ class Node(Watchable):
         return True
 
     def __str__(self) -> str:
-        fields = [declared for declared in _as_declared(type(self)) if not is_given(declared)]
+        fields = [declared for declared in _as_declared(type(self)) if not is_managed_field(declared)]
         varying = [declared for declared in fields if SURVIVES in declared.metadata]
         for declared in varying or fields:
             value = getattr(self, declared.name)
@@ -198,7 +198,7 @@ def _as_declared(kind: type[Node]) -> list[attrs.Attribute[Any]]:
     return sorted(attrs.fields(kind), key=lambda declared: order.index(declared.name))
 
 
-def is_given(field: attrs.Attribute[Any]) -> bool:
+def is_managed_field(field: attrs.Attribute[Any]) -> bool:
     """Return whether everyway sets a field, and no handler."""
     return _IS_GIVEN in field.metadata
 

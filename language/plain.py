@@ -11,7 +11,7 @@ from typing import Any
 import attrs
 
 from .naming import order_key
-from .node import Node, is_given
+from .node import Node, is_managed_field
 
 TYPE = "type"
 """Under this key stands the class of a message, or of another object."""
@@ -46,7 +46,7 @@ def plain_fields(value: Any) -> dict[str, Any]:
     return {
         declared.name: plain(getattr(value, declared.name))
         for declared in attrs.fields(type(value))
-        if not (is_node and is_given(declared))
+        if not (is_node and is_managed_field(declared))
     }
 
 

@@ -12,7 +12,7 @@ from datetime import timedelta
 from fractions import Fraction
 from typing import cast, overload
 
-from .duration import interval
+from .duration import parse_interval
 from .errors import UsageError
 from .units import exact_seconds, split_terms
 
@@ -54,7 +54,7 @@ def parse_duration(value: Duration | None, name: str) -> float | None:
     if text in ("inf", "infinity"):
         seconds = math.inf
     elif ".." in text:  # an interval that holds a single duration
-        bounds = interval(value, name)
+        bounds = parse_interval(value, name)
         seconds = bounds.low if bounds.low == bounds.high else None
     else:
         seconds = exact_seconds(text, name, default_unit="s")

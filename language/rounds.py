@@ -15,7 +15,7 @@ from .components import components_of
 from .message import Call, NodeId
 from .world import World
 
-MOST_WORLDS = 100_000
+MAX_LOOKAHEAD_WORLDS = 100_000
 """How many worlds ahead are looked at: in a system that counts its polls there is no end of them, and no round."""
 
 
@@ -45,7 +45,7 @@ class Round:
         )
 
 
-def takes(action: Action, *, is_changed: bool) -> bool:
+def is_sign_of_life(action: Action, *, is_changed: bool) -> bool:
     """Return whether a node takes a message as a sign of life: it changes by it, or says ``self.stay()``.
 
     A mere answer is none, for a server answers everybody. The answer to a call is one, even if the node calls again.
@@ -90,7 +90,7 @@ class Rounds:
         way: dict[World, None] = {}
         after: World | None = world
         while after is not None and after not in self._known:
-            if after in way or len(way) == MOST_WORLDS:
+            if after in way or len(way) == MAX_LOOKAHEAD_WORLDS:
                 return False
             way[after] = None
             steps = [there for _, there in self._steps(after)]
@@ -111,7 +111,7 @@ class Rounds:
         for world in (worlds := [start]):
             for action, after in self._steps(world):
                 steps.append((world, action, after))
-                if after not in self._known and after not in number and len(worlds) < MOST_WORLDS:
+                if after not in self._known and after not in number and len(worlds) < MAX_LOOKAHEAD_WORLDS:
                     number[after] = len(worlds)
                     worlds.append(after)
         inside = [(number[before], number[after]) for before, _, after in steps if after in number]
@@ -128,7 +128,7 @@ class Rounds:
                 written.setdefault(group[number[before]], set()).update((action.node, one) for one in places)
             if action.node is None or action.envelope is None:
                 continue
-            if takes(action, is_changed=before[action.node] != after[action.node]):
+            if is_sign_of_life(action, is_changed=before[action.node] != after[action.node]):
                 heard.setdefault(group[number[before]], set()).add((action.node, action.envelope.sender))
         members: dict[int, list[World]] = {}
         for world in worlds:

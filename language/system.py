@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from attrs import evolve
 
 from .action import Action, Kind
-from .behaviour import NOTHING, Answer, Behaviour, Unread, check_hashable
+from .behaviour import NOTHING, Answer, Behaviour, NeedsCell, check_hashable
 from .boundary import boundary_of
 from .call_changes import Change
 from .calls import changes, endings
@@ -24,8 +24,8 @@ from .equality import SeenValues
 from .errors import EverywayError, ModelError, UsageError, did_you_mean
 from .fairness import Fairness
 from .faults import FAULT_KINDS, NO_FAULTS, Budget, Faults, Timeouts
-from .handler import Occasion, asked_together, handlers_for, handlers_of, message_types
-from .handler_outcome import Outcome
+from .handler import Occasion, handler_groups, handlers_for, handlers_of, message_types
+from .handler_outcome import HandlerOutcome
 from .message import Envelope, NodeId
 from .model_code import ModelCode
 from .naming import hyphenated, order_key
@@ -35,7 +35,7 @@ from .observer import Event, Observer
 from .protocol import TONES, Protocol
 from .rounds import Round, Rounds
 from .timers import Clock, TimerUpdate, Wait, advance
-from .variables import laid_out
+from .variables import lay_out_variables
 from .world import Roster, World
 
 E = TypeVar("E", bound=Enum)
@@ -85,7 +85,7 @@ class System:
                 )
         observers = _observers(protocol)
         position = {name: i for i, name in enumerate(names)}
-        layout, self._first_cells = laid_out(protocol, World)
+        layout, self._first_cells = lay_out_variables(protocol, World)
         for name in layout.places:
             if name in names:
                 raise ModelError(
@@ -141,7 +141,7 @@ class System:
         self._check_fairness()
         self.is_timed = False
         """Whether time bounds apply. Then a timeout fires, and starts anew, also if there is nothing new to say."""
-        self.says_all = False
+        self.allows_resending = False
         """Whether nodes say again what is still on its way, as proofs assume: that is more than a search looks at."""
         self._splits = tuple(self._partitions())
         self._boundary = boundary_of(protocol)
@@ -206,7 +206,7 @@ class System:
             network=self.network,
             fairness=self.fairness,
         )
-        other.is_timed, other.says_all = self.is_timed, self.says_all
+        other.is_timed, other.allows_resending = self.is_timed, self.allows_resending
         return other
 
     def is_final(self, world: World) -> bool:
@@ -281,7 +281,7 @@ class System:
         """Return whether the look-ahead for rounds expands a world. There, observers have their initial states."""
         return self._boundary is None or self._boundary(evolve(world, memory=self._memory))
 
-    def _node_steps(self, world: World) -> Iterator[Outcome]:
+    def _node_steps(self, world: World) -> Iterator[HandlerOutcome]:
         """Yield the outcomes of choices, deliveries and true suspicions."""
         for name, state, is_up in self._nodes_with_status(world):
             if is_up and name in self.clocked:
@@ -299,16 +299,16 @@ class System:
                         suspect = partial(self._behaviour.on_suspicion, is_false=False)
                         yield from self._given(world, suspect, state, other)
 
-    def _on_occasion(self, world: World, occasion: Occasion, state: Node) -> Iterator[Outcome]:
+    def _on_occasion(self, world: World, occasion: Occasion, state: Node) -> Iterator[HandlerOutcome]:
         """Yield the outcomes of a choice or a timeout."""
-        for handlers in asked_together(type(state), occasion):
+        for handlers in handler_groups(type(state), occasion):
             ask = partial(self._behaviour.on_occasion, occasion, handlers=handlers)
             yield from self._given(world, ask, state)
 
-    def _given(self, world: World, ask: Callable[..., Answer], *question: Any) -> tuple[Outcome, ...]:
+    def _given(self, world: World, ask: Callable[..., Answer], *question: Any) -> tuple[HandlerOutcome, ...]:
         """Return what a node does, giving it the variables that it reads."""
         seen = NOTHING
-        while isinstance(answer := ask(*question, seen), Unread):
+        while isinstance(answer := ask(*question, seen), NeedsCell):
             seen |= {self.roster.layout.entry(answer.place, world.cells[answer.place])}
         return answer
 
@@ -329,7 +329,7 @@ class System:
                     action = Action(Kind.DROP, envelope=envelope)
                     yield self._observed(world, action, self._with_link(world, *envelope.ends, rest))
 
-    def _timeouts(self, world: World, is_quiet: bool) -> Iterator[Outcome]:
+    def _timeouts(self, world: World, is_quiet: bool) -> Iterator[HandlerOutcome]:
         """Yield the timeouts that may fire.
 
         A late timeout fires only in a round (``rounds.py``) in which its node hears nothing from those that it
@@ -360,8 +360,8 @@ class System:
         while a restart is left. It must not hold others back then, or a larger budget would remove runs. It may
         still close a cycle of waiting nodes, as it does without restarts.
         """
-        lasting: list[tuple[World, Outcome]] = []
-        futile: list[tuple[World, Outcome]] = []
+        lasting: list[tuple[World, HandlerOutcome]] = []
+        futile: list[tuple[World, HandlerOutcome]] = []
         for there in found.worlds:
             for outcome in self._armed(there):
                 _, after = next(self._apply_outcome(there, outcome), (None, there))
@@ -389,24 +389,24 @@ class System:
                         )
         return world
 
-    def _hears(self, found: Round, outcome: Outcome) -> bool:
+    def _hears(self, found: Round, outcome: HandlerOutcome) -> bool:
         """Return whether a round keeps resetting a timeout; timers of code run on."""
         name = _actor(outcome)
         return name not in self.clocked and found.is_heard(name, outcome.awaited, outcome.touched)
 
-    def awaited(self, outcome: Outcome) -> tuple[NodeId, ...]:
+    def awaited(self, outcome: HandlerOutcome) -> tuple[NodeId, ...]:
         """Return the nodes whose timeouts go before this one. Between nodes that run code, the clock decides."""
         if _actor(outcome) not in self.clocked:
             return outcome.awaited
         return tuple(name for name in outcome.awaited if name not in self.clocked)
 
-    def _waits(self, outcome: Outcome, acting: Collection[NodeId], world: World) -> bool:
+    def _waits(self, outcome: HandlerOutcome, acting: Collection[NodeId], world: World) -> bool:
         """Return whether a timeout awaits a node that is about to time out itself."""
         return any(
             name in acting and world.can_reach(name, _actor(outcome)) for name in self.awaited(outcome)
         )
 
-    def _armed(self, world: World) -> Iterator[Outcome]:
+    def _armed(self, world: World) -> Iterator[HandlerOutcome]:
         """Yield what nodes would do if their timeouts fired."""
         for name, state, is_up in self._nodes_with_status(world):
             if is_up and name in self.clocked:
@@ -414,7 +414,7 @@ class System:
             elif is_up:
                 yield from self._on_occasion(world, Occasion.TIMEOUT, state)
 
-    def _due_now(self, world: World) -> Iterator[Outcome]:
+    def _due_now(self, world: World) -> Iterator[HandlerOutcome]:
         """Yield the steps of code that may come amid other steps: timers that have run out, and starts of clients."""
         for name, state, is_up in self._nodes_with_status(world):
             if is_up and name in self.clocked:
@@ -433,7 +433,7 @@ class System:
                     and (name in self.clocked) == are_clocked
                     and self._concerns(self.faults.premature, name)
                 ):
-                    for handlers in asked_together(type(state), Occasion.TIMEOUT):
+                    for handlers in handler_groups(type(state), Occasion.TIMEOUT):
                         ask = partial(self._behaviour.on_premature_timeout, handlers=handlers)
                         for outcome in self._given(world, ask, state):
                             spent = _spend_fault(world, "premature")
@@ -494,7 +494,7 @@ class System:
 
     # One node by itself, whoever else could act.
 
-    def outcomes_of(self, world: World, name: NodeId) -> Iterator[Outcome]:
+    def outcomes_of(self, world: World, name: NodeId) -> Iterator[HandlerOutcome]:
         """Yield what one node may do next, if timeouts may fire and others be suspected at any time."""
         state = world[name]
         if not world.is_up(name):
@@ -511,7 +511,7 @@ class System:
                 suspect = partial(self._behaviour.on_suspicion, is_false=world.is_up(other))
                 yield from self._given(world, suspect, state, other)
 
-    def taken(self, world: World, outcome: Outcome) -> Iterator[tuple[Action, World]]:
+    def taken(self, world: World, outcome: HandlerOutcome) -> Iterator[tuple[Action, World]]:
         """Yield the step that an outcome is, and what a crash in the middle may leave of it."""
         spent = world
         if outcome.action.kind is Kind.SUSPICION and outcome.action.is_false:
@@ -537,7 +537,7 @@ class System:
     # Taking a step.
 
     def _apply_outcome(
-        self, world: World, outcome: Outcome, before: World | None = None
+        self, world: World, outcome: HandlerOutcome, before: World | None = None
     ) -> Iterator[tuple[Action, World]]:
         """Yield a node's step, and its variants interrupted by a crash if the budget allows one.
 
@@ -554,7 +554,7 @@ class System:
         if outcome.action.kind is Kind.DELIVERY and outcome.action.envelope:
             envelope = outcome.action.envelope
             base = self._with_link(base, *envelope.ends, self.link(world, *envelope.ends).take(envelope))
-        if outcome.says_again and not self.says_all:
+        if outcome.only_resends and not self.allows_resending:
             on_their_way = {one for one in base.in_flight() if not self.is_kept(one)}
             fresh = outcome.without(on_their_way, is_timed=self.is_timed)
             if fresh is None:
@@ -580,7 +580,7 @@ class System:
             cells[self.roster.layout.place_of(entry)] = entry.value
         return evolve(world, cells=tuple(cells))
 
-    def _sent(self, outcome: Outcome, action: Action, world: World) -> World:
+    def _sent(self, outcome: HandlerOutcome, action: Action, world: World) -> World:
         """Return the world after a step, or what a crash left of it, has sent its messages and changed its calls."""
         changed = changes(outcome, action, world[_actor(outcome)])
         return self._with_changes(self.with_messages(world, action.sent), changed)
@@ -968,7 +968,7 @@ def _with_subclasses(kinds: Iterable[type]) -> Iterator[type]:
         yield from _with_subclasses(type.__subclasses__(kind))
 
 
-def _actor(outcome: Outcome) -> NodeId:
+def _actor(outcome: HandlerOutcome) -> NodeId:
     return outcome.state.id
 
 

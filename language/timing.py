@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from attrs import field, frozen
 
-from .duration import Interval, interval, share
+from .duration import Interval, parse_fraction, parse_interval
 from .errors import UsageError, did_you_mean
 from .faults import Timeouts
 from .handler import Handler, Occasion, handlers_for, message_types
@@ -41,7 +41,7 @@ class Rule:
 
 def _rule(kind: Literal["delay", "timeout"], name: str, value: Any) -> Rule:
     option = f"{kind} of {name}" if name else kind
-    return Rule(kind, name, value if isinstance(value, Interval) else interval(str(value), option))
+    return Rule(kind, name, value if isinstance(value, Interval) else parse_interval(str(value), option))
 
 
 def _delay(value: Any) -> Rule:
@@ -62,7 +62,7 @@ def _named(kind: Literal["delay", "timeout"], value: Any) -> tuple[Rule, ...]:
 
 
 def _drift(value: Any) -> Fraction:
-    return value if isinstance(value, Fraction) else share(str(value), "drift")
+    return value if isinstance(value, Fraction) else parse_fraction(str(value), "drift")
 
 
 @frozen

@@ -15,7 +15,7 @@ from .network import Mailbox, Network, in_flight
 from .node import Node
 from .observer import Observer
 from .timers import Clock
-from .variables import Layout, variable_of
+from .variables import VariableLayout, variable_of
 
 N = TypeVar("N", bound=Node)
 
@@ -29,7 +29,7 @@ class Roster:
     observers: tuple[str, ...]
     position: Mapping[NodeId, int]
     network: Network
-    layout: Layout = Layout()
+    layout: VariableLayout = VariableLayout()
 
 
 @frozen(cache_hash=True)

@@ -10,7 +10,7 @@ from typing import Any
 import attrs
 
 from everyway import Faults, Kind, Protocol, System
-from everyway.language.node import is_given, survives
+from everyway.language.node import is_managed_field, survives
 from everyway.language.plain import plain
 
 WEIGHTS = {Kind.TIMEOUT: 0.05, Kind.SUSPICION: 0.02, Kind.CRASH: 0.02}
@@ -20,7 +20,7 @@ Run = list[tuple[Any, Any]]
 def random_run(protocol: Protocol, steps: int, seed: int, *, crashes: int = 0) -> Run:
     """Return actions, each with the world after it; little fails, and messages may overtake each other."""
     system = System(protocol, Faults(crashes=crashes, restarts=crashes), timeouts="early")
-    system.says_all = True
+    system.allows_resending = True
     chance, run = random.Random(seed), Run()
     world = chance.choice(list(system.initial()))
     for _ in range(steps):
@@ -42,7 +42,7 @@ def write(run: Run, folder: Path, *, keys: tuple[str, ...] = ("message", "from",
         state = {
             one.name: plain(getattr(node, one.name))
             for one in attrs.fields(type(node))
-            if survives(one) is not None and not is_given(one)
+            if survives(one) is not None and not is_managed_field(one)
         }
         line: dict[str, Any] = {"time": number, "event": action.kind.value, "state": state}
         if action.envelope:

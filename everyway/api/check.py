@@ -27,7 +27,7 @@ from everyway.explorer.purity import UNCONFIRMED, Purity
 from everyway.explorer.searching import RAN_OUT
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import TimeLimit
-from everyway.language.errors import exits_refused
+from everyway.language.errors import forbid_exit
 from everyway.language.quantity import Count, parse_count
 
 from .report import Report
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from everyway.explorer.mdp.probability import Probability
 
 
-@exits_refused()
+@forbid_exit()
 def check(
     subject: Any,
     properties: Properties = None,
@@ -154,7 +154,7 @@ def findings(
     return found
 
 
-@exits_refused()
+@forbid_exit()
 def probability(
     subject: Any,
     goal: Any,

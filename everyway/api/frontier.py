@@ -16,7 +16,7 @@ from everyway.explorer.check import Properties, as_system
 from everyway.explorer.deadline import try_until
 from everyway.explorer.limits import DEFAULT_CLIMB
 from everyway.language import Fairness, Faults, Model, Network, Timeouts, UsageError
-from everyway.language.errors import exits_refused
+from everyway.language.errors import forbid_exit
 from everyway.language.quantity import Duration, Size, parse_count, parse_duration, parse_size
 
 from .signals import interruptible
@@ -41,7 +41,7 @@ class ClimbOptions(TypedDict, total=False):
     deadlock: bool | None
 
 
-@exits_refused()
+@forbid_exit()
 def climb(
     subject: Any,
     properties: Properties = None,
@@ -96,7 +96,7 @@ def climb(
     return attrs.evolve(frontier_of(made), seconds=time.monotonic() - begun, is_strict=strict)
 
 
-@exits_refused()
+@forbid_exit()
 def strength(
     subject: Any,
     properties: Properties = None,

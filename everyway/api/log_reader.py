@@ -20,7 +20,7 @@ from everyway.explorer.implementations.log_search import STEPS, Line
 from everyway.language import Kind, Node, NodeId, System, UsageError, did_you_mean
 from everyway.language.handler import Occasion, handlers_of, message_handlers, message_types
 from everyway.language.naming import hyphenated
-from everyway.language.node import is_given
+from everyway.language.node import is_managed_field
 from everyway.language.plain import TYPE, alike
 
 EVENTS = {
@@ -273,7 +273,7 @@ class LogReader:
     def _state(self, state: Any, kind: type[Node]) -> Any:
         if not isinstance(state, dict):
             return str(state)
-        known = [one.name for one in attrs.fields(kind) if not is_given(one)]
+        known = [one.name for one in attrs.fields(kind) if not is_managed_field(one)]
         for name in state:
             if name not in known:
                 near = did_you_mean(name, known)

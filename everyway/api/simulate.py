@@ -13,7 +13,7 @@ from everyway.explorer.implicit import reported
 from everyway.explorer.purity import Purity
 from everyway.explorer.stop_reason import StopReason
 from everyway.language import UsageError
-from everyway.language.errors import exits_refused
+from everyway.language.errors import forbid_exit
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 from .check import findings
@@ -55,7 +55,7 @@ class Simulation(Report):
         return Outcome.UNKNOWN
 
 
-@exits_refused()
+@forbid_exit()
 def simulate(
     subject: Any,
     properties: Properties = None,

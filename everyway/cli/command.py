@@ -13,7 +13,7 @@ import typer
 from typer.core import TyperCommand
 
 from everyway.language import EverywayError
-from everyway.language.errors import exits_refused, place_in_model
+from everyway.language.errors import forbid_exit, place_in_model
 from everyway.language.printable import printable_lines
 from everyway.reports.exit_codes import USAGE_ERROR
 
@@ -113,7 +113,7 @@ def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., No
     @functools.wraps(function)
     def run(*, debug: bool, **options: Any) -> None:
         try:
-            with exits_refused(), results_kept_apart(), _recording_if_stored(options):
+            with forbid_exit(), results_kept_apart(), _recording_if_stored(options):
                 options = {name: parsers[name](value) for name, value in normalize_choices(options).items()}
                 refuse_nonsense(options)
                 code = function(**options)

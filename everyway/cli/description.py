@@ -13,9 +13,9 @@ from everyway.language import Model, Protocol, Shared, System, UsageError, role_
 from everyway.language.declaration import call_declaration
 from everyway.language.handler import Handler, Occasion, handlers_of, message_types
 from everyway.language.naming import hyphenated, shown
-from everyway.language.node import is_given, survives
+from everyway.language.node import is_managed_field, survives
 from everyway.language.shared import action_names
-from everyway.language.variables import describe_first
+from everyway.language.variables import describe_initial
 from everyway.models.catalogue import SUMMARIES
 from everyway.reports.wording import docstring, first_sentence
 
@@ -109,7 +109,7 @@ def _print_shared(kind: type[Shared], word: str, console: Console, taken: Collec
 def _print_variables(console: Console, variables: Mapping[str, Any]) -> None:
     if variables:
         _heading(console, "Variables")
-        _print_rows(console, [(name, describe_first(first)) for name, first in variables.items()])
+        _print_rows(console, [(name, describe_initial(first)) for name, first in variables.items()])
 
 
 def _print_title(console: Console, kind: type[Model]) -> None:
@@ -146,7 +146,9 @@ def _print_roles(console: Console, system: System) -> None:
         _heading(console, role_of(kind).capitalize(), f"{', '.join(names)}")
         if about := first_sentence(kind):
             say(console, about, column=2)
-        fields = [(field.name, _lasting(field)) for field in attrs.fields(kind) if not is_given(field)]
+        fields = [
+            (field.name, _lasting(field)) for field in attrs.fields(kind) if not is_managed_field(field)
+        ]
         handlers = [(_when(handler), handler.words) for handler in handlers_of(kind)]
         # One column for both, so that they read as one table.
         column = min(max((len(left) for left, _ in [*fields, *handlers]), default=0) + 6, _WIDEST)

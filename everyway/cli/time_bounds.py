@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from everyway.language import UsageError
-from everyway.language.duration import interval
+from everyway.language.duration import parse_interval
 from everyway.language.timing import Rule, Timing
 
 from .options import TimeOptions
@@ -24,7 +24,7 @@ def timing_of(options: TimeOptions, *, is_drift_alone_fine: bool = False) -> Tim
     for words in delays:
         name, is_named, time = words.rpartition("=")
         what = f"--delay {name}" if is_named else "--delay"
-        rule = Rule("delay", name.strip(), interval(time, what))
+        rule = Rule("delay", name.strip(), parse_interval(time, what))
         (special if is_named else general).append(rule)
     if len(general) > 1:
         raise UsageError(
@@ -36,7 +36,7 @@ def timing_of(options: TimeOptions, *, is_drift_alone_fine: bool = False) -> Tim
         name, is_named, time = words.partition("=")
         if not is_named or not name.strip():
             raise UsageError(f"--timeout-of needs a name and a time, as in participant=50ms, not '{words}'.")
-        waits.append(Rule("timeout", name.strip(), interval(time, f"--timeout-of {name.strip()}")))
+        waits.append(Rule("timeout", name.strip(), parse_interval(time, f"--timeout-of {name.strip()}")))
     for rules in (special, waits):
         names = [rule.name for rule in rules]
         twice = next((name for name in names if names.count(name) > 1), None)

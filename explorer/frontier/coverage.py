@@ -21,7 +21,7 @@ from everyway.explorer.vacuity import (
     notices,
     vacuity,
 )
-from everyway.invariants.fair_runs import asked_of
+from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
 from everyway.language.finding import Finding
@@ -130,7 +130,9 @@ def _sees_partitions(system: System, properties: Sequence[Property]) -> bool:
     timeouts = (one for kind in system.node_classes for one in handlers_for(kind, Occasion.TIMEOUT))
     if any(one.trigger.awaiting is not None for one in timeouts):
         return True  # a late timeout does not wait for an awaited node that is unreachable
-    predicates = [part for prop in asked_of(properties) for part in (prop.predicate, prop.when) if part]
+    predicates = [
+        part for prop in properties_to_evaluate(properties) for part in (prop.predicate, prop.when) if part
+    ]
     codes = [one.__code__ for one in (*system.code.functions, *ModelCode(predicates).functions)]
     for code in codes:
         if not _PARTITION_NAMES.isdisjoint(code.co_names):

@@ -18,7 +18,7 @@ from everyway.explorer.memory import give_back
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.language import EverywayError, Faults
-from everyway.language.errors import UndeclaredFieldError, exits_refused
+from everyway.language.errors import UndeclaredFieldError, forbid_exit
 
 from .cached_checker import CachedChecker, Result
 
@@ -111,7 +111,7 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Fai
 def _run(task: Task, on_progress: ProgressCallback) -> Result | Failure:
     checker = None
     try:
-        with exits_refused(), recording_inputs(enabled=task.records_inputs) as inputs:
+        with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
             checker = _checker(task)
             result = checker.run(task.faults or Faults(), task.skipped, task.width, task.limits, on_progress)
         return evolve(result, inputs=inputs)

@@ -30,8 +30,9 @@ from everyway.language import (
     UsageError,
     did_you_mean,
 )
-from everyway.language.behaviour import Answer, Outcome, Unread
-from everyway.language.handler import Occasion, asked_together, handlers_of
+from everyway.language.behaviour import Answer, NeedsCell
+from everyway.language.handler import Occasion, handler_groups, handlers_of
+from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Call, Envelope
 from everyway.language.naming import enumerated, spaced
 from everyway.language.node import after_crash
@@ -323,23 +324,23 @@ class _Local:
             may_be = dict.fromkeys(one.state for one in reactions if one.sent == reactions[0].sent)
         return stages
 
-    def _outcomes(self, state: Node, given: Input) -> Sequence[Outcome]:
+    def _outcomes(self, state: Node, given: Input) -> Sequence[HandlerOutcome]:
         """Return what a node may do with an input in one of its states, whatever is on its way."""
         try:
             return self._asked(state, given)
         except ModelError:  # where the two never come together, a model need not know what to do
             return ()
 
-    def _asked(self, state: Node, given: Input) -> Sequence[Outcome]:
+    def _asked(self, state: Node, given: Input) -> Sequence[HandlerOutcome]:
         behaviour = self._system._behaviour
-        found: list[Outcome] = []
+        found: list[HandlerOutcome] = []
         if given.envelope:
             found += _read(behaviour.on_delivery(state, given.envelope))
         elif given.about and given.kind is Kind.SUSPICION:
             found += _read(behaviour.on_suspicion(state, given.about, is_false=False))
         else:
             occasion = Occasion(given.kind.value)
-            for handlers in asked_together(type(state), occasion):
+            for handlers in handler_groups(type(state), occasion):
                 found += _read(behaviour.on_occasion(occasion, state, handlers=handlers))
             if given.kind is not Kind.RESTART:
                 return [
@@ -348,7 +349,7 @@ class _Local:
                     if (one.action.handler, one.action.about) == (given.name, given.about)
                 ]
         # What the model does not react to happens all the same.
-        return found or [Outcome(Action(given.kind, self._name), state, state)]
+        return found or [HandlerOutcome(Action(given.kind, self._name), state, state)]
 
 
 def _name(before: Node, stage: Stage) -> str:
@@ -370,13 +371,13 @@ def _input(action: Action) -> Input:
     return Input(action.kind, action.handler if is_own else "", envelope, action.about)
 
 
-def _reaction(outcome: Outcome) -> Reaction:
+def _reaction(outcome: HandlerOutcome) -> Reaction:
     sent = tuple((envelope.to, envelope.message) for envelope in outcome.action.sent)
     return Reaction(outcome.action.label, sent, outcome.state)
 
 
-def _read(answer: Answer) -> tuple[Outcome, ...]:
-    assert not isinstance(answer, Unread)  # nodes that read variables were refused
+def _read(answer: Answer) -> tuple[HandlerOutcome, ...]:
+    assert not isinstance(answer, NeedsCell)  # nodes that read variables were refused
     return answer
 
 

@@ -193,7 +193,7 @@ class Reconstruction:
         self.system = System(
             protocol, Faults(**budgets), timeouts="never" if never else "early", network=network
         )
-        self.system.says_all = True  # a node that says something again is heard again
+        self.system.allows_resending = True  # a node that says something again is heard again
         self.names = self.system.roster.names
         self.logs = [tuple(logs.get(name, ())) for name in self.names]
         self.total = sum(map(len, self.logs))
@@ -443,7 +443,7 @@ class Reconstruction:
             run.append(system._observed(run[-1][1], action, watched, action.node))
         budgets: Any = dict(zip(FAULT_KINDS, run[0][1].left, strict=True)) | {"heals": None}
         exact = System(system.protocol, Faults(**budgets), timeouts=system.timeouts, network=system.network)
-        exact.says_all = True
+        exact.allows_resending = True
         return exact, run
 
     def unlogged(self) -> list[Action]:

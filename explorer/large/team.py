@@ -29,7 +29,7 @@ from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.states import Column, Successors
 from everyway.explorer.tables.worker import Edges, Gathering, Tally, Worker
 from everyway.explorer.time_limit import Ended, TimeLimit
-from everyway.invariants.fair_runs import asked_of
+from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.invariants.state_constraint import boundary_atom
 from everyway.language.errors import ModelError, UsageError
@@ -76,7 +76,7 @@ class Member:
         self.ranks, self._check, ranks.on_calls = ranks, check, self._attend
         self.memory = Allowance(check.limits.max_memory, ranks.here)
         boundary = boundary_atom(check.system)
-        self.asked = asked_of([*check.properties, *([] if boundary is None else [boundary])])
+        self.asked = properties_to_evaluate([*check.properties, *([] if boundary is None else [boundary])])
         """The properties that ranks can ask together; they name them by their positions here."""
         self._is_dismissed = False
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from everyway.explorer.verdict import Outcome, Verdict, Visit
 from everyway.invariants.automaton import automaton_of
-from everyway.invariants.fair_runs import ClassOf, keeps, unfairness
+from everyway.invariants.fair_runs import ClassOf, lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property
 from everyway.invariants.temporal import Formula, negated
 from everyway.language.errors import EverywayError
@@ -99,7 +99,7 @@ def violated(prop: Property, path: Sequence[Visit], loop: int, system: Any, clas
     unfair = unfairness(system, run, loop, class_of)
     if unfair:
         raise EverywayError(f"internal error: the run that was to break '{prop.name}' is not fair: {unfair}.")
-    if keeps(prop.formula, run, loop):
+    if lasso_satisfies(prop.formula, run, loop):
         raise EverywayError(f"internal error: the run that was to break '{prop.name}' does not.")
     return Verdict(
         prop, Outcome.VIOLATED, tuple(path), _violation(prop, path, loop), is_shortest=False, loop=loop

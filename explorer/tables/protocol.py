@@ -20,10 +20,12 @@ from everyway.explorer.reads import Parts, Read, messages_of
 from everyway.explorer.recording import Recorder
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.action import Action, Kind
-from everyway.language.behaviour import NOTHING, Answer, Outcome, Seen, Unread
-from everyway.language.calls import Change, changes, endings
+from everyway.language.behaviour import NOTHING, Answer, NeedsCell, Seen
+from everyway.language.call_changes import Change
+from everyway.language.calls import changes, endings
 from everyway.language.faults import FAULT_KINDS, Timeouts
-from everyway.language.handler import Handler, Occasion, asked_together, handlers_for
+from everyway.language.handler import Handler, Occasion, handler_groups, handlers_for
+from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Envelope
 from everyway.language.naming import order_key
 from everyway.language.network import Mailbox
@@ -206,7 +208,7 @@ class ProtocolTables:
             yield Source(self._at_node(i, (occasion, handlers), answer), self._sleeper(i))
 
     def _asked_together(self, i: int, occasion: Occasion) -> Sequence[tuple[Handler, ...]]:
-        return asked_together(type(self.system.start[self.names[i]]), occasion)
+        return handler_groups(type(self.system.start[self.names[i]]), occasion)
 
     def _may_lose(self, sender: int, to: int) -> bool:
         return self.system.may_lose(self.names[sender], self.names[to])
@@ -316,7 +318,7 @@ class ProtocolTables:
             if held.is_up:
                 return 0
 
-            def risen(outcomes: Sequence[Outcome]) -> int:
+            def risen(outcomes: Sequence[HandlerOutcome]) -> int:
                 if outcomes:
                     return self._moves(i, value, outcomes, spends, None)
                 up = self.model.number(self.nodes[i], NodeValue(held.state, True, held.initial))
@@ -473,7 +475,7 @@ class ProtocolTables:
         kind: Hashable,
         answer: Callable[..., Answer],
         question: tuple[Any, ...],
-        then: Callable[[Sequence[Outcome]], int],
+        then: Callable[[Sequence[HandlerOutcome]], int],
         seen: Seen = NOTHING,
     ) -> int:
         """Ask a node what it does, looking at each variable that it reads for that; ``then`` makes moves of it.
@@ -482,9 +484,9 @@ class ProtocolTables:
         """
         with self.time_limit:
             outcomes = answer(*question, seen)
-            if self.symmetry is not None and not isinstance(outcomes, Unread):
+            if self.symmetry is not None and not isinstance(outcomes, NeedsCell):
                 outcomes = self.symmetry.check_answer(i, kind, (*question, seen), answer) or outcomes
-        if not isinstance(outcomes, Unread):
+        if not isinstance(outcomes, NeedsCell):
             return then(outcomes)
         place, part = outcomes.place, self.cells[outcomes.place]
 
@@ -498,7 +500,7 @@ class ProtocolTables:
         self,
         i: int,
         value: int,
-        outcomes: Iterable[Outcome],
+        outcomes: Iterable[HandlerOutcome],
         spends: Sequence[int],
         side: Reach,
         *,
@@ -513,7 +515,7 @@ class ProtocolTables:
                 offer = partial(self._moves, i, value, [outcome], spends, side, is_due=True)
                 made.append(Move(then=self._if_due(i, outcome.timers, offer)))
                 continue
-            if outcome.says_again:
+            if outcome.only_resends:
                 said = partial(self._said_again, i, value, outcome, spends, side)
                 may_be_there = [
                     one for one in dict.fromkeys(outcome.action.sent) if not self.system.is_kept(one)
@@ -538,7 +540,7 @@ class ProtocolTables:
         self,
         i: int,
         value: int,
-        outcome: Outcome,
+        outcome: HandlerOutcome,
         spends: Sequence[int],
         side: Reach,
         left: Sequence[Envelope],
@@ -555,13 +557,13 @@ class ProtocolTables:
             if others:
                 return look_further(self._said_again(i, value, outcome, spends, side, others, known))
             fresh = outcome.without(known)
-            return self._moves(i, value, [evolve(fresh, says_again=False)], spends, side) if fresh else 0
+            return self._moves(i, value, [evolve(fresh, only_resends=False)], spends, side) if fresh else 0
 
         key = ("again", i, value, outcome, tuple(spends), side, tuple(left), tuple(on_their_way))
         return self._look(key, part, ask)
 
     def _cuts(
-        self, i: int, value: int, outcome: Outcome, spends: Sequence[int], awaits: int, left: int
+        self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], awaits: int, left: int
     ) -> int:
         """Return what a crash in the middle of a step may leave of it, if a crash is left."""
         if not self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")]:
@@ -586,7 +588,7 @@ class ProtocolTables:
         held: NodeValue = self.model.parts[self.nodes[i]].values[value]
         return held.state
 
-    def _awaits(self, i: int, outcome: Outcome, side: Reach) -> int:
+    def _awaits(self, i: int, outcome: HandlerOutcome, side: Reach) -> int:
         """Return the number of what a timeout waits for: which nodes, of those that it can reach, and so on."""
         me, names = self.names[i], self.system.awaited(outcome)
         reached = [name for name in names if side is None or (name in side) == (me in side)]
@@ -597,7 +599,7 @@ class ProtocolTables:
             self.awaited.append(awaited)
         return self.awaited.index(awaited)
 
-    def _sent(self, outcome: Outcome, action: Action, after: Node) -> list[int]:
+    def _sent(self, outcome: HandlerOutcome, action: Action, after: Node) -> list[int]:
         """Return what puts the messages of a step into their channels, and changes calls there."""
         return [*map(self._put, action.sent), *self._changed(changes(outcome, action, after))]
 

@@ -9,7 +9,7 @@ import numpy as np
 from attrs import evolve
 
 from everyway.language.components import components_of
-from everyway.language.rounds import MOST_WORLDS, takes
+from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS, is_sign_of_life
 
 from .kernel import Mask, Numbers, Rows
 from .states import NONE, RowSet, Store, stretches
@@ -94,7 +94,7 @@ class RoundTable:
         From most there is a way to where nothing more happens, so they are in none.
         """
         rows = self._blank(rows)
-        if self._passed.count > MOST_WORLDS:
+        if self._passed.count > MAX_LOOKAHEAD_WORLDS:
             self._passed = self._model.row_set()
         rows = rows[(self._passed.find(rows) < 0) & (self._states.find(rows) < 0)]
         way, origins = [rows], [np.arange(len(rows))]
@@ -111,7 +111,7 @@ class RoundTable:
         for passed, whose in zip(way, origins, strict=True):
             self._passed.add(passed[~is_lost[whose]])
         if is_lost.any():
-            self.learn(rows[is_lost], most=MOST_WORLDS)
+            self.learn(rows[is_lost], most=MAX_LOOKAHEAD_WORLDS)
 
     def knows(self, rows: Rows) -> Mask:
         """Return of which states it is known whether they are in a round."""
@@ -151,7 +151,7 @@ class RoundTable:
         signs = self._signs(number[group[before[inside]]] - len(self), moves[inside], len(found))
         members = np.flatnonzero(number[group] >= 0)
         is_due = self._add(ahead.rows[members], number[group[members]], *signs)
-        self.is_too_large |= bool((np.bincount(group[members]) > MOST_WORLDS).any())
+        self.is_too_large |= bool((np.bincount(group[members]) > MAX_LOOKAHEAD_WORLDS).any())
         _, fresh = self._states.add(ahead.rows[:done])
         self._round_of = np.append(self._round_of, number[group[fresh]])
         return is_due
@@ -171,7 +171,7 @@ class RoundTable:
         for one, move in set(zip(rounds.tolist(), moves.tolist(), strict=True)):
             action = model.actions[move]
             is_changed = any(part < nodes and was != now for part, was, now in model.made[move].changes)
-            if takes(action, is_changed=is_changed):
+            if is_sign_of_life(action, is_changed=is_changed):
                 heard[one, position[action.node], position[action.envelope.sender]] = True
             for entry in action.writes:
                 written[one, position[action.node], layout.place_of(entry)] = True

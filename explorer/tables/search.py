@@ -26,7 +26,7 @@ from everyway.explorer.time_limit import Ended, ProgressCallback
 from everyway.explorer.verdict import Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import EverywayError, ModelError
-from everyway.language.rounds import MOST_WORLDS
+from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 from everyway.language.system import System
 
 from .expansion import Expander, Steps
@@ -349,7 +349,7 @@ class TableSearch(BoundedSearch):
         if not len(numbers := self._going_round()):
             return False
         # Beyond a limit on depth there may be no end of states.
-        most = math.inf if self.limits.max_depth is None else MOST_WORLDS
+        most = math.inf if self.limits.max_depth is None else MAX_LOOKAHEAD_WORLDS
         is_due = self._fitting(lambda: rounds.learn(self.store.read("rows", numbers), most=most))
         if rounds.is_too_large:
             self.stopped_by = StopReason.LARGE_ROUND

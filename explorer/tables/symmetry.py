@@ -21,7 +21,8 @@ from attrs import evolve
 from everyway.explorer.reads import Parts, Read
 from everyway.explorer.renaming import SAME, Aliases, Writer, digest, renamed, written
 from everyway.language.action import Action
-from everyway.language.behaviour import Answer, Outcome, Unread
+from everyway.language.behaviour import Answer, NeedsCell
+from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Envelope
 from everyway.language.naming import enumerated, spaced
 from everyway.language.network import Mailbox
@@ -210,7 +211,7 @@ class Symmetry:
 
     def check_answer(
         self, i: int, kind: Hashable, arguments: tuple[Any, ...], ask: Callable[..., Answer]
-    ) -> Unread | None:
+    ) -> NeedsCell | None:
         """See that a node gives the renamed answer to the renamed question.
 
         Args:
@@ -231,12 +232,12 @@ class Symmetry:
                 lambda some: f"{self._tables.names[i]} acts differently when {some} swap names",
             )
         except _MoreToReadError as error:
-            return Unread(error.place)
+            return NeedsCell(error.place)
         return None
 
     def check_act(
-        self, name: str, question: tuple[Any, ...], ask: Callable[..., Sequence[Hashable] | Unread]
-    ) -> Unread | None:
+        self, name: str, question: tuple[Any, ...], ask: Callable[..., Sequence[Hashable] | NeedsCell]
+    ) -> NeedsCell | None:
         """See that an action on shared variables writes the same under other names.
 
         Args:
@@ -258,7 +259,7 @@ class Symmetry:
                 lambda some: f"{spaced(name)} does something else when {some} swap names",
             )
         except _MoreToReadError as error:
-            return Unread(error.place)
+            return NeedsCell(error.place)
         return None
 
     def check_observation(
@@ -314,7 +315,7 @@ class Symmetry:
         (questions, swaps), is_whole = self._orbit_of(first, owner)
         answers = dict(zip(questions, ask(list(questions.values())), strict=True))
         for key, answer in answers.items():
-            if isinstance(answer, Unread):
+            if isinstance(answer, NeedsCell):
                 orders: dict[Hashable, Mapping[str, str]] = {_identities(first): SAME}
                 for before, names, there in swaps:
                     if there not in orders:
@@ -374,7 +375,7 @@ class Symmetry:
             raise NotSymmetricError(f"the variable {variable} has a value for {key}, but none for {after}")
         return cells[after]
 
-    def _summary(self, outcomes: Sequence[Outcome], names: Mapping[str, str]) -> Hashable:
+    def _summary(self, outcomes: Sequence[HandlerOutcome], names: Mapping[str, str]) -> Hashable:
         """Return what matters of an answer under other names: not the order in which steps are offered, as names may
         decide it."""
         if not outcomes:  # as most are

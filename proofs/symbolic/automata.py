@@ -75,7 +75,7 @@ class Automata:
     def __init__(self, system: System) -> None:
         refuse_others(system)
         self.system = system
-        system.says_all = True
+        system.allows_resending = True
         self.names = system.roster.names
         self.is_set = system.network is Network.SET
         self.starts: list[tuple[int, ...]] = []

@@ -7,7 +7,7 @@ from fractions import Fraction
 import pytest
 
 from everyway import Limits, UsageError
-from everyway.language.duration import Interval, interval
+from everyway.language.duration import Interval, parse_interval
 from everyway.language.quantity import parse_count, parse_duration, parse_size
 from everyway.proofs.solver import SolverLimits
 
@@ -73,8 +73,8 @@ def test_limits_take_text_and_keep_numbers():
 
 
 def test_intervals_have_the_same_units_but_need_one():
-    assert interval("1..2min", "--delay") == Interval(Fraction(60), Fraction(120))
-    assert interval("500ms..2sec", "--delay") == Interval(Fraction(1, 2), Fraction(2))
-    assert interval("1h..", "--delay") == Interval(Fraction(3600), None)
+    assert parse_interval("1..2min", "--delay") == Interval(Fraction(60), Fraction(120))
+    assert parse_interval("500ms..2sec", "--delay") == Interval(Fraction(1, 2), Fraction(2))
+    assert parse_interval("1h..", "--delay") == Interval(Fraction(3600), None)
     with pytest.raises(UsageError, match="A bare number is ambiguous"):
-        interval("5", "--delay")
+        parse_interval("5", "--delay")

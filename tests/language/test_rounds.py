@@ -238,7 +238,7 @@ def test_a_busy_server_does_not_keep_others_from_asking_again(engine):
 
 
 def test_a_round_that_is_too_large_leaves_promises_open(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.tables.rounds.MOST_WORLDS", 2)
+    monkeypatch.setattr("everyway.explorer.tables.rounds.MAX_LOOKAHEAD_WORLDS", 2)
     report = check(Jobs(), faults=Faults(crashes=1))
     assert {verdict.outcome for verdict in report.verdicts} == {Outcome.UNKNOWN}
     assert "late timeouts there were not looked at" in report.verdicts[0].why
@@ -304,7 +304,7 @@ class Growing(Protocol):
 
 def test_a_limit_on_depth_ends_a_search_although_there_is_no_end_of_states(monkeypatch):
     for place in ("language.rounds", "explorer.tables.search"):
-        monkeypatch.setattr(f"everyway.{place}.MOST_WORLDS", 100)
+        monkeypatch.setattr(f"everyway.{place}.MAX_LOOKAHEAD_WORLDS", 100)
     report = check(
         Growing(), [never(lambda world: world["caller"].has_called, name="waits")], limits=Limits(max_depth=3)
     )

@@ -86,8 +86,8 @@ def drawn(count):
 @mock.patch.object(store, "LARGEST_BATCH", 20)
 @mock.patch.object(model, "BITS", 20)
 @mock.patch.object(team, "sources", mock.Mock(return_value={}))
-@mock.patch("everyway.explorer.tables.rounds.MOST_WORLDS", 1_000)
-@mock.patch("everyway.language.rounds.MOST_WORLDS", 1_000)
+@mock.patch("everyway.explorer.tables.rounds.MAX_LOOKAHEAD_WORLDS", 1_000)
+@mock.patch("everyway.language.rounds.MAX_LOOKAHEAD_WORLDS", 1_000)
 def compare_all(count):
     for case, question, depth, spills, stops_at in drawn(count):
 

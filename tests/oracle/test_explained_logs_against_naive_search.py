@@ -26,7 +26,7 @@ def walk(case: Any, chance: random.Random) -> list[tuple[Any, Any]]:
     timeouts = "never" if case.timeouts.value == "never" else "early"
     faults = Faults(crashes=1, restarts=1, losses=1)
     system = System(case.protocol, faults, timeouts=timeouts, network=case.network)
-    system.says_all = True
+    system.allows_resending = True
     world = chance.choice(list(system.initial()))
     run = []
     for _ in range(LONGEST):

@@ -10,7 +10,7 @@ from everyway import Limits, System
 from everyway.explorer import Exploration, Outcome
 from everyway.explorer.liveness import arena
 from everyway.explorer.tables.search import TableSearch
-from everyway.invariants.fair_runs import keeps, unfairness
+from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.temporal import (
     always_eventually,
     eventually,
@@ -74,7 +74,7 @@ def test_both_engines_give_the_same_verdicts(case, goal, fairness, limits, how):
         if verdict.outcome is Outcome.VIOLATED:
             run = [(visit.action, visit.state) for visit in verdict.path]
             assert not unfairness(system, run, verdict.loop, fairness_classes(system))
-            assert not keeps(verdict.property.formula, run, verdict.loop)
+            assert not lasso_satisfies(verdict.property.formula, run, verdict.loop)
 
 
 @tried(10, 20, case=cases(), fairness=st.sampled_from(FAIRNESS), block=st.sampled_from([3, 50, 10_000]))

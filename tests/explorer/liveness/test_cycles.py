@@ -11,7 +11,7 @@ from plain import drawn, states
 from random_cases import tried
 
 from everyway.explorer import Exploration, Outcome
-from everyway.invariants.fair_runs import keeps, unfairness
+from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.temporal import (
     always_eventually,
     eventually,
@@ -128,7 +128,7 @@ def test_a_promise_is_broken_exactly_if_some_fair_run_breaks_it(system, kind, p,
         assert verdict.path[verdict.loop].state == verdict.path[-1].state
         run = [(visit.action, visit.state) for visit in verdict.path]
         assert not unfairness(system, run, verdict.loop, fairness_classes(system))
-        assert not keeps(promise.formula, run, verdict.loop)
+        assert not lasso_satisfies(promise.formula, run, verdict.loop)
 
 
 @tried(33, 133, system=drawn(), p=states(), q=states())

@@ -12,7 +12,7 @@ from random_cases import tried
 
 from everyway import Outcome
 from everyway.explorer import Exploration
-from everyway.invariants.fair_runs import keeps, unfairness
+from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.temporal import (
     FALSE,
@@ -169,7 +169,7 @@ def test_a_nested_promise_is_broken_exactly_if_its_opposite_is_true_of_some_fair
         if verdict.outcome is Outcome.VIOLATED:
             run = [(visit.action, visit.state) for visit in verdict.path]
             assert not unfairness(system, run, verdict.loop, fairness_classes(system))
-            assert not keeps(verdict.property.formula, run, verdict.loop)
+            assert not lasso_satisfies(verdict.property.formula, run, verdict.loop)
 
 
 def test_the_second_decision_finds_what_is_known():
