@@ -370,3 +370,30 @@ void everyway_by_owner(const uint8_t *rows, int64_t count, int64_t words, const 
   }
   for (int64_t at = 0; at < count; at++) positions[ends[owners[at]]++] = at;
 }
+
+/* Novelty search. */
+
+#define MAX_FACTS 256 /* Further facts of a state are ignored. */
+
+/* For each state, write how often the rarest pair of its facts has been seen; then count its pairs.
+
+   `facts` has `columns` hashes for each state, 0 for none. `counts` is a table of `mask + 1` saturating counters without
+   keys, so a collision only makes a state look less rare. */
+void everyway_count_pairs(const uint64_t *facts, int64_t states, int64_t columns, uint8_t *counts, int64_t mask,
+                          int64_t *rarest) {
+  for (int64_t state = 0; state < states; state++, facts += columns) {
+    uint64_t own[MAX_FACTS] = {1}; /* A fact that is always true, so that single facts count as pairs too. */
+    int size = 1, least = UINT8_MAX;
+    for (int64_t at = 0; at < columns && size < MAX_FACTS; at++)
+      if (facts[at]) own[size++] = facts[at];
+    for (int i = 1; i < size; i++)
+      for (int j = 0; j < i; j++) {
+        uint64_t key = own[i] + own[j];
+        key ^= key >> 31, key *= 0x9E3779B97F4A7C15u, key ^= key >> 29;
+        uint8_t *count = counts + (key & mask);
+        if (*count < least) least = *count;
+        *count += *count < UINT8_MAX;
+      }
+    rarest[state] = least;
+  }
+}

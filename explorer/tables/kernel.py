@@ -245,3 +245,25 @@ def by_owner(rows: Rows, hashes: Numbers, among: int) -> list[Numbers]:
     rows = np.ascontiguousarray(rows, "<i8")
     _call(_library.everyway_by_owner, rows, *rows.shape, hashes, among, owners, ends, positions)
     return np.split(positions, ends[:-1])
+
+
+# Novelty search.
+
+
+def count_pairs(facts: Array, counts: Array) -> Numbers:
+    """Return for each state how often the rarest pair of its facts has been seen, and count its pairs.
+
+    Args:
+        facts: a line of ``int64`` hashes for each state; 0 stands for no fact.
+        counts: ``uint8`` counters, indexed by hash. Their number is a power of 2.
+    """
+    rarest = np.empty(len(facts), np.int64)
+    _call(
+        _library.everyway_count_pairs,
+        np.ascontiguousarray(facts),
+        *facts.shape,
+        counts,
+        len(counts) - 1,
+        rarest,
+    )
+    return rarest
