@@ -1,7 +1,6 @@
-"""The protocols that come with everyway, one file each, written in the words of ``language/``.
+"""The library of protocol models, one protocol family per file.
 
-``specifications.py`` has what they are to implement.
-
-``catalogue.py`` knows them by the names of the command line. ``deprecated.py`` and ``language/`` keep the names of
-earlier releases working.
+``catalogue.py`` maps command-line names to models, and ``specifications.py`` holds the abstract
+specifications that they refine. ``deprecated.py`` and ``language/`` keep the names of earlier releases
+working.
 """

@@ -1,12 +1,12 @@
-"""ABD: a register that one writes and several read, kept by servers of which a minority may crash.
+"""ABD: a single-writer, multi-reader atomic register that tolerates the crash of a minority of its servers.
 
-Every server keeps a value with a tag. To write, the writer gives the value the next tag and waits until a majority of
-the servers has stored it. To read, a reader asks a majority for what they have and takes the value with the highest
-tag; before it returns that, it stores it at a majority itself, so that no later reader can find an older one.
+Every server stores a value with a tag. The writer gives a new value the next tag and waits until a majority
+has stored it. A reader queries a majority and picks the value with the highest tag. It writes that value back
+to a majority before returning it, so that no later read returns an older one.
 
-Attiya, Bar-Noy & Dolev, "Sharing memory robustly in message-passing systems" (1995), section 3; several writers as in
-Lynch & Shvartsman, "Robust emulation of shared memory using dynamic quorum-acknowledged broadcasts" (1997). Tags are
-not bounded here, as in the first of the protocols of 1995.
+Attiya, Bar-Noy & Dolev, "Sharing memory robustly in message-passing systems" (1995), section 3; multiple
+writers as in Lynch & Shvartsman, "Robust emulation of shared memory using dynamic quorum-acknowledged
+broadcasts" (1997). Tags are unbounded, as in the first protocol of the 1995 paper.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ from everyway.language import (
 
 @frozen
 class Version:
-    """A value with its tag: a number, and the name of who wrote it, which decides between equal numbers."""
+    """A value with its tag: a sequence number, and the writer's name to break ties."""
 
     number: int
     writer: NodeId
@@ -60,7 +60,7 @@ class Version:
 
     @property
     def tag(self) -> tuple[int, NodeId]:
-        """What versions are compared by."""
+        """The key by which versions are ordered."""
         return self.number, self.writer
 
     def __str__(self) -> str:
@@ -68,34 +68,34 @@ class Version:
 
 
 FIRST = Version(0, "", "0")
-"""What the register holds at the start."""
+"""The initial contents of the register."""
 
 
 class Ask(Message):
-    """Which version do you have?"""
+    """Query for the server's current version."""
 
 
 @frozen
 class Have(Message):
-    """This is the version that I have."""
+    """The server's current version, in reply to a query."""
 
     version: Version
 
 
 @frozen
 class Store(Message):
-    """Store this version, unless you have a newer one."""
+    """Request to store a version, unless the server has a newer one."""
 
     version: Version
 
 
 class Stored(Message):
-    """I have that version, or a newer one."""
+    """Acknowledgement that the server has this version or a newer one."""
 
 
 @frozen
 class Server(Process):
-    """Keeps the newest version that it has heard of."""
+    """Stores the newest version that it has received."""
 
     version: Version = durable(FIRST)
 
@@ -105,12 +105,12 @@ class Server(Process):
 
     @on(Store)
     def store(self, store: Store) -> Steps:
-        """Store a version and acknowledge it; a version that comes too late is acknowledged too."""
+        """Store a version if it is newer, and acknowledge it in either case."""
         kept = store.version if self.is_newer(store.version) else self.version
         return self.become(version=kept).answer(Stored())
 
     def is_newer(self, version: Version) -> bool:
-        """Return whether a version takes the place of the one that is kept."""
+        """Return whether a version replaces the stored one."""
         return version.tag > self.version.tag
 
     def __str__(self) -> str:
@@ -118,7 +118,7 @@ class Server(Process):
 
 
 class Phase(Enum):
-    """How far a client's operation has come."""
+    """The phase of a client's current operation."""
 
     IDLE = "idle"
     ASKING = "asking"
@@ -127,19 +127,19 @@ class Phase(Enum):
 
 @frozen
 class Client(Process):
-    """Runs operations one by one, each in one or two rounds of calls; a round lasts until a quorum has answered."""
+    """Runs operations sequentially, each in one or two rounds that end when a quorum has replied."""
 
     servers: frozenset[NodeId]
     quorum: int
     store_quorum: int
-    """How many servers must have stored a version."""
+    """Size of a write quorum."""
     operations: int
-    """How many operations it runs in all."""
+    """Total number of operations to run."""
     begun: int = durable(0)
-    """How many of them it has begun."""
+    """Number of operations started so far."""
     phase: Phase = volatile(Phase.IDLE)
     newest: Version = volatile(FIRST)
-    """While it asks, the newest version that it has heard of; while it stores, the version that it stores."""
+    """In the query phase, the newest version received; in the store phase, the version being stored."""
 
     @property
     def can_begin(self) -> bool:
@@ -148,7 +148,7 @@ class Client(Process):
 
     @property
     def answered(self) -> int:
-        """How many servers have answered in this round."""
+        """Number of servers that have replied in this round."""
         return len(self.servers - self.calls)
 
     def store(self, version: Version, **changes: Any) -> Step:
@@ -165,16 +165,16 @@ class Client(Process):
         raise NotImplementedError
 
     def end(self, **changes: Any) -> Step:
-        """Return the step to where the next operation can begin."""
+        """Return the step that makes the client idle again."""
         return self.become(phase=Phase.IDLE, newest=FIRST, **changes).hang_up()
 
 
 @frozen
 class Asking(Client):
-    """A client that asks the servers before it stores."""
+    """A client that queries the servers before it stores."""
 
     def ask(self) -> Step:
-        """Begin an operation by asking the servers for what they have."""
+        """Begin an operation by querying the servers."""
         return self.become(phase=Phase.ASKING, begun=self.begun + 1).call(self.servers, Ask())
 
     @on(Have)
@@ -183,22 +183,22 @@ class Asking(Client):
         return self.become(newest=newest) if self.answered < self.quorum else self.go_on(newest)
 
     def go_on(self, newest: Version) -> Step:
-        """Go on once a quorum has told what it has."""
+        """Continue the operation after a quorum has replied to the query."""
         raise NotImplementedError
 
 
 @frozen
 class Reader(Asking):
-    """Reads."""
+    """A client that reads the register."""
 
     role: ClassVar[str] = "reader"
 
     has_read: str = volatile("")
-    """What its last read returned."""
+    """The result of its last read."""
 
     @choice
     def read(self) -> Steps:
-        """Ask the servers for what they have."""
+        """Begin a read by querying the servers."""
         if self.can_begin:
             return self.ask()
 
@@ -215,7 +215,7 @@ class Reader(Asking):
 
 @frozen
 class Writer(Client):
-    """Writes one value after the other. As it is the only one, it knows the highest tag: that of its last value."""
+    """Writes values sequentially. As the only writer, it knows the highest tag without a query."""
 
     role: ClassVar[str] = "writer"
 
@@ -236,11 +236,11 @@ class Writer(Client):
         return self.end().named(f"{version.value} is written")
 
 
-# What is promised.
+# Properties.
 
 
 def calls(event: Event) -> Iterator[Invoked | Returned | Gone]:
-    """Yield which operations begin and end in a step."""
+    """Yield the invocations and responses that a step adds to the history."""
     before, after = event.before, event.after
     if not isinstance(before, Client) or not isinstance(after, Client):
         return
@@ -271,7 +271,7 @@ def a_value_is_read(world: World) -> bool:
 
 @recoverable
 def operations_can_end(world: World) -> Any:
-    """Whatever happens, every client that is up can still end all its operations."""
+    """Every live client can always still complete all its operations."""
     for client in world.live(Client):
         if client.phase is not Phase.IDLE or client.can_begin:
             return broken(f"{client.id}, which is {client.phase.value}, can never end its operations", client)
@@ -280,7 +280,7 @@ def operations_can_end(world: World) -> Any:
 
 @frozen
 class Abd(Protocol):
-    """A register kept by servers of which a minority may crash; one client writes, several read."""
+    """ABD: a single-writer atomic register that tolerates the crash of a minority of its servers."""
 
     name: ClassVar[str] = "abd"
     tones: ClassVar[dict[str, str]] = {"IDLE": "idle", "ASKING": "wait", "STORING": "near"} | {
@@ -294,18 +294,18 @@ class Abd(Protocol):
     )  # links are reliable, and a majority stays up
 
     servers: int = parameter(3, help="how many servers keep the register", at_least=1)
-    readers: int = parameter(1, help="how many readers there are", at_least=0)
+    readers: int = parameter(1, help="number of readers", at_least=0)
     reads: int = parameter(2, help="how often each reader reads", at_least=1)
     writes: int = parameter(1, help="how often each writer writes", at_least=1)
 
     @property
     def quorum(self) -> int:
-        """How many servers are asked."""
+        """Size of a read quorum."""
         return self.servers // 2 + 1
 
     @property
     def store_quorum(self) -> int:
-        """How many servers must have stored a version."""
+        """Size of a write quorum."""
         return self.quorum
 
     @property
@@ -351,11 +351,11 @@ class Abd(Protocol):
         return [*shared, a_value_is_read] if self.readers else shared
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class HastyReader(Reader):
-    """Returns what it has found, and stores nothing."""
+    """Returns the value that it found without writing it back."""
 
     count_stored = REMOVED
 
@@ -372,12 +372,12 @@ class NoWriteBack(Abd):
 
 @frozen
 class HalfQuorum(Abd):
-    """Wrong: half of the servers are enough; two halves need not meet, so a read misses a write that has ended."""
+    """Wrong: half of the servers form a quorum. Two halves need not intersect, so a read misses a completed write."""
 
     variant: ClassVar[str] = "half-quorum"
 
     servers: int = parameter(2, help="how many servers keep the register", at_least=2)
-    readers: int = parameter(1, help="how many readers there are", at_least=0)
+    readers: int = parameter(1, help="number of readers", at_least=0)
     reads: int = parameter(1, help="how often each reader reads", at_least=1)
     writes: int = parameter(1, help="how often each writer writes", at_least=1)
 
@@ -387,14 +387,14 @@ class HalfQuorum(Abd):
 
 
 class ObedientServer(Server):
-    """Stores what comes, in the order in which it comes."""
+    """Stores every version that arrives, whatever its tag."""
 
     def is_newer(self, version: Version) -> bool:
         return True
 
 
 class NoTagCheck(Abd):
-    """Wrong: a server stores whatever comes last, so a late message brings back an old value."""
+    """Wrong: a server stores the version that arrives last, so a delayed message restores an old value."""
 
     variant = "no-tag-check"
     server_class = ObedientServer
@@ -409,26 +409,26 @@ class ForgetfulServer(Server):
 
 @frozen
 class ForgetOnCrash(Abd):
-    """Wrong: servers keep the value in memory; it takes a crash and a restart of a server to lose a write."""
+    """Wrong: servers keep the value in memory only, so a crash and restart can lose a write."""
 
     variant: ClassVar[str] = "forget-on-crash"
     server_class: ClassVar[type[Server]] = ForgetfulServer
 
     servers: int = parameter(3, help="how many servers keep the register", at_least=1)
-    readers: int = parameter(1, help="how many readers there are", at_least=0)
+    readers: int = parameter(1, help="number of readers", at_least=0)
     reads: int = parameter(1, help="how often each reader reads", at_least=1)
     writes: int = parameter(1, help="how often each writer writes", at_least=1)
 
 
 @frozen
 class WriteAll(Abd):
-    """Read one, write all: as safe, with one answer to a question; but one crash of a server blocks everybody."""
+    """Read one, write all: safe, and a query needs only one reply, but a single server crash blocks all clients."""
 
     variant: ClassVar[str] = "write-all"
     assumes = (assume("operations can end", losses=0, crashes=0),)
 
     servers: int = parameter(3, help="how many servers keep the register", at_least=1)
-    readers: int = parameter(1, help="how many readers there are", at_least=0)
+    readers: int = parameter(1, help="number of readers", at_least=0)
     reads: int = parameter(1, help="how often each reader reads", at_least=1)
     writes: int = parameter(1, help="how often each writer writes", at_least=1)
 
@@ -443,7 +443,7 @@ class WriteAll(Abd):
 
 @frozen
 class AskingWriter(Asking, Writer):
-    """Asks the servers for the highest tag before it takes the next one."""
+    """Queries the servers for the highest tag before it picks the next one."""
 
     def begin(self) -> Step:
         return self.ask()
@@ -455,17 +455,17 @@ class AskingWriter(Asking, Writer):
 
 @frozen
 class MultiWriter(Abd):
-    """Several writers (Lynch & Shvartsman 1997): each first asks a quorum for the highest tag."""
+    """Multiple writers (Lynch & Shvartsman 1997): each first queries a quorum for the highest tag."""
 
     variant: ClassVar[str] = "multi-writer"
     writer_class: ClassVar[type[Writer]] = AskingWriter
     assumes = (assume("operations can end", losses=0, crashes=0),)  # both servers are needed
 
     servers: int = parameter(2, help="how many servers keep the register", at_least=1)
-    readers: int = parameter(1, help="how many readers there are", at_least=0)
+    readers: int = parameter(1, help="number of readers", at_least=0)
     reads: int = parameter(1, help="how often each reader reads", at_least=1)
     writes: int = parameter(1, help="how often each writer writes", at_least=1)
-    writers: int = parameter(2, help="how many writers there are", at_least=1)
+    writers: int = parameter(2, help="number of writers", at_least=1)
 
     @property
     def writer_count(self) -> int:
@@ -473,7 +473,7 @@ class MultiWriter(Abd):
 
 
 class OwnCount(MultiWriter):
-    """Wrong: with several writers, each counts only its own writes; a new value may come under an older tag."""
+    """Wrong: each of several writers counts only its own writes, so a new value may get an older tag."""
 
     variant = "own-count"
     writer_class = Writer
@@ -487,7 +487,7 @@ class NamelessWriter(AskingWriter):
 
 
 class NoTieBreak(MultiWriter):
-    """Wrong: with several writers, tags are bare numbers, so two values are the newest; it takes two reads to tell."""
+    """Wrong: tags omit the writer's name, so two values can tie for newest. The bug needs two reads to show."""
 
     variant = "no-tie-break"
     writer_class = NamelessWriter

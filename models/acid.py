@@ -1,13 +1,14 @@
-"""A transaction over items on different nodes, beside one that reads them: atomic is not isolated.
+"""A distributed transaction with concurrent readers: atomic commit does not give isolation.
 
-Each server keeps one item. A writing transaction changes all items and is committed by two-phase commit, so all
-servers write or none does. But they do not write at the same moment: who reads item after item may see one before and
-another after. With strict two-phase locking nobody does: a reader locks each item until it has read all, a server may
-vote yes only once no reader has its item, and from then on nobody may read it until the decision has come.
+Each server stores one item. A writing transaction changes all items and uses two-phase commit, so either all
+servers write or none does. They write at different moments, however, so a reader may see one item before the
+transaction and another after it. Strict two-phase locking prevents this: a reader locks each item until it
+has read all of them, a server votes yes only when its item has no read lock, and the item is then unreadable
+until the decision arrives.
 
-Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems" (1987), chapter 3 (two-phase
-locking; 3.11 for distributed deadlocks) and section 7.4. Bailis, Fekete, Ghodsi, Hellerstein & Stoica, "Scalable atomic
-visibility with RAMP transactions" (2014), section 3, on fractured reads.
+Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems" (1987), chapter 3
+(two-phase locking; 3.11 for distributed deadlocks) and section 7.4. Bailis, Fekete, Ghodsi, Hellerstein &
+Stoica, "Scalable atomic visibility with RAMP transactions" (2014), section 3, on fractured reads.
 """
 
 from __future__ import annotations
@@ -50,12 +51,12 @@ from everyway.models.two_phase_commit import (
 
 
 class Read(Message):
-    """What is the value of your item?"""
+    """Request to read the server's item."""
 
 
 @frozen
 class Value(Message):
-    """The value of my item: written by the transaction, or not."""
+    """The item's value: from before or after the transaction."""
 
     is_new: bool
 
@@ -64,15 +65,15 @@ class Value(Message):
 
 
 class Unlock(Message):
-    """I have read everything."""
+    """Releases the read lock, once the reader has read all items."""
 
 
 @frozen
 class Server(Participant):
-    """A participant that keeps an item; readers lock it against the writer, and the writer against them."""
+    """A participant that stores one item, protected by read and write locks."""
 
     readers: frozenset[NodeId] = durable(frozenset())
-    """Who has a lock to read."""
+    """The holders of read locks."""
 
     @on(Prepare)
     def cast_vote(self) -> Steps:
@@ -91,7 +92,7 @@ class Server(Participant):
 
     @property
     def is_new(self) -> bool:
-        """Whether the item has what the transaction wrote."""
+        """Whether the item holds the value that the transaction wrote."""
         return self.phase is Phase.COMMITTED
 
     def __str__(self) -> str:
@@ -100,7 +101,7 @@ class Server(Participant):
 
 @frozen
 class Reader(Node):
-    """Reads all items in one transaction, and then gives up its locks; after a crash it gives them up at once."""
+    """Reads all items in one transaction and then releases its locks. After a crash it releases them at once."""
 
     servers: frozenset[NodeId]
     has_asked: bool = durable(False)
@@ -132,29 +133,29 @@ class Reader(Node):
     def __str__(self) -> str:
         if self.has_given_up or not self.has_asked:
             return "GAVE UP" if self.has_given_up else "IDLE"
-        told = ", ".join(f"{server} {'new' if is_new else 'old'}" for server, is_new in sorted(self.values))
-        return f"READ {told}" if told else "READING"
+        values = ", ".join(f"{server} {'new' if is_new else 'old'}" for server, is_new in sorted(self.values))
+        return f"READ {values}" if values else "READING"
 
 
-# What is promised.
+# Properties.
 
 
 @always
 def no_fractured_read(world: World) -> Any:
-    """Who has read all items has seen the transaction everywhere or nowhere."""
+    """A reader that has read all items saw the transaction's writes in all of them or in none."""
     for reader in world.nodes(Reader):
         seen = {is_new for _, is_new in reader.values}
         if reader.has_read_all and len(seen) > 1:
-            return broken(f"{reader.id} has read new and old", reader)
+            return broken(f"{reader.id} has read both new and old values", reader)
     return True
 
 
 @every_step
 def durability(before: World, action: Action, after: World) -> Any:
-    """What was written stays written, also through a crash."""
+    """A committed write is never lost, even in a crash."""
     for was, now in zip(before.nodes(Server), after.nodes(Server), strict=True):
         if was.is_new and not now.is_new:
-            return broken(f"{was.id} has lost what it had written", now)
+            return broken(f"{was.id} has lost a committed write", now)
     return True
 
 
@@ -168,7 +169,7 @@ def the_new_is_read(world: World) -> bool:
 
 @possible
 def a_distributed_deadlock(world: World) -> bool:
-    """A reader and the writer can each have one item locked, and wait for the other's."""
+    """A reader and the writer can each lock one item and wait for the other's lock."""
     prepared = {server.id for server in world.nodes(Server) if server.phase is Phase.PREPARED}
     asked = {envelope.to for envelope in world.in_flight(Prepare)}
     for reader in world.nodes(Reader):
@@ -186,16 +187,16 @@ def all_ask(world: World) -> bool:
 
 @leads_to(all_ask)
 def reads_end(world: World) -> Any:
-    """Who reads has read everything in the end, or crashes: a deadlock is broken by the coordinator's timeout."""
+    """Every reader eventually finishes or crashes, because the coordinator's timeout breaks deadlocks."""
     for reader in world.live(Reader):
         if not reader.has_read_all and not reader.has_given_up:
-            return broken(f"{reader.id} reads for ever", reader)
+            return broken(f"{reader.id} reads forever", reader)
     return True
 
 
 @frozen
 class Acid(Protocol):
-    """A transaction over several servers beside readers of all: two-phase commit with strict two-phase locking."""
+    """A distributed transaction with concurrent readers: two-phase commit with strict two-phase locking."""
 
     network: ClassVar[Network] = Network.FIFO
     tones: ClassVar[dict[str, str]] = {
@@ -212,7 +213,7 @@ class Acid(Protocol):
     assumes = (assume("reads end", losses=0, crashes=0, partitions=0),)
     may_be_unused = (Inquire, "answer")
 
-    servers: int = parameter(2, help="how many servers keep an item each", at_least=1)
+    servers: int = parameter(2, help="number of servers, each with one item", at_least=1)
     readers: int = parameter(1, help="how many transactions read all items", at_least=0)
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -235,11 +236,11 @@ class Acid(Protocol):
         return [agreement, no_fractured_read, durability, the_new_is_read, reads_end]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Unlocked(Server):
-    """Answers at once with what is committed."""
+    """Replies to reads at once with the committed value, without locking."""
 
     @on(Prepare)
     def cast_vote(self) -> Steps:
@@ -255,14 +256,14 @@ class Unlocked(Server):
 
 
 class AsNoted(Acid):
-    """The notes' reading: two-phase commit makes a transaction ACID. Nothing is locked: a reader sees half of it."""
+    """As commonly taught: two-phase commit alone gives ACID. Without locks, a reader sees half a transaction."""
 
     variant = "as-noted"
     server_class = Unlocked
 
 
 class Guarded(Unlocked):
-    """Lets nobody read between its vote and the decision."""
+    """Blocks reads between its vote and the decision."""
 
     @on(Read)
     def read(self, _: Read, reader: NodeId) -> Steps:
@@ -270,7 +271,7 @@ class Guarded(Unlocked):
 
 
 class OnlyPreparedLocked(Acid):
-    """Wrong: items are locked from vote to decision, but readers lock nothing: one may read before and after it."""
+    """Wrong: items are locked from vote to decision, but readers take no locks, so a read can span the commit."""
 
     variant = "only-prepared-locked"
     server_class = Guarded
@@ -278,13 +279,13 @@ class OnlyPreparedLocked(Acid):
 
 @frozen
 class Forgetting(Server, ForgetfulParticipant):
-    """Keeps its vote and what it wrote in memory only."""
+    """Keeps its vote and its write in memory only."""
 
     phase: Phase = volatile(Phase.INITIAL)
 
 
 class VolatileLog(Acid):
-    """Wrong: votes and writes are not on disk, so that a crash takes back what was committed."""
+    """Wrong: votes and writes are not on disk, so a crash undoes a committed write."""
 
     variant = "volatile-log"
     server_class = Forgetting
@@ -297,7 +298,7 @@ class Patient(Coordinator):
 
 
 class NoTimeOut(Acid):
-    """Wrong: locks, but no timeout: a reader and the writer that wait for each other wait for ever."""
+    """Wrong: locking without a timeout, so a deadlock between a reader and the writer is never broken."""
 
     variant = "no-timeout"
 

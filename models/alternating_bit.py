@@ -1,10 +1,12 @@
-"""The alternating-bit protocol: items arrive once and in order over channels that lose and repeat.
+"""The alternating-bit protocol: exactly-once, in-order delivery over channels that lose and duplicate.
 
-The sender puts one bit on each item and sends it until an acknowledgement with that bit comes back; then it takes the
-next item and turns the bit round. The receiver delivers an item whose bit is the one that it expects, and answers every
-item with the item's bit. One bit is enough because a channel keeps the order: what is late is late by one item.
+The sender tags each item with one bit and retransmits it until an acknowledgement with that bit arrives. It
+then flips the bit for the next item. The receiver delivers an item that has the expected bit, and
+acknowledges every packet with that packet's bit. One bit is enough because channels are FIFO, so a stale
+packet is at most one item behind.
 
-Bartlett, Scantlebury & Wilkinson, "A note on reliable full-duplex transmission over half-duplex links" (1969).
+Bartlett, Scantlebury & Wilkinson, "A note on reliable full-duplex transmission over half-duplex links"
+(1969).
 """
 
 from __future__ import annotations
@@ -45,7 +47,7 @@ class Packet(Message):
 
 @frozen
 class Acknowledgement(Message):
-    """The bit of a packet that has come."""
+    """Acknowledges a packet by echoing its bit."""
 
     bit: bool
 
@@ -55,7 +57,7 @@ class Acknowledgement(Message):
 
 @frozen
 class Sender(Node):
-    """Sends one item after the other; each until it is acknowledged."""
+    """Sends the items in order, retransmitting each until it is acknowledged."""
 
     receiver: NodeId
     items: int
@@ -93,7 +95,7 @@ class Sender(Node):
 
 @frozen
 class Receiver(Node):
-    """Delivers what has the bit that it expects, and acknowledges whatever comes."""
+    """Delivers packets that have the expected bit, and acknowledges all packets."""
 
     delivered: tuple[int, ...] = durable(())
     expected: bool = durable(False)
@@ -102,7 +104,7 @@ class Receiver(Node):
     def take(self, packet: Packet, sender: NodeId) -> Steps:
         if not self.is_new(packet):
             return self.send(sender, Acknowledgement(packet.bit)).because(
-                f"item {packet.item} is here already"
+                f"item {packet.item} was already delivered"
             )
         taken = self.become(delivered=(*self.delivered, packet.item), expected=not packet.bit)
         return taken.send(sender, Acknowledgement(packet.bit)).named(f"deliver item {packet.item}")
@@ -115,12 +117,12 @@ class Receiver(Node):
         return f"HAS {', '.join(map(str, self.delivered))}" if self.delivered else "EMPTY"
 
 
-# What is promised.
+# Properties.
 
 
 @always
 def in_order_and_once(world: World) -> Any:
-    """What is delivered are the first items, each once and in order."""
+    """The delivered items are a prefix of the sent items: each once and in order."""
     for receiver in world.nodes(Receiver):
         if receiver.delivered != tuple(range(1, len(receiver.delivered) + 1)):
             return broken(f"delivered {', '.join(map(str, receiver.delivered))}", receiver)
@@ -129,10 +131,10 @@ def in_order_and_once(world: World) -> Any:
 
 @always
 def acknowledged_is_delivered(world: World) -> Any:
-    """What the sender takes for acknowledged was delivered."""
+    """Every item that the sender considers acknowledged was delivered."""
     (sender,), (receiver,) = world.nodes(Sender), world.nodes(Receiver)
     done = sender.item if sender.is_acknowledged else sender.item - 1
-    return done <= len(set(receiver.delivered)) or broken(f"item {done} never came", sender)
+    return done <= len(set(receiver.delivered)) or broken(f"item {done} was never delivered", sender)
 
 
 @possible
@@ -144,7 +146,7 @@ def everything_can_be_delivered(world: World) -> bool:
 
 @eventually
 def everything_is_delivered(world: World) -> Any:
-    """All items are delivered in the end, unless somebody stays down or the network stays cut."""
+    """All items are eventually delivered, unless a node stays down or the network stays partitioned."""
     (sender,), (receiver,) = world.nodes(Sender), world.nodes(Receiver)
     if len(world.live()) < 2 or world.is_partitioned:
         return True
@@ -154,7 +156,7 @@ def everything_is_delivered(world: World) -> Any:
 
 @frozen
 class AlternatingBit(WithRetryLimit):
-    """The alternating-bit protocol: one bit on each packet is enough over channels that lose and repeat."""
+    """The alternating-bit protocol: one bit per packet gives reliable delivery despite loss and duplication."""
 
     name: ClassVar[str] = "alternating-bit"
     network: ClassVar[Network] = Network.FIFO
@@ -185,7 +187,7 @@ class AlternatingBit(WithRetryLimit):
         ]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Gullible(Receiver):
@@ -196,28 +198,28 @@ class Gullible(Receiver):
 
 
 class NoBit(AlternatingBit):
-    """Wrong: the receiver does not look at the bit; it delivers again what is sent again (1 loss)."""
+    """Wrong: the receiver ignores the bit, so it delivers a retransmitted item twice (1 loss)."""
 
     variant = "no-bit"
     receiver_class = Gullible
 
 
 class Trusting(Sender):
-    """Takes any acknowledgement for that of the item being sent."""
+    """Accepts any acknowledgement for the current item."""
 
     def is_for(self, acknowledgement: Acknowledgement) -> bool:
         return True
 
 
 class NoBitInAcknowledgements(AlternatingBit):
-    """Wrong: the sender takes any acknowledgement; a duplicate of the last loses the next item."""
+    """Wrong: the sender ignores the bit in acknowledgements, so a duplicate makes it skip the next item."""
 
     variant = "no-bit-in-acknowledgements"
     sender_class = Trusting
 
 
 class Reordering(AlternatingBit):
-    """Wrong on a network that changes the order: an old packet looks like the one after the next (1 duplicate)."""
+    """Wrong on a network that reorders messages: a stale packet is mistaken for a new one (1 duplicate)."""
 
     variant = "reordering"
     network = Network.BAG
@@ -231,7 +233,7 @@ class Impatient(Sender):
 
 
 class NoRetransmission(AlternatingBit):
-    """Wrong: nothing is sent again, so one loss ends it."""
+    """Wrong: nothing is retransmitted, so one lost message stops the transfer."""
 
     variant = "no-retransmission"
     sender_class = Impatient

@@ -1,15 +1,15 @@
-"""A replicated store that is basically available, of soft state, and eventually consistent (BASE).
+"""A replicated store with BASE semantics: basically available, soft state, eventually consistent.
 
-Every replica takes writes on its own, answers at once, and tells the others later. What a replica shows when it has
-heard of several writes is a matter of how they are merged: here the one with the latest time stamp wins, where stamps
-are Lamport clocks with the replica's name to break ties. An update may be lost, or meet a replica that is down; so
-replicas compare what they have seen when all is quiet (anti-entropy).
+Every replica accepts writes locally and propagates them later. Concurrent writes are merged by
+last-writer-wins, with Lamport timestamps and the replica's name to break ties. An update may be lost or reach
+a replica that is down, so replicas compare the writes that they have seen whenever the system is idle
+(anti-entropy).
 
-Demers et al., "Epidemic algorithms for replicated database maintenance" (PODC 1987), section 1.3, for anti-entropy;
-Pritchett, "BASE: an ACID alternative" (ACM Queue 2008); Vogels, "Eventually consistent" (CACM 2009); Shapiro, Preguiça,
-Baquero & Zawirski, "Conflict-free replicated data types" (SSS 2011), sections 2 and 3, for strong eventual consistency;
-Terry, Demers, Petersen, Spreitzer, Theimer & Welch, "Session guarantees for weakly consistent replicated data" (PDIS
-1994), for what a session may rely on, in ``SessionStore``.
+Demers et al., "Epidemic algorithms for replicated database maintenance" (PODC 1987), section 1.3, for
+anti-entropy; Pritchett, "BASE: an ACID alternative" (ACM Queue 2008); Vogels, "Eventually consistent" (CACM
+2009); Shapiro, Preguiça, Baquero & Zawirski, "Conflict-free replicated data types" (SSS 2011), sections 2 and
+3, for strong eventual consistency; Terry, Demers, Petersen, Spreitzer, Theimer & Welch, "Session guarantees
+for weakly consistent replicated data" (PDIS 1994), for what a session may rely on, in ``SessionStore``.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ from everyway.language.assumption import Assumption
 
 @frozen(order=True)
 class Write:
-    """A write: when it was done by the clock of its replica, and which writes that replica had seen."""
+    """A write, with its timestamp and the writes that its replica had seen before it."""
 
     time: int
     replica: NodeId
@@ -86,7 +86,7 @@ class Write:
 
 
 Shown = frozenset[Write]
-"""What a replica shows: no write, one, or where nothing is overwritten, all."""
+"""The visible value of a replica: no write, the winning write, or all writes if none is ever overwritten."""
 
 
 def latest(old: Shown, new: Shown) -> Shown:
@@ -95,7 +95,7 @@ def latest(old: Shown, new: Shown) -> Shown:
 
 
 def last_to_arrive(old: Shown, new: Shown) -> Shown:
-    """Return what came last."""
+    """Return the write that arrived last."""
     return new or old
 
 
@@ -106,7 +106,7 @@ def union(old: Shown, new: Shown) -> Shown:
 
 @frozen
 class Update(Message):
-    """A write that a replica has taken."""
+    """Propagates a write to another replica."""
 
     write: Write
 
@@ -116,7 +116,7 @@ class Update(Message):
 
 @frozen
 class Comparison(Message):
-    """All writes that a replica has seen: take what you lack, and send me what I lack."""
+    """Anti-entropy message with all the writes that the sender has seen."""
 
     seen: frozenset[Write]
 
@@ -126,7 +126,7 @@ class Comparison(Message):
 
 @frozen
 class Replica(Node):
-    """Takes writes, tells the others, and compares what it has seen with them."""
+    """Accepts writes, propagates them, and runs anti-entropy with the other replicas."""
 
     others: frozenset[NodeId]
     writes_left: int = durable(1)
@@ -134,7 +134,7 @@ class Replica(Node):
     seen: frozenset[Write] = durable(frozenset())
     shown: Shown = durable(frozenset())
     informed: frozenset[NodeId] = volatile(frozenset())
-    """Who was sent all that was seen here, and is sent it again only after a change: so the search ends."""
+    """The peers that were sent the current ``seen``. It is resent only after a change, which bounds the search."""
 
     @choice
     def write(self) -> Steps:
@@ -157,96 +157,97 @@ class Replica(Node):
 
     @timeout
     def compare(self) -> Steps:
-        """Send all that was seen here to whoever may lack some of it."""
+        """Send all known writes to the peers that may lack some of them."""
         if self.informed < self.others:
-            told = self.become(informed=self.others)
-            return told.send(self.others - self.informed, Comparison(self.seen))
+            informed = self.become(informed=self.others)
+            return informed.send(self.others - self.informed, Comparison(self.seen))
 
     @on(Comparison)
     def catch_up(self, message: Comparison, other: NodeId) -> Steps:
-        """Learn what was missed here, and remember whether the other has missed something too."""
+        """Apply the missed writes, and record whether the peer has missed any too."""
         missed = sorted(message.seen - self.seen)
         informed = frozenset() if missed else self.informed
         return self.learn(missed, informed - {other} if self.seen - message.seen else informed | {other})
 
     def learn(self, writes: Iterable[Write], informed: frozenset[NodeId]) -> Step:
-        """Return the step that takes writes that were not seen before, one after the other."""
+        """Return the step that applies previously unseen writes in order."""
         clock, shown = self.clock, self.shown
         for write in writes:
             clock, shown = self.clock_after(clock, write), self.merge(shown, frozenset([write]))
         return self.become(clock=clock, seen=self.seen.union(writes), shown=shown, informed=informed)
 
     def clock_after(self, clock: int, write: Write) -> int:
-        """Return the clock once a write was heard of: never behind it (Lamport 1978)."""
+        """Return the clock after receiving a write: at least the write's timestamp (Lamport 1978)."""
         return max(clock, write.time)
 
     def merge(self, old: Shown, new: Shown) -> Shown:
-        """Return what is shown once ``new`` has come."""
+        """Return the visible value after ``new`` arrives."""
         return latest(old, new)
 
     def __str__(self) -> str:
         return " ".join(sorted(write.name for write in self.shown)) or "EMPTY"
 
 
-# What is promised.
+# Properties.
 
 
 def all_equal(world: World) -> bool:
-    """All replicas show the same."""
+    """All replicas show the same value."""
     return len({replica.shown for replica in world.nodes(Replica)}) == 1
 
 
 def writing_is_over(world: World) -> bool:
-    """No more writes will come from those that are up."""
+    """No live replica has writes left to make."""
     return not any(replica.writes_left for replica in world.live(Replica))
 
 
 def replicas_agree(world: World) -> Any:
-    """All replicas that are up, and can reach each other, show the same.
+    """All live replicas that can reach each other show the same value.
 
-    Not so if two of them have told each other everything and neither word arrived, as here nobody repeats that.
+    Two replicas are exempt if both of their anti-entropy messages were lost, because the model does not
+    resend them.
     """
     for one, other in itertools.combinations(world.live(Replica), 2):
-        in_vain = one.seen != other.seen and one.id in other.informed and other.id in one.informed
-        if one.shown != other.shown and world.can_reach(one.id, other.id) and not in_vain:
+        both_lost = one.seen != other.seen and one.id in other.informed and other.id in one.informed
+        if one.shown != other.shown and world.can_reach(one.id, other.id) and not both_lost:
             return False
     return True
 
 
 @possible
 def soft_state(world: World) -> bool:
-    """Two replicas can show different things, for a while."""
+    """Two replicas can temporarily show different values."""
     return not all_equal(world)
 
 
 eventual: Property = leads_to(writing_is_over, eventually_always(replicas_agree), name="eventual")
-"""Once no more writes come, all replicas that can reach each other show the same at last, and for ever."""
+"""Once writes stop, all replicas that can reach each other converge to the same value."""
 
 
 @always
 def strong_eventual_consistency(world: World) -> Any:
-    """Replicas that have seen the same writes show the same, whatever the order in which they came."""
+    """Replicas that have seen the same writes show the same value, whatever the order of arrival."""
     for one, other in itertools.combinations(world.nodes(Replica), 2):
         if one.seen == other.seen and one.shown != other.shown:
             return broken(
-                f"{one.id} and {other.id} have seen the same, and show different things", [one, other]
+                f"{one.id} and {other.id} have seen the same writes but show different values", [one, other]
             )
     return True
 
 
 @always
 def no_lost_update(world: World) -> Any:
-    """A write is not overwritten by one that its writer had seen."""
+    """A write never loses to an earlier write that its replica had already seen."""
     for replica in world.nodes(Replica):
         for write in sorted(replica.seen - replica.shown):
             if {one.name for one in replica.shown} <= set(write.past):
-                return broken(f"{replica.id} has {write.name}, which came after what it shows", replica)
+                return broken(f"{replica.id} has seen {write.name} but shows an earlier write", replica)
     return True
 
 
 @possible
 def a_concurrent_write_is_lost(world: World) -> bool:
-    """All replicas have seen all writes, and a write that was done is shown by none."""
+    """A write can be lost: all replicas have seen it, but none shows it."""
     replicas = world.nodes(Replica)
     written = replicas[0].seen
     shown = {write for replica in replicas for write in replica.shown}
@@ -261,21 +262,21 @@ def every_write_has_arrived(world: World) -> bool:
 
 @frozen
 class BaseStore(Protocol):
-    """Replicas that take writes on their own; of those they hear of, the latest wins."""
+    """An eventually consistent store: replicas accept writes independently, and the last writer wins."""
 
     name: ClassVar[str] = "base-store"
     tones: ClassVar[dict[str, str]] = {"EMPTY": "idle"}
     replica_class: ClassVar[type[Replica]] = Replica
 
-    replicas: int = parameter(3, help="how many replicas there are", at_least=2)
-    writes: int = parameter(1, help="how many writes each replica takes", at_least=1)
+    replicas: int = parameter(3, help="number of replicas", at_least=2)
+    writes: int = parameter(1, help="number of writes that each replica accepts", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
         names = frozenset(self.names)
         return {name: self.replica(name, names - {name}) for name in self.names}
 
     def replica(self, name: NodeId, others: frozenset[NodeId]) -> Replica:
-        """Return a replica at the start."""
+        """Return a replica's initial state."""
         return self.replica_class(others, self.writes)
 
     @property
@@ -293,39 +294,39 @@ class BaseStore(Protocol):
         ]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class TrustingReplica(Replica):
-    """Takes for granted that every update arrives."""
+    """Has no anti-entropy: assumes that every update arrives."""
 
     compare = REMOVED
     catch_up = REMOVED
 
 
 class NoAntiEntropy(BaseStore):
-    """Wrong: replicas never compare what they have seen; one lost update (--losses 1) keeps them apart for ever."""
+    """Wrong: there is no anti-entropy, so after one lost update (--losses 1) the replicas never converge."""
 
     variant = "no-anti-entropy"
     replica_class = TrustingReplica
 
 
 class ArrivalReplica(Replica):
-    """Shows what came last."""
+    """Shows the write that arrived last."""
 
     def merge(self, old: Shown, new: Shown) -> Shown:
         return last_to_arrive(old, new)
 
 
 class Arrival(BaseStore):
-    """Wrong: what comes last wins, which is another write at each replica."""
+    """Wrong: the write that arrives last wins, and the order of arrival differs between replicas."""
 
     variant = "arrival"
     replica_class = ArrivalReplica
 
 
 class AsNoted(Arrival):
-    """The study notes' telling: updates spread until all are alike, and of how they are merged nothing is said."""
+    """As commonly taught: updates spread until all replicas agree, but no rule for merging them is given."""
 
     variant = "as-noted"
 
@@ -338,21 +339,21 @@ class UnionReplica(Replica):
 
 
 class Crdt(BaseStore):
-    """Nothing is overwritten: a replica shows the set of all writes that it has heard of."""
+    """Nothing is overwritten: a replica shows the set of all writes that it has seen (a grow-only set)."""
 
     variant = "crdt"
     replica_class = UnionReplica
 
 
 class SkewedReplica(Replica):
-    """Goes by a clock of its own, whatever others have."""
+    """Does not advance its clock when it receives a write."""
 
     def clock_after(self, clock: int, write: Write) -> int:
         return clock
 
 
 class LwwSkewed(BaseStore):
-    """Wrong: stamps are from clocks that run apart, and what was seen wins over the write that was to replace it."""
+    """Wrong: timestamps come from skewed clocks, so an old write wins over the write that should replace it."""
 
     variant = "lww-skewed"
     replica_class = SkewedReplica
@@ -363,20 +364,20 @@ class LwwSkewed(BaseStore):
 
 
 class Tick(Message):
-    """One more write, of endlessly many."""
+    """The next write of an infinite sequence."""
 
 
 class Ticked(Message):
-    """The write has arrived."""
+    """Acknowledges a write."""
 
 
 @frozen
 class Source(Node):
-    """Writes for ever, and is at most two writes ahead of its copy."""
+    """Writes forever, and is at most two writes ahead of its copy."""
 
     copy: NodeId
     shown: int = volatile(0)
-    """The last write, of numbers that start again after 2."""
+    """The number of the last write, modulo 3."""
     ahead: int = volatile(0)
 
     @choice
@@ -407,22 +408,22 @@ class Copy(Node):
 
 
 def copies_differ(world: World) -> bool:
-    """The copy does not show what the source shows."""
+    """The copy's value differs from the source's."""
     return not copies_agree(world)
 
 
 def copies_agree(world: World) -> bool:
-    """The copy shows what the source shows."""
+    """The copy's value equals the source's."""
     (source,), (copy,) = world.nodes(Source), world.nodes(Copy)
     return source.shown == copy.shown
 
 
 no_quiescence: Property = leads_to(copies_differ, copies_agree, name="no quiescence")
-"""Where the copy differs from the source, it agrees at last: not true while writes go on."""
+"""A copy that differs from the source eventually agrees with it. This is false while writes continue."""
 
 
 class Endless(BaseStore):
-    """Writes never stop, and a copy may never show what its source shows: nothing was promised but for an end."""
+    """Writes never stop, so a copy may never catch up: eventual consistency applies only after writes end."""
 
     variant = "endless"
     network = Network.FIFO
@@ -434,14 +435,14 @@ class Endless(BaseStore):
         return [no_quiescence, recoverable(copies_agree), possible(copies_differ)]
 
 
-# The laws of merging.
+# Algebraic laws of merge functions.
 
 
 Merge = Callable[[Shown, Shown], Shown]
 
 
 def broken_laws(merge: Merge, shown: Sequence[Shown]) -> set[str]:
-    """Return which laws of a join a way to merge breaks, of what replicas may show: none, and they agree at last."""
+    """Return the join-semilattice laws that ``merge`` violates on these values. With none, replicas converge."""
     found: set[str] = set()
     for a, b in itertools.product(shown, repeat=2):
         if merge(a, b) != merge(b, a):
@@ -456,19 +457,19 @@ def broken_laws(merge: Merge, shown: Sequence[Shown]) -> set[str]:
     return found
 
 
-# What a session may rely on.
+# Session guarantees.
 
 
 @frozen
 class Question(Message):
-    """What a session asks of a replica; by its number it knows the answer."""
+    """A session's request to a replica. The number matches it with its reply."""
 
     number: int
 
 
 @frozen
 class Answer(Message):
-    """What a replica answers."""
+    """A replica's reply."""
 
     number: int
 
@@ -484,7 +485,7 @@ class Put(Question):
 
 
 class Stored(Answer):
-    """It is written."""
+    """Acknowledges a write."""
 
     def __str__(self) -> str:
         return "stored"
@@ -492,7 +493,7 @@ class Stored(Answer):
 
 @frozen
 class Get(Question):
-    """What do you have? Not older than this version, please."""
+    """Request to read a version that is not older than ``at_least``."""
 
     at_least: int
 
@@ -502,7 +503,7 @@ class Get(Question):
 
 @frozen
 class Got(Answer):
-    """This is what I have."""
+    """The replica's version, in reply to a read."""
 
     version: int
 
@@ -512,7 +513,7 @@ class Got(Answer):
 
 @frozen
 class Spread(Message):
-    """This is the newest version that I know of."""
+    """Propagates the sender's newest version."""
 
     version: int
 
@@ -522,12 +523,12 @@ class Spread(Message):
 
 @frozen
 class Keeper(Node):
-    """A replica of one value, of which there are versions by one writer."""
+    """A replica of a single-writer, versioned value."""
 
     others: frozenset[NodeId]
     version: int = durable(0)
     repeated: int = volatile(0)
-    """The last version of which it has told the others again."""
+    """The last version that it has rebroadcast."""
 
     @on(Put)
     def store(self, message: Put, client: NodeId) -> Steps:
@@ -536,7 +537,7 @@ class Keeper(Node):
 
     @on(Get)
     def answer(self, message: Get, client: NodeId) -> Steps:
-        """Answer if what is here is new enough; otherwise the read waits."""
+        """Reply if the local version is new enough; otherwise defer the read."""
         if self.version < message.at_least:
             return LATER
         return self.send(client, Got(message.number, self.version))
@@ -546,17 +547,17 @@ class Keeper(Node):
         if message.version > self.version:
             return self.become(version=message.version)
         if message.version < self.version:
-            return self.send(other, Spread(self.version)).because("the other has missed it")
+            return self.send(other, Spread(self.version)).because("the other replica is behind")
 
     @timeout
     def tell_again(self) -> Steps:
-        """Tell the others once more what is new, as word of it may have been lost."""
+        """Rebroadcast the newest version once, because the first message may have been lost."""
         if self.version > self.repeated:
             return self.become(repeated=self.version).send(self.others, Spread(self.version))
 
     @restart
     def ask_what_was_missed(self) -> Steps:
-        """Say what is here; whoever has something newer answers."""
+        """Broadcast the local version, so that replicas with a newer one reply."""
         return self.send(self.others, Spread(self.version))
 
     def __str__(self) -> str:
@@ -565,7 +566,7 @@ class Keeper(Node):
 
 @frozen
 class Client(Node):
-    """A session: writes and reads at any replica, one after the other, and carries the newest version it has met."""
+    """A session: writes and reads sequentially at any replica, and tracks the newest version that it has seen."""
 
     replicas: tuple[NodeId, ...]
     writes_left: int = durable(1)
@@ -573,7 +574,7 @@ class Client(Node):
     written: int = durable(0)
     met: int = durable(0)
     question: int = volatile(0)
-    """The number of the question to which it waits for an answer; 0 for none. It asks each question once."""
+    """The number of the pending request, or 0 if there is none. Requests are not retried."""
 
     @choice
     def write(self) -> Steps:
@@ -592,7 +593,7 @@ class Client(Node):
                 yield asked.send(replica, Get(number, self.at_least())).named(f"read at {replica}")
 
     def at_least(self) -> int:
-        """Return the version that must not be missed."""
+        """Return the oldest version that a read may return."""
         return self.met
 
     @on(Stored)
@@ -610,7 +611,7 @@ class Client(Node):
 
 
 def calls(event: Event) -> Iterator[Invoked | Returned | Gone]:
-    """Yield which operations a step begins and ends."""
+    """Yield the invocations and responses that a step adds to the history."""
     before, after = event.before, event.after
     if not isinstance(before, Client) or not isinstance(after, Client):
         return
@@ -625,7 +626,7 @@ def calls(event: Event) -> Iterator[Invoked | Returned | Gone]:
 
 
 def by_version(guarantee: Callable[..., Judgement]) -> Callable[[History], Judgement]:
-    """Return a guarantee of sessions where the greater version is the later one, whatever became of a write."""
+    """Adapt a session guarantee to order writes by version number, whether or not they completed."""
 
     def judge(history: History) -> Judgement:
         written = [one.call.argument for one in history if one.call.name == "write"]
@@ -640,27 +641,27 @@ reads_never_go_back: Property = keeps_guarantee(by_version(monotonic_reads), nam
 
 @possible
 def sessions_end(world: World) -> bool:
-    """Every session can do all it wants to, and be answered."""
+    """Every session can complete all its operations."""
     return all(not one.writes_left and not one.reads_left and not one.question for one in world.nodes(Client))
 
 
 @recoverable
 def every_read_is_answered(world: World) -> bool:
-    """No session waits for ever: what it has seen elsewhere will come."""
+    """No session waits forever: a version that it has seen at one replica can still reach the others."""
     return not any(client.question for client in world.live(Client))
 
 
 @frozen
 class SessionStore(Protocol):
-    """Sessions that roam between replicas, and carry the newest version they have met, so as not to go back."""
+    """Session guarantees: clients move between replicas and never read an older version than they have seen."""
 
     name: ClassVar[str] = "session-store"
     client_class: ClassVar[type[Client]] = Client
-    # A read waits for the version that its session has met, which only a crashed replica may have.
+    # A read waits for the version that its session has seen, which may exist only on a crashed replica.
     assumes: ClassVar[tuple[Assumption, ...]] = (assume("every read is answered", crashes=0),)
     may_be_unused = ("timeouts",)
 
-    replicas: int = parameter(2, help="how many replicas there are", at_least=1)
+    replicas: int = parameter(2, help="number of replicas", at_least=1)
     writes: int = parameter(1, help="how often the first session writes", at_least=0)
     reads: int = parameter(2, help="how often each session reads", at_least=0)
     readers: int = parameter(1, help="how many sessions only read", at_least=0)
@@ -672,7 +673,7 @@ class SessionStore(Protocol):
         return {**clients, **{f"D{k}": self.client(names, 0) for k in range(1, self.readers + 1)}, **keepers}
 
     def client(self, replicas: tuple[NodeId, ...], writes: int) -> Client:
-        """Return a session at the start."""
+        """Return a session's initial state."""
         return self.client_class(replicas, writes, self.reads)
 
     def observers(self) -> dict[str, Observer]:
@@ -682,20 +683,20 @@ class SessionStore(Protocol):
         return [[f"D{k}" for k in range(1, self.readers + 1)]] if self.readers > 1 else []
 
     def state_constraint(self, world: World) -> bool:
-        """Nobody waits for what was lost.
+        """No session is waiting for a lost message.
 
-        A session asks once, and a replica tells the others twice of a version, which bounds the search; otherwise they
-        would say it again, or ask another replica.
+        To bound the search, a session sends each request once and a replica broadcasts each version twice. A
+        real system would retry, or ask another replica.
         """
         waiting = {(client.id, client.question) for client in world.live(Client) if client.question}
         if not waiting:
             return True
-        told = max((keeper.repeated for keeper in world.live(Keeper)), default=0)
+        rebroadcast = max((keeper.repeated for keeper in world.live(Keeper)), default=0)
         versions = {keeper.id: keeper.version for keeper in world.live(Keeper)}
         answered = {(one.to, one.message.number) for one in world.in_flight(Answer)}
         for one in world.in_flight(Question):
             needed = one.message.at_least if isinstance(one.message, Get) else 0
-            if one.to in versions and not versions[one.to] < needed <= told:
+            if one.to in versions and not versions[one.to] < needed <= rebroadcast:
                 answered.add((one.sender, one.message.number))
         return waiting <= answered
 
@@ -704,21 +705,21 @@ class SessionStore(Protocol):
 
 
 class RoamingClient(Client):
-    """Takes what it gets."""
+    """Accepts any version."""
 
     def at_least(self) -> int:
         return 0
 
 
 class Roaming(SessionStore):
-    """Wrong: sessions roam between replicas and carry nothing; the next one may not have what the last one had."""
+    """Wrong: sessions move between replicas without tracking versions, so a read may go back in time."""
 
     variant = "roaming"
     client_class = RoamingClient
 
 
 class Sticky(SessionStore):
-    """Sessions carry nothing, but each stays with one replica."""
+    """Sessions do not track versions, but each stays with one replica."""
 
     variant = "sticky"
     assumes = ()

@@ -1,13 +1,14 @@
-"""The bully algorithm: the greatest process that is up becomes coordinator, and tells the others.
+"""The bully algorithm: the live process with the highest identifier becomes coordinator.
 
-Who wants an election asks all greater processes. If none answers in time, it is the greatest, and tells all smaller
-ones that it is coordinator. If one answers, that one takes over: it asks those above it, and so on. A process that
-comes up again begins an election, and takes the post from a smaller one.
+A process starts an election by contacting all higher processes. If none answers in time, it announces itself
+as coordinator to all lower ones. If one answers, that process takes over the election. A process that
+restarts starts an election and replaces a lower coordinator.
 
-Garcia-Molina, "Elections in a distributed computing system" (1982), section III, in the short form of textbooks: his
-own also stops the whole group before a new coordinator takes office. It rests on a bound for how long an answer takes;
-with *late* timeouts there is one, with *early* ones there is not, and two may take office. So they may if a process
-comes back: the news of its predecessor may arrive after its own, which the original's group numbers would tell.
+Garcia-Molina, "Elections in a distributed computing system" (1982), section III, in the short textbook form;
+the original also halts the whole group before a new coordinator takes office. The algorithm assumes a bound
+on response time. *Late* timeouts, which fire only when nothing else can happen, provide one; with *early*
+timeouts there may be two coordinators. A restart can also cause that: the previous coordinator's announcement
+may arrive after the new one, which the original detects with group numbers.
 """
 
 from __future__ import annotations
@@ -40,32 +41,32 @@ from everyway.language import (
 
 
 class Election(Message):
-    """Is anybody above me there?"""
+    """Starts an election; sent to all higher processes."""
 
 
 class Answer(Message):
-    """I am, and I take over."""
+    """Reply of a higher process, which takes over the election."""
 
 
 class Coordinator(Message):
-    """I am the coordinator."""
+    """Announces the sender as coordinator."""
 
 
 class State(Enum):
-    """What a process is doing."""
+    """The state of a process."""
 
     IDLE = "idle"
     ASKING = "asking"
-    """Waits for an answer from above."""
+    """Waiting for an answer from a higher process."""
     BOWING = "bowing"
-    """Has an answer, and waits for whoever wins."""
+    """Received an answer, and is waiting for the winner's announcement."""
     COORDINATOR = "coordinator"
     FOLLOWER = "follower"
 
 
 @frozen
 class Process(Node):
-    """A process that knows all others, and which of them are above it."""
+    """A process that knows which of the others have higher and lower identifiers."""
 
     above: frozenset[NodeId]
     below: frozenset[NodeId]
@@ -75,18 +76,18 @@ class Process(Node):
 
     @choice
     def begin(self) -> Steps:
-        """Want a coordinator, as there is none yet."""
+        """Start the first election."""
         if self.state is State.IDLE:
             return self.elect()
 
     @suspect
     def replace(self, suspected: NodeId) -> Steps:
-        """Want another coordinator if that one is gone."""
+        """Start an election if the coordinator is suspected to have crashed."""
         if self.state is State.FOLLOWER and suspected == self.coordinator:
             return self.elect()
 
     def elect(self) -> Steps:
-        """Ask those above; who has nobody above takes the post."""
+        """Contact the higher processes, or become coordinator if there are none."""
         if not self.above:
             return self.take_office()
         if self.elections_left:
@@ -100,7 +101,7 @@ class Process(Node):
 
     @on(Election)
     def take_over(self, _: Election, smaller: NodeId) -> Steps:
-        """Answer whoever is below, and hold an election in its place."""
+        """Answer a lower process and take over its election."""
         if self.state in (State.ASKING, State.BOWING) or (self.above and not self.elections_left):
             return self.send(smaller, Answer())
         if not self.above:
@@ -115,7 +116,7 @@ class Process(Node):
 
     @timeout(awaiting="above")
     def stop_waiting(self) -> Steps:
-        """Nobody above has answered; or who answered has gone."""
+        """Become coordinator if no higher process answered; start again if the one that answered fell silent."""
         if self.state is State.ASKING:
             return self.take_office()
         if self.state is State.BOWING:
@@ -130,12 +131,12 @@ class Process(Node):
         return self.elect()
 
 
-# What is promised.
+# Properties.
 
 
 @always
 def one_coordinator(world: World) -> Any:
-    """No two processes that are up are coordinator: as long as timeouts are right and nobody comes back."""
+    """At most one live process is coordinator, provided that timeouts are accurate and no process restarts."""
     holders = [process for process in world.live(Process) if process.state is State.COORDINATOR]
     return len(holders) <= 1 or broken(
         f"{' and '.join(one.id for one in holders)} are both coordinator", holders
@@ -144,13 +145,13 @@ def one_coordinator(world: World) -> Any:
 
 @eventually_always
 def the_greatest_leads(world: World) -> Any:
-    """In the end all that are up follow the greatest of them, if nobody comes back and all have elections left."""
+    """All live processes eventually follow the highest one, if none restarts and all have elections left."""
     live = list(world.live(Process))
     if not live or any(not process.elections_left and process.above for process in live):
         return True
     greatest = live[-1]
     if all(process.state is State.IDLE for process in live):
-        return broken("nobody wants a coordinator")
+        return broken("no process starts an election")
     for process in live:
         if process.coordinator != greatest.id:
             return broken(f"{process.id} does not follow {greatest.id}", process)
@@ -159,7 +160,7 @@ def the_greatest_leads(world: World) -> Any:
 
 @possible
 def a_coordinator_is_known(world: World) -> bool:
-    """All can follow one coordinator."""
+    """All processes can follow the same coordinator."""
     return len({process.coordinator for process in world.nodes(Process)} - {None}) == 1 and all(
         process.coordinator for process in world.nodes(Process)
     )
@@ -167,10 +168,10 @@ def a_coordinator_is_known(world: World) -> bool:
 
 @frozen
 class Bully(Protocol):
-    """Election by the bully algorithm: the greatest process that is up takes the post, whoever held it before.
+    """The bully election algorithm: the live process with the highest identifier becomes coordinator.
 
-    It rests on messages that arrive, and in time: after a loss, in a partition, and with ``--timeouts early``, two may
-    take office, and nothing makes one of them resign.
+    It assumes reliable and timely messages. After a loss, in a partition, or with ``--timeouts early``, there
+    may be two coordinators, and neither resigns.
     """
 
     name: ClassVar[str] = "bully"
@@ -185,7 +186,7 @@ class Bully(Protocol):
     assumes = (assume(losses=0, restarts=0, partitions=0, premature=0, suspicions=0),)
     may_be_unused = ("timeouts",)
 
-    processes: int = parameter(3, help="how many processes there are", at_least=1)
+    processes: int = parameter(3, help="number of processes", at_least=1)
     elections: int = parameter(2, help="how many elections each process holds", at_least=1, more="helps")
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -201,32 +202,32 @@ class Bully(Protocol):
         return [one_coordinator, the_greatest_leads, a_coordinator_is_known]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Silent(Process):
-    """Tells nobody that it has taken the post."""
+    """Does not announce that it has become coordinator."""
 
     def take_office(self) -> Step:
         return self.become(state=State.COORDINATOR, coordinator=self.id).named("take office")
 
 
 class TellsNobody(Bully):
-    """Wrong: who takes the post does not say so; the others wait, or take it too."""
+    """Wrong: the new coordinator does not announce itself, so the others wait or become coordinator too."""
 
     variant = "tells-nobody"
     process_class = Silent
 
 
 class Meek(Process):
-    """Follows whoever says that it is coordinator, and asks nobody."""
+    """Becomes coordinator without contacting the higher processes."""
 
     def elect(self) -> Steps:
         return self.take_office()
 
 
 class NoElection(Bully):
-    """Wrong: who wants a coordinator is one; nobody asks those above."""
+    """Wrong: a process that needs a coordinator appoints itself without contacting the higher processes."""
 
     variant = "no-election"
     process_class = Meek

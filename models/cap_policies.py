@@ -1,6 +1,6 @@
-"""The family of policies of the CAP register, and which of them are both consistent and available.
+"""Enumerates the policies of the CAP register and checks which are both consistent and available.
 
-By Gilbert & Lynch (2002) none is where a partition may come, while some are where the network is whole.
+By Gilbert & Lynch (2002) none is if partitions can occur, while some are on a connected network.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def policies() -> list[Policy]:
 
 
 PARTITION = Faults(partitions=at_most(1), heals=at_most(0))
-"""A partition at any moment, for ever."""
+"""One permanent partition, which may start at any moment."""
 
 
 def what_gives(
@@ -41,10 +41,9 @@ def what_gives(
     *,
     replicas: int = 3,
 ) -> dict[Policy, Property | None]:
-    """Return for each policy of a register a promise that it breaks, or None if it is both consistent and available.
+    """Return for each policy a property that it violates, or None if it is both consistent and available.
 
-    By Gilbert & Lynch none is both under ``PARTITION``, while some are where the network is whole. ``check`` is
-    ``everyway.check``.
+    By Gilbert & Lynch every policy violates one under ``PARTITION``. Pass ``everyway.check`` as ``check``.
     """
     if replicas != Cap().replicas:
         warn("what_gives(replicas=...) is deprecated: pass register=Cap(replicas=...).")
@@ -60,7 +59,8 @@ def what_gives(
         return bool(report.outcome.value == "violated")
 
     def broken_by(policy: Policy) -> Property | None:
-        # Clients need not ask: who breaks a promise with one read breaks it with two. It takes fewer states to see.
+        # Try one read first, which takes fewer states. Reads are optional, so its violations also exist with
+        # two.
         tries = [(linearizable, 1), (available, 1), (linearizable, 2), (available, 2)]
         return next((promise for promise, reads in tries if breaks(policy, promise, reads)), None)
 

@@ -1,15 +1,16 @@
-"""The CAP theorem on one replicated register: consistent, available, tolerant of partitions; choose two.
+"""The CAP theorem on a replicated register: consistency and availability conflict during a partition.
 
-Gilbert & Lynch, "Brewer's conjecture and the feasibility of consistent, available, partition-tolerant web services"
-(SIGACT News 2002), section 3. *Consistent* means linearizable. *Available* means that every request that a live replica
-receives is answered, and not by an error. The *partition* may come at any moment and never end.
+Gilbert & Lynch, "Brewer's conjecture and the feasibility of consistent, available, partition-tolerant web
+services" (SIGACT News 2002), section 3. *Consistent* means linearizable. *Available* means that every request
+that a live replica receives is answered, and not by an error. The *partition* may come at any moment and
+never end.
 
-The register is written once, at its primary, and read at the others. What the replicas do is a policy: when a write is
-acknowledged, where a read looks, and what is done when an answer takes too long. A majority of copies for writes, and
-for reads with a write-back, is the register of Attiya, Bar-Noy & Dolev, "Sharing memory robustly in message-passing
-systems" (JACM 1995), for which one write needs no timestamps: the value 1 is newer than 0.
+The register is written once, at its primary, and read at the other replicas. A policy determines when a write
+is acknowledged, which replicas a read consults, and what happens on a timeout. Majority writes and majority
+reads with write-back give the register of Attiya, Bar-Noy & Dolev, "Sharing memory robustly in
+message-passing systems" (JACM 1995). A single write needs no timestamps: the value 1 is newer than 0.
 
-``everyway check cap`` keeps both promises; with ``--partitions 1 --heals 0`` no policy does.
+Both properties hold for ``everyway check cap``; with ``--partitions 1 --heals 0`` no policy satisfies both.
 """
 
 from __future__ import annotations
@@ -65,27 +66,27 @@ class Acknowledged(Enum):
 
 
 class ReadFrom(Enum):
-    """Where a read looks."""
+    """Which replicas a read consults."""
 
     LOCAL = "local"
     MAJORITY = "majority"
     WRITE_BACK = "write-back"
-    """At a majority, which must hold what was found before it is answered."""
+    """A majority, to which the result is written back before the read returns."""
     PRIMARY = "primary"
 
 
 class OnTimeout(Enum):
-    """What a replica does with a request when others have been silent for too long."""
+    """What a replica does with a request when its peers do not reply in time."""
 
     WAIT = "wait"
     REFUSE = "refuse"
     ANSWER = "answer"
-    """Answer with what it has."""
+    """Reply with the best value known so far."""
 
 
 @frozen
 class Policy:
-    """What the replicas do."""
+    """A replication policy: the rules for writes, reads and timeouts."""
 
     write: Acknowledged
     read: ReadFrom
@@ -97,52 +98,52 @@ class Policy:
 
 @frozen
 class Store(Message):
-    """Keep this value unless yours is newer."""
+    """Request to store a value, unless the receiver has a newer one."""
 
     request: int
     value: int
 
     def __str__(self) -> str:
-        return _told(f"store {self.value}", self.request)
+        return _with_request_number(f"store {self.value}", self.request)
 
 
 @frozen
 class Stored(Message):
-    """I hold it."""
+    """Acknowledges a store request."""
 
     request: int
 
     def __str__(self) -> str:
-        return _told("stored", self.request)
+        return _with_request_number("stored", self.request)
 
 
 @frozen
 class Query(Message):
-    """What do you hold?"""
+    """Request for the receiver's value."""
 
     request: int
 
     def __str__(self) -> str:
-        return _told("query", self.request)
+        return _with_request_number("query", self.request)
 
 
 @frozen
 class Value(Message):
-    """This is what I hold."""
+    """The replica's value, in reply to a query."""
 
     request: int
     value: int
 
     def __str__(self) -> str:
-        return _told(f"value {self.value}", self.request)
+        return _with_request_number(f"value {self.value}", self.request)
 
 
-def _told(words: str, request: int) -> str:
-    return words if request == 1 else f"{words} (request {request})"
+def _with_request_number(text: str, request: int) -> str:
+    return text if request == 1 else f"{text} (request {request})"
 
 
 class Phase(Enum):
-    """What a replica is doing for its client."""
+    """The phase of a replica's current client request."""
 
     IDLE = "idle"
     WRITING = "writing"
@@ -157,29 +158,29 @@ BUSY = frozenset([Phase.WRITING, Phase.READING, Phase.WRITING_BACK])
 
 @frozen
 class Replica(Node):
-    """Holds a copy, and serves a client beside it: that of the primary writes, the others read."""
+    """Holds a copy and serves a local client. The primary's client writes; the others read."""
 
     policy: Policy
     primary: NodeId
     others: frozenset[NodeId]
     requests: int
-    """How many requests its client has, one after the other."""
+    """Number of sequential requests that its client makes."""
     value: int = durable(0)
     asked: int = durable(0)
     phase: Phase = volatile(Phase.IDLE)
     heard: frozenset[NodeId] = volatile(frozenset())
-    """Who has answered, this replica included."""
+    """The replicas that have replied, including this one."""
     seen: int = volatile(0)
-    """The newest value that the read came upon, and in the end its answer."""
+    """The newest value that the read has found so far, and finally its result."""
 
     @property
     def is_primary(self) -> bool:
-        """Whether this is where the register is written."""
+        """Whether this replica accepts the write."""
         return self.id == self.primary
 
     @property
     def may_ask(self) -> bool:
-        """Whether the client has a request left, and is not waiting for an answer; one that was refused gives up."""
+        """Whether the client can make another request. A client that was refused gives up."""
         return self.asked < self.requests and self.phase in (Phase.IDLE, Phase.ANSWERED)
 
     @property
@@ -190,21 +191,19 @@ class Replica(Node):
 
     @property
     def reads_at_primary(self) -> bool:
-        """Whether the primary alone is asked."""
+        """Whether the current read consults only the primary."""
         return self.phase is Phase.READING and self.policy.read is ReadFrom.PRIMARY
 
     @property
     def is_enough(self) -> bool:
-        """Whether nobody else need be heard."""
+        """Whether enough replicas have replied."""
         if self.reads_at_primary:
             return self.primary in self.heard
-        all_of_them = len(self.others) + 1
-        needed = all_of_them // 2 + 1
+        total = len(self.others) + 1
+        needed = total // 2 + 1
         if self.phase is Phase.WRITING:
             write = self.policy.write
-            needed = {Acknowledged.LOCAL: 1, Acknowledged.MAJORITY: needed, Acknowledged.ALL: all_of_them}[
-                write
-            ]
+            needed = {Acknowledged.LOCAL: 1, Acknowledged.MAJORITY: needed, Acknowledged.ALL: total}[write]
         return len(self.heard) >= needed
 
     @choice
@@ -246,7 +245,7 @@ class Replica(Node):
 
     @on(Value)
     def compare(self, message: Value, replica: NodeId) -> Steps:
-        """Look at one more copy."""
+        """Process one replica's reply to a query."""
         if self.phase is not Phase.READING or message.request != self.asked:
             return None
         heard = evolve(self, heard=self.heard | {replica}, seen=max(self.seen, message.value))
@@ -257,17 +256,17 @@ class Replica(Node):
         return heard.answered().named(f"read {heard.seen}")
 
     def write_back(self) -> Steps:
-        """See to it that a majority holds what was found, so that no later read finds less."""
+        """Write the result to a majority, so that no later read returns an older value."""
         begun = self.become(phase=Phase.WRITING_BACK, heard=frozenset([self.id]), value=self.kept(self.seen))
         return begun.send(self.others, Store(self.asked, self.seen)).named(f"write {self.seen} back")
 
     def kept(self, value: int) -> int:
-        """Return what to hold when a value is to be stored: the newer one."""
+        """Return the newer of the local value and ``value``."""
         return max(self.value, value)
 
     @on(Stored)
     def count(self, message: Stored, replica: NodeId) -> Steps:
-        """Count one more copy."""
+        """Count one acknowledgement."""
         if self.phase not in (Phase.WRITING, Phase.WRITING_BACK) or message.request != self.asked:
             return None
         heard = evolve(self, heard=self.heard | {replica})
@@ -277,7 +276,7 @@ class Replica(Node):
 
     @property
     def deed(self) -> str:
-        """What the client is told."""
+        """The step label for the reply to the client."""
         return f"{'acknowledge' if self.is_primary else 'read'} {self.seen}"
 
     def __str__(self) -> str:
@@ -287,11 +286,11 @@ class Replica(Node):
 
 
 class ImpatientReplica(Replica):
-    """Refuses or answers when others have been silent for too long."""
+    """Refuses or answers a request when its peers do not reply in time."""
 
     @timeout(awaiting="awaited")
     def stop_waiting(self) -> Steps:
-        """Do what the policy says."""
+        """Apply the policy's timeout rule."""
         if self.phase not in BUSY:
             return None
         if self.policy.on_timeout is OnTimeout.REFUSE:
@@ -299,11 +298,11 @@ class ImpatientReplica(Replica):
         return self.answered().named(f"{self.deed} all the same")
 
 
-# What is promised.
+# Properties.
 
 
 def calls(event: Event) -> Iterator[Happening]:
-    """Yield which operation a step begins and ends."""
+    """Yield the invocations and responses that a step adds to the history."""
     before, after, client = event.before, event.after, event.node
     if client is None or not isinstance(before, Replica) or not isinstance(after, Replica):
         return
@@ -321,19 +320,19 @@ def calls(event: Event) -> Iterator[Happening]:
 
 
 def unanswered(world: World, phases: Iterable[Phase] = (*BUSY, Phase.REFUSED)) -> list[Replica]:
-    """Return the live replicas that have not answered their clients, or refused."""
+    """Return the live replicas in these phases: by default, those with a pending or refused request."""
     looked_for = frozenset(phases)
     return [replica for replica in world.live(Replica) if replica.phase in looked_for]
 
 
 def never_answer(left: list[Replica]) -> Broken:
-    """Return whom clients ask in vain."""
+    """Return the violation for replicas that never answer their clients."""
     names = [replica.id for replica in left]
     return broken(f"{enumerated(names)} never answer{'s' * (len(names) == 1)}", names)
 
 
 linearizable = is_linearizable("history")
-"""CAP's C."""
+"""Consistency in the sense of CAP."""
 
 
 def a_request_was_made(world: World) -> bool:
@@ -342,8 +341,8 @@ def a_request_was_made(world: World) -> bool:
 
 
 def every_request_is_answered(world: World) -> bool | Broken:
-    """Every request that a live replica receives is answered at last, and not by an error."""
-    # There are finitely many requests, so when the last is answered all are: a refused one stays open for ever.
+    """Every request to a live replica eventually gets a response other than an error."""
+    # Requests are finite and a refused one stays unanswered, so it suffices that eventually none is open.
     left = unanswered(world)
     return not left or never_answer(left)
 
@@ -352,7 +351,7 @@ available: Property = leads_to(a_request_was_made, name="available")(every_reque
 
 
 def every_request_returns(world: World) -> bool | Broken:
-    """Every request returns at last, if only with an error: the study notes' availability."""
+    """Every request eventually returns, possibly with an error: availability as it is often taught."""
     left = unanswered(world, BUSY)
     return not left or never_answer(left)
 
@@ -361,7 +360,7 @@ returns: Property = leads_to(a_request_was_made, name="returns")(every_request_r
 
 
 partition_tolerant = both(linearizable, available, name="partition tolerant")
-"""The study notes' P, "still consistent and available": under partitions that is C and A at once."""
+"""Partition tolerance as it is often taught, "still consistent and available": C and A together."""
 
 
 def is_on_larger_side(world: World, replica: Replica) -> bool:
@@ -376,7 +375,7 @@ def majority_side_was_asked(world: World) -> bool:
 
 
 def majority_side_is_answered(world: World) -> bool | Broken:
-    """Every request at a replica that can reach a majority is answered at last."""
+    """Every request at a replica that can reach a majority is eventually answered."""
     left = [replica for replica in unanswered(world) if is_on_larger_side(world, replica)]
     return not left or never_answer(left)
 
@@ -392,7 +391,7 @@ def minority_side_was_asked(world: World) -> bool:
 
 
 def minority_side_is_answered(world: World) -> bool | Broken:
-    """Every request at a replica that cannot reach a majority is answered at last, which consistency rules out."""
+    """Every request at a replica that cannot reach a majority is eventually answered, which consistency rules out."""
     left = [replica for replica in unanswered(world) if not is_on_larger_side(world, replica)]
     return not left or never_answer(left)
 
@@ -426,16 +425,16 @@ def a_read_sees_the_write(world: World) -> bool:
     return any(str(replica) == "READ 1" for replica in world.nodes(Replica))
 
 
-HELP_WRITE = "who must hold a write before it is acknowledged"
-HELP_READ = "where a read looks"
-HELP_TIMEOUT = "what is done when an answer takes too long"
+HELP_WRITE = "how many replicas must store a write before it is acknowledged"
+HELP_READ = "which replicas a read consults"
+HELP_TIMEOUT = "what a replica does when its peers do not reply in time"
 
 
 @frozen
 class Cap(Protocol):
-    """A register, written at one replica and read at the others: consistent, and available until a partition comes.
+    """The CAP theorem on a replicated register: consistent, and available until the network is partitioned.
 
-    Its policy is a parameter: who must hold a write, where a read looks, what is done when an answer takes too long.
+    The parameters set the policy: the write quorum, the read quorum, and the reaction to a timeout.
     """
 
     name: ClassVar[str] = "cap"
@@ -454,12 +453,12 @@ class Cap(Protocol):
     }
     replica_class: ClassVar[type[Replica]] = Replica
     impatient_class: ClassVar[type[Replica]] = ImpatientReplica
-    # Nothing is sent again, so a majority of three makes up for one lost message only.
+    # Nothing is retransmitted, so a majority of three tolerates only one lost message.
     assumes = (assume("available", losses=1, crashes=0, partitions=0),)
 
-    replicas: int = parameter(3, help="how many replicas there are", at_least=2)
+    replicas: int = parameter(3, help="number of replicas", at_least=2)
     reads: int = parameter(
-        2, help="how many reads there are, dealt out to the replicas but the first", at_least=1
+        2, help="number of reads, distributed over all replicas except the primary", at_least=1
     )
     write: Acknowledged = parameter(Acknowledged.MAJORITY, help=HELP_WRITE)
     read: ReadFrom = parameter(ReadFrom.WRITE_BACK, help=HELP_READ)
@@ -472,7 +471,7 @@ class Cap(Protocol):
 
     @property
     def policy(self) -> Policy:
-        """What the replicas do."""
+        """The replication policy."""
         return Policy(self.write, self.read, self.on_timeout)
 
     def requests(self, name: NodeId) -> int:
@@ -501,12 +500,12 @@ class Cap(Protocol):
         return [linearizable, available, a_write_is_acknowledged, a_read_sees_the_write]
 
 
-# Variants: corners of the family, and classic mistakes.
+# Variants: the extreme policies, and classic bugs.
 
 
 @frozen
 class ConsistentPartitioned(Cap):
-    """Consistent in a partition: who has waited too long refuses; with --timeouts late, only who is cut off."""
+    """Consistent in a partition: a replica refuses on timeout (with --timeouts late, only if it is cut off)."""
 
     variant: ClassVar[str] = "cp"
 
@@ -515,7 +514,7 @@ class ConsistentPartitioned(Cap):
 
 @frozen
 class AvailablePartitioned(Cap):
-    """Available in a partition: each replica answers at once with what it has, so reads are stale even without one."""
+    """Available in a partition: replicas answer from their local copy, so reads can be stale even without one."""
 
     variant: ClassVar[str] = "ap"
 
@@ -525,7 +524,7 @@ class AvailablePartitioned(Cap):
 
 @frozen
 class SinglePrimary(Cap):
-    """Consistent and available while the network is whole: the primary alone answers, and is waited for."""
+    """Consistent and available without partitions: every request waits for the primary."""
 
     variant: ClassVar[str] = "ca"
     assumes = (assume("available", losses=0, crashes=0, partitions=0),)
@@ -536,7 +535,7 @@ class SinglePrimary(Cap):
 
 @frozen
 class NoWriteBack(Cap):
-    """Wrong: a read does not write back what it found, so a later read may find less."""
+    """Wrong: a read does not write its result back, so a later read may return an older value."""
 
     variant: ClassVar[str] = "no-write-back"
 
@@ -545,7 +544,7 @@ class NoWriteBack(Cap):
 
 @frozen
 class WriteAllReadLocal(Cap):
-    """Wrong: writes wait for all copies, so reads look at one; while a write is under way, new is followed by old."""
+    """Wrong: writes wait for all replicas and reads are local, so reads during a write can go from new to old."""
 
     variant: ClassVar[str] = "write-all-read-local"
 
@@ -555,7 +554,7 @@ class WriteAllReadLocal(Cap):
 
 @frozen
 class AnswerAnyway(Cap):
-    """Wrong: majorities for reads and writes, but a replica that has waited too long answers with what it has."""
+    """Wrong: majority reads and writes, but on a timeout a replica answers with the value that it has."""
 
     variant: ClassVar[str] = "answer-anyway"
 
@@ -563,7 +562,7 @@ class AnswerAnyway(Cap):
 
 
 class AsNoted(ConsistentPartitioned):
-    """The study notes' C and A, in which an error is an answer too: who is cut off refuses, and all is promised."""
+    """As commonly taught: an error counts as a response, so refusing in a partition satisfies both C and A."""
 
     variant = "as-noted"
 
@@ -572,7 +571,7 @@ class AsNoted(ConsistentPartitioned):
 
 
 class ForgetfulReplica(Replica):
-    """Puts what it writes back over its own copy, which has meanwhile become newer."""
+    """Overwrites its own copy during a write-back, even if that copy has become newer."""
 
     def write_back(self) -> Steps:
         begun = self.become(phase=Phase.WRITING_BACK, heard=frozenset([self.id]), value=self.seen)
@@ -580,11 +579,11 @@ class ForgetfulReplica(Replica):
 
 
 class ImpatientForgetfulReplica(ForgetfulReplica, ImpatientReplica):
-    """The same, and does not wait for ever."""
+    """A ``ForgetfulReplica`` with a timeout."""
 
 
 class WriteBackOverwrites(Cap):
-    """Wrong: a reader sets its copy to what it found, although it was sent a newer value since it began to read."""
+    """Wrong: a reader overwrites its copy with the read's result, although it has since received a newer value."""
 
     variant = "write-back-overwrites"
     replica_class = ForgetfulReplica

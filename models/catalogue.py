@@ -1,4 +1,4 @@
-"""The models that come with everyway, by the names of the command line."""
+"""The library's models, indexed by their command-line names."""
 
 from __future__ import annotations
 
@@ -51,15 +51,15 @@ PLACES: Mapping[str, str] = {
     "cluster": "everyway.models.cluster:Cluster",
     "load-shedding": "everyway.models.cluster:LoadShedding",
 }
-"""Where each model is found: module and class. A model's module is imported only when it is asked for."""
+"""The module and class of each model. A module is imported only when its model is requested."""
 SUMMARIES = Path(__file__).with_name("summaries.txt")
-"""What ``everyway list`` says of each, without importing them all; ``docs/generate.py summaries`` writes it."""
+"""The text of ``everyway list``, stored to avoid importing every model. ``docs/generate.py summaries`` writes it."""
 
 
 def model(name: str) -> type[Any]:
-    """Return the model of this name, in any letter case.
+    """Return the model with this name, ignoring case.
 
-    Raises ``UsageError`` for an unknown name, naming the nearest.
+    Raises ``UsageError``, with a suggestion, if the name is unknown.
     """
     name = match_case(name, PLACES)
     if name not in PLACES:

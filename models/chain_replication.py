@@ -1,13 +1,13 @@
-"""Chain replication: servers in a row; updates enter at the head, and queries are answered at the tail.
+"""Chain replication: updates enter at the head of a chain of servers, and the tail answers queries.
 
-An update goes down the chain, each server passing it on to its successor; when the tail has it, all have it, and the
-client is answered. So what the tail shows is never taken back. A configuration service, the master, takes servers that
-have failed out of the chain: the next one becomes head, the last but one becomes tail, and in the middle the
-predecessor sends its new successor what may have been lost in between.
+Each server forwards an update to its successor. Once the tail has it, all servers have it and the client gets
+its reply, so a value read at the tail is never lost. A configuration service, the master, removes failed
+servers. The next server replaces a failed head and the previous one a failed tail. After a failure in the
+middle, the predecessor resends unacknowledged updates to its new successor.
 
-Van Renesse & Schneider, "Chain replication for supporting high throughput and availability" (OSDI 2004), section 3.
-Servers are assumed to fail by stopping, and the master to learn of it; the master itself does not fail. Links keep the
-order of messages.
+Van Renesse & Schneider, "Chain replication for supporting high throughput and availability" (OSDI 2004),
+section 3. Servers are fail-stop, the master detects their failures and does not fail itself, and links are
+FIFO.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ Chain = tuple[NodeId, ...]
 
 @frozen
 class Update:
-    """What a client writes."""
+    """A client's update."""
 
     client: NodeId
     value: int
@@ -86,7 +86,7 @@ class Forward(Message):
 
 @frozen
 class Acknowledge(Message):
-    """The tail has this many updates."""
+    """Acknowledges that the tail has the first ``number`` updates."""
 
     number: int
 
@@ -107,7 +107,7 @@ class Read(Message):
 
 @frozen
 class Value(Message):
-    """The answer."""
+    """The reply to a read."""
 
     number: int
     value: int
@@ -118,7 +118,7 @@ class Value(Message):
 
 @frozen
 class Configuration(Message):
-    """The master tells what is left of the chain."""
+    """The master announces the new chain."""
 
     chain: Chain
 
@@ -137,8 +137,8 @@ class Master(Node):
     def take_out(self, server: NodeId) -> Steps:
         if server in self.chain and len(self.chain) > 1:
             left = tuple(name for name in self.chain if name != server)
-            told = self.become(chain=left).named(f"take {server} out")
-            return told.send(frozenset(left) | self.clients, Configuration(left))
+            removed = self.become(chain=left).named(f"take {server} out")
+            return removed.send(frozenset(left) | self.clients, Configuration(left))
 
     def __str__(self) -> str:
         return "→".join(self.chain)
@@ -146,7 +146,7 @@ class Master(Node):
 
 @frozen
 class Server(Node):
-    """Holds the updates so far, and knows how many of them the tail has."""
+    """Stores the history of updates, and how many of them are known to have reached the tail."""
 
     chain: Chain = durable(())
     history: tuple[Update, ...] = durable(())
@@ -167,7 +167,7 @@ class Server(Node):
 
     @property
     def value(self) -> int:
-        """What the register holds here."""
+        """The register's value at this server."""
         return self.history[-1].value if self.history else 0
 
     @property
@@ -177,9 +177,9 @@ class Server(Node):
 
     @on(Write)
     def take(self, message: Write, client: NodeId) -> Steps:
-        """Take an update as the head; one that was asked for again is answered once the tail has it."""
+        """Accept an update as the head. A retried update is acknowledged once the tail has it."""
         if self.predecessor is not None:
-            return LATER  # the client has learned earlier that this is the head
+            return LATER  # the client received the new configuration first
         update = Update(client, message.value)
         if update in self.history[: self.stable]:
             return self.send(client, Written()).named("answer again")
@@ -191,7 +191,7 @@ class Server(Node):
         if server not in self.chain:
             return None
         if server != self.predecessor:
-            return LATER  # it has learned earlier that this is its successor
+            return LATER  # the sender received the new configuration first
         return self.apply(message.update) if message.number > len(self.history) else None
 
     def apply(self, update: Update) -> Step:
@@ -203,7 +203,7 @@ class Server(Node):
         return passed_on.named(f"apply {update.value}")
 
     def settle(self) -> Step:
-        """As the tail: all updates are stable; tell the clients of those that were not, and the predecessor."""
+        """As the tail, mark all updates stable and notify their clients and the predecessor."""
         settled = self.become(stable=len(self.history))
         for update in self.history[self.stable :]:
             settled = settled.send(update.client, Written())
@@ -213,21 +213,21 @@ class Server(Node):
 
     @on(Acknowledge)
     def note(self, message: Acknowledge) -> Steps:
-        """Note how much the tail has, and tell the predecessor."""
+        """Record the acknowledgement and pass it to the predecessor."""
         if message.number > self.stable:
             noted = self.become(stable=message.number)
             return noted.send(self.predecessor, message) if self.predecessor else noted
 
     @on(Read)
     def tell(self, message: Read, client: NodeId) -> Steps:
-        """Answer with the value here."""
+        """Reply with the local value."""
         if not self.answers_reads:
-            return LATER  # the client has learned earlier whom to ask
+            return LATER  # the client received the new configuration first
         return self.send(client, Value(message.number, self.value)).named(f"tell {self.value}")
 
     @on(Configuration)
     def close_ranks(self, message: Configuration) -> Steps:
-        """Take the place in the chain that is left."""
+        """Adopt the new configuration."""
         moved = evolve(self, chain=message.chain)
         if moved.successor is None and self.successor is not None:
             return moved.settle().named("become tail")
@@ -241,7 +241,7 @@ class Server(Node):
         return step
 
     def resend(self) -> Step:
-        """Send the new successor whatever the tail is not known to have."""
+        """Send the new successor all updates that the tail has not acknowledged."""
         step = self.stay().named("resend") if self.history[self.stable :] else self.stay()
         for number, update in enumerate(self.history[self.stable :], start=self.stable + 1):
             step = step.send(str(self.successor), Forward(number, update))
@@ -254,7 +254,7 @@ class Server(Node):
 
 
 class Phase(Enum):
-    """What a client is about."""
+    """The state of a client's request."""
 
     IDLE = "idle"
     WAITING = "waiting"
@@ -263,7 +263,7 @@ class Phase(Enum):
 
 @frozen
 class Client(Node):
-    """Asks, and asks again when it is told that the server that it had asked is gone."""
+    """Sends a request, and retries it when the master removes the server that it was sent to."""
 
     chain: Chain = durable(())
     phase: Phase = durable(Phase.IDLE)
@@ -274,12 +274,12 @@ class Client(Node):
 
     @property
     def request(self) -> Message:
-        """What to ask."""
+        """The request to send."""
         raise NotImplementedError
 
     @on(Configuration)
     def turn_to(self, message: Configuration) -> Steps:
-        """Learn of the chain that is left."""
+        """Adopt the new configuration, and retry a pending request if its server changed."""
         learned = self.become(chain=message.chain)
         server = self.addressee(message.chain)
         if self.phase is not Phase.WAITING or server == self.addressee(self.chain):
@@ -288,7 +288,7 @@ class Client(Node):
 
     @restart
     def ask_again(self) -> Steps:
-        """Ask what it was asking when it crashed; that it has asked is on disk."""
+        """Retry the request that was pending at the crash, which is recorded on disk."""
         if self.phase is Phase.WAITING:
             return self.send(self.addressee(self.chain), self.request)
 
@@ -323,7 +323,7 @@ class Writer(Client):
 
 @frozen
 class Reader(Client):
-    """Reads, several times one after the other."""
+    """Performs several reads in sequence."""
 
     role: ClassVar[str] = "reader"
     reads: int = 1
@@ -354,11 +354,11 @@ class Reader(Client):
         return {Phase.IDLE: "IDLE", Phase.WAITING: "READING", Phase.DONE: f"READ {self.saw}"}[self.phase]
 
 
-# What is promised.
+# Properties.
 
 
 def calls(event: Event) -> Iterator[Happening]:
-    """Yield which operation a step begins and ends."""
+    """Yield the invocations and responses that a step adds to the history."""
     before, after, client = event.before, event.after, event.node
     if client is None or not isinstance(before, Client) or not isinstance(after, Client):
         return
@@ -374,12 +374,14 @@ linearizable = is_linearizable("history")
 
 @always
 def update_propagation(world: World) -> Any:
-    """What a server has, all before it in the chain have, in the same order (the paper's section 3.1)."""
+    """Each server's history is a prefix of its predecessor's (the Update Propagation Invariant, section 3.1)."""
     servers = world.live(Server)
     for before, after in itertools.pairwise(servers):
         if before.history[: len(after.history)] != after.history:
-            told = [", ".join(map(str, server.history)) or "nothing" for server in (before, after)]
-            return broken(f"{before.id} has {told[0]}, but {after.id} has {told[1]}", [before, after])
+            histories = [", ".join(map(str, server.history)) or "nothing" for server in (before, after)]
+            return broken(
+                f"{before.id} has {histories[0]}, but {after.id} has {histories[1]}", [before, after]
+            )
     return True
 
 
@@ -389,7 +391,7 @@ def somebody_asked(world: World) -> bool:
 
 
 def everybody_is_answered(world: World) -> Any:
-    """Every request of a live client is answered at last."""
+    """Every request of a live client is eventually answered."""
     waiting = [client for client in world.live(Client) if client.phase is Phase.WAITING]
     return not waiting or broken(f"{waiting[0].id} is never answered", waiting)
 
@@ -405,9 +407,10 @@ def a_read_sees_a_write(world: World) -> bool:
 
 @frozen
 class ChainReplication(Protocol):
-    """A register on a chain of servers: consistent, and available while one of them is up (see --crashes 1:server).
+    """Chain replication: a consistent register that is available while one server is up (see --crashes 1:server).
 
-    It rests on servers that stop when they fail: with --suspicions 1 a server that is up is taken out, and answers on.
+    It assumes fail-stop servers. With --suspicions 1 a live server is removed from the chain and keeps
+    answering.
     """
 
     name: ClassVar[str] = "chain-replication"
@@ -427,7 +430,7 @@ class ChainReplication(Protocol):
     reader_class: ClassVar[type[Reader]] = Reader
     assumes = (
         assume(losses=0, restarts=0, partitions=0, suspicions=0),
-        assume("available", crashes=1),  # the second may be the master, which does not fail
+        assume("available", crashes=1),  # a second crash may hit the master, which must not fail
     )
     may_be_unused = (Configuration,)
 
@@ -449,7 +452,7 @@ class ChainReplication(Protocol):
         return [linearizable, update_propagation, available, a_read_sees_a_write]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class HeadReader(Reader):
@@ -467,7 +470,7 @@ class HeadServer(Server):
 
 
 class ReadAtHead(ChainReplication):
-    """Wrong: reads are answered at the head, of updates that are lost when it crashes (see --crashes 1:server)."""
+    """Wrong: the head answers reads, with updates that are lost if it crashes (see --crashes 1:server)."""
 
     variant = "read-at-head"
     server_class = HeadServer
@@ -475,21 +478,21 @@ class ReadAtHead(ChainReplication):
 
 
 class ForgetfulServer(Server):
-    """Sends its new successor only what comes next."""
+    """Sends its new successor only future updates."""
 
     def resend(self) -> Step:
         return self.stay()
 
 
 class NoResend(ChainReplication):
-    """Wrong: what was on its way through a server that crashed is not sent again (see --crashes 1:server)."""
+    """Wrong: updates in transit through a crashed server are not resent (see --crashes 1:server)."""
 
     variant = "no-resend"
     server_class = ForgetfulServer
 
 
 class HastyServer(Server):
-    """As the head, tells the client at once."""
+    """As the head, acknowledges an update at once."""
 
     def apply(self, update: Update) -> Step:
         applied = super().apply(update)
@@ -498,7 +501,7 @@ class HastyServer(Server):
 
 
 class AnswerAtHead(ChainReplication):
-    """Wrong: the head tells the client that its update is done before the tail has it."""
+    """Wrong: the head acknowledges an update before the tail has it."""
 
     variant = "answer-at-head"
     server_class = HastyServer

@@ -1,13 +1,12 @@
-"""Cluster or distribution: many nodes that all do everything, or each its own part.
+"""Clusters and split services: every server offers all functions, or each offers one.
 
-A service has several functions. In a cluster every server offers all of them; split up, each offers one, and each part
-may have copies. A client calls one function after the other, at any server that offers it, and calls another server if
-a failure detector says that one is down, or if it does not answer in time.
+A service has several functions. In a cluster every server offers all of them. In a split service each server
+offers one, and may be replicated. A client calls each function in turn at any server that offers it, and
+fails over if a failure detector suspects that server or the call times out.
 
-Tanenbaum & van Steen, "Distributed systems" (2007), section 1.4 and chapter 8; Gray & Siewiorek, "High-availability
-computer systems" (1991), for the availability of parts that are all needed, and of parts that stand in for each other.
-Brewer, "Lessons from giant-scale services" (2001), for what a service does when it cannot serve everybody, in
-``LoadShedding``.
+Tanenbaum & van Steen, "Distributed systems" (2007), section 1.4 and chapter 8; Gray & Siewiorek,
+"High-availability computer systems" (1991), for the availability of serial and redundant components; Brewer,
+"Lessons from giant-scale services" (2001), for graceful degradation, in ``LoadShedding``.
 """
 
 from __future__ import annotations
@@ -45,7 +44,7 @@ from everyway.models import deprecated
 
 @frozen
 class Request(Message):
-    """Please do this."""
+    """A call of one function."""
 
     function: int
 
@@ -55,7 +54,7 @@ class Request(Message):
 
 @frozen
 class Answer(Message):
-    """It is done."""
+    """The reply to a call."""
 
     function: int
 
@@ -65,7 +64,7 @@ class Answer(Message):
 
 @frozen
 class Server(Node):
-    """Offers some functions, without keeping any data."""
+    """A stateless server that offers some of the functions."""
 
     functions: frozenset[int]
 
@@ -79,10 +78,10 @@ class Server(Node):
 
 @frozen
 class Client(Node):
-    """Calls every function, one after the other; does without a server that is down or late, until it answers."""
+    """Calls each function in turn, and avoids a suspected server until that server replies."""
 
     offers: tuple[tuple[NodeId, frozenset[int]], ...]
-    """Who offers which functions."""
+    """The functions that each server offers."""
     left: frozenset[int] = volatile(frozenset())
     asked: NodeId | None = volatile(None)
     suspected: frozenset[NodeId] = volatile(frozenset())
@@ -97,7 +96,7 @@ class Client(Node):
 
     @on(Answer)
     def note_answer(self, message: Answer, server: NodeId) -> Steps:
-        """Trust whoever answers; an answer that came late, and was had elsewhere, says no more than that."""
+        """Stop suspecting the sender, and record the reply unless another server has already answered."""
         trusting = evolve(self, suspected=self.suspected - {server})
         if message.function not in self.left:
             return trusting.stay()
@@ -111,7 +110,7 @@ class Client(Node):
 
     @timeout(awaiting="asked")
     def stop_waiting(self) -> Steps:
-        """Look elsewhere: the server may be down, or a message lost. If all are suspected, call all of them again."""
+        """Fail over, since the server may be down or a message lost. If all servers are suspected, retry them all."""
         if self.asked:
             return self.look_elsewhere(self.asked)
         if self.left:
@@ -124,7 +123,7 @@ class Client(Node):
         return f"NEEDS {' '.join(map(str, sorted(self.left)))}" if self.left else "DONE"
 
 
-# What is promised.
+# Properties.
 
 
 def offered(servers: Iterable[Server]) -> frozenset[int]:
@@ -133,13 +132,13 @@ def offered(servers: Iterable[Server]) -> frozenset[int]:
 
 
 def lost(world: World) -> frozenset[int]:
-    """Return the functions that no server offers any more that is up."""
+    """Return the functions that no live server offers."""
     return offered(world.nodes(Server)) - offered(world.live(Server))
 
 
 @always
 def any_node_serves(world: World) -> Any:
-    """The whole service is there exactly as long as any server is up."""
+    """All functions are available if and only if at least one server is up."""
     gone = lost(world)
     if bool(world.live(Server)) == (not gone):
         return True
@@ -148,16 +147,16 @@ def any_node_serves(world: World) -> Any:
 
 @always
 def every_part_needed(world: World) -> Any:
-    """What a server offers that is down is lost, and nothing else."""
+    """Exactly the functions of crashed servers are unavailable."""
     down = [server for server in world.nodes(Server) if not world.is_up(server)]
-    return lost(world) == offered(down) or broken("a server is down, and what it did is done elsewhere", down)
+    return lost(world) == offered(down) or broken("a server is down, but another offers its function", down)
 
 
 @always
 def replication_masks_crashes(world: World) -> Any:
     """Every function is offered by a server that is up."""
     gone = lost(world)
-    return not gone or f"nobody offers function {', '.join(map(str, sorted(gone)))} any more"
+    return not gone or f"no live server offers function {', '.join(map(str, sorted(gone)))}"
 
 
 @eventually
@@ -168,13 +167,13 @@ def every_call_is_answered(world: World) -> bool:
 
 @possible
 def all_answered(world: World) -> bool:
-    """Every function can be called, and answers."""
+    """All calls can be answered."""
     return not any(client.left for client in world.nodes(Client))
 
 
 @frozen
 class Cluster(Protocol):
-    """Servers that all offer every function: one that is up is enough."""
+    """A cluster in which every server offers every function, so one live server is enough."""
 
     name: ClassVar[str] = "cluster"
     tones: ClassVar[dict[str, str]] = {"DONE": "good"}
@@ -182,7 +181,7 @@ class Cluster(Protocol):
     may_be_unused = ("timeouts",)
 
     functions: int = parameter(2, help="how many functions the service has", at_least=1)
-    copies: int = parameter(3, help="how many servers there are", at_least=1)
+    copies: int = parameter(3, help="number of servers", at_least=1)
 
     def placement(self) -> list[frozenset[int]]:
         """Return which functions each server offers."""
@@ -202,12 +201,12 @@ class Cluster(Protocol):
         return [any_node_serves, all_answered, every_call_is_answered]
 
 
-# Variants. Each is the protocol above with the functions placed otherwise.
+# Variants that place the functions differently.
 
 
 @frozen
 class Split(Cluster):
-    """Each server offers one function: every part is needed, and any crash takes one away."""
+    """Each server offers one function, so any crash makes a function unavailable."""
 
     variant: ClassVar[str] = "split"
     assumes = (assume("every call is answered", partitions=0, crashes=0),)
@@ -226,7 +225,7 @@ class Split(Cluster):
 
 @frozen
 class Hybrid(Split):
-    """Each function has servers of its own, of which one is enough: it stands a crash less than it has copies."""
+    """Each function has its own replicated servers, and tolerates one crash fewer than it has copies."""
 
     variant: ClassVar[str] = "hybrid"
     assumes = (assume("replication masks crashes", "every call is answered", partitions=0, crashes=1),)
@@ -238,26 +237,26 @@ class Hybrid(Split):
         return [replication_masks_crashes, all_answered, every_call_is_answered]
 
 
-# With data.
+# Stateful servers.
 
 
 @frozen
 class Update(Message):
-    """The new value."""
+    """Replicates the new value."""
 
 
 class Updated(Message):
-    """I have it."""
+    """Acknowledges an update."""
 
 
 @frozen
 class Read(Message):
-    """What is the value?"""
+    """Request to read the value."""
 
 
 @frozen
 class Value(Message):
-    """This is it."""
+    """The reply to a read."""
 
     is_new: bool
 
@@ -266,16 +265,16 @@ class Value(Message):
 
 
 class Set(Message):
-    """Change the value."""
+    """Request to change the value."""
 
 
 class Changed(Message):
-    """It is changed."""
+    """Acknowledges a change to the client."""
 
 
 @frozen
 class DataServer(Node):
-    """Keeps a value, and has the others change it too before it says that it is changed."""
+    """Stores a value, and replicates a change to all other servers before acknowledging it."""
 
     others: frozenset[NodeId]
     client: NodeId
@@ -308,7 +307,7 @@ class DataServer(Node):
 
 @frozen
 class DataClient(Node):
-    """Changes the value at one server, and once that is done reads it at any."""
+    """Changes the value at one server, then reads it at any server."""
 
     servers: tuple[NodeId, ...]
     stage: str = volatile("BEGINS")
@@ -338,7 +337,7 @@ class DataClient(Node):
 
 @always
 def reads_are_fresh(world: World) -> Any:
-    """Who reads after the value was changed gets the new one."""
+    """A read that starts after the change was acknowledged returns the new value."""
     stale = [client for client in world.nodes(DataClient) if client.stage == "HAS OLD"]
     return not stale or broken("a read after the change got the old value", stale)
 
@@ -350,7 +349,7 @@ def a_new_value_is_read(world: World) -> bool:
 
 
 class Stateful(Cluster):
-    """The servers keep a value, and change it everywhere before they say that it is changed."""
+    """The servers store a value, and replicate a change synchronously before acknowledging it."""
 
     variant = "stateful"
     tones: ClassVar[dict[str, str]] = {"NEW": "good", "HAS NEW": "good", "HAS OLD": "stop"}
@@ -371,7 +370,7 @@ class Stateful(Cluster):
 
 
 class HastyServer(DataServer):
-    """Says at once that the value is changed, and lets the others follow."""
+    """Acknowledges a change at once, and replicates it asynchronously."""
 
     count = REMOVED
 
@@ -385,25 +384,25 @@ class HastyServer(DataServer):
 
 
 class StatefulLazy(Stateful):
-    """Wrong: the servers keep a value, and change it elsewhere later; a read at another server gets the old one."""
+    """Wrong: changes are replicated asynchronously, so a read at another server returns the old value."""
 
     variant = "stateful-lazy"
     server_class = HastyServer
 
 
 class AsNoted(StatefulLazy):
-    """The study notes' cluster: all servers run the same service, and of its data, if it has any, nothing is said."""
+    """As commonly taught: all servers run the same service, with no rule for keeping their data consistent."""
 
     variant = "as-noted"
 
 
-# How likely.
+# Availability as a probability.
 
 
 def availability(protocol: Cluster, up: Fraction) -> Fraction:
-    """Return how likely the whole service is there if each server is up so likely, whatever the others are.
+    """Return the probability that all functions are available if each server is up with probability ``up``.
 
-    Counted over all sets of servers that may be up.
+    Servers fail independently. The result is exact: it sums over all subsets of the servers.
     """
     placement = protocol.placement()
     everything = frozenset(range(1, protocol.functions + 1))
@@ -415,12 +414,12 @@ def availability(protocol: Cluster, up: Fraction) -> Fraction:
     return total
 
 
-# What is refused when there is not enough for all.
+# Load shedding.
 
 
 @frozen
 class Serve(Message):
-    """Serve this from now on, and nothing else."""
+    """Assigns a job to a worker, replacing its current one."""
 
     job: str
 
@@ -429,7 +428,7 @@ class Serve(Message):
 
 
 class Free(Message):
-    """I have come up again, and serve nothing."""
+    """A worker announces that it has restarted and has no job."""
 
 
 @frozen
@@ -453,7 +452,7 @@ class Worker(Node):
 
 @frozen
 class Gateway(Node):
-    """Places jobs on workers, those of the core first; takes a worker from another job if the core needs it."""
+    """Places jobs on workers, core jobs first. A core job preempts any other job."""
 
     workers: frozenset[NodeId]
     waiting: frozenset[str] = volatile(frozenset())
@@ -473,7 +472,7 @@ class Gateway(Node):
                 yield self.put(job, worker).named(f"place {job} on {worker}")
 
     def eligible(self) -> list[str]:
-        """Return the jobs of which one may be placed next."""
+        """Return the candidates for the next placement."""
         return sorted(self.waiting, key=rank)[:1]
 
     def put(self, job: str, worker: NodeId) -> Step:
@@ -483,7 +482,7 @@ class Gateway(Node):
 
     @choice
     def shed(self) -> Steps:
-        """Refuse a job if there is no worker left: the least important one, even if it is being served."""
+        """If no worker is free, refuse the least important job, even if it is running."""
         if not self.waiting or self.free:
             return None
         first, last = min(self.waiting, key=rank), max(self.waiting, key=rank)
@@ -498,18 +497,18 @@ class Gateway(Node):
 
     @suspect
     def lose(self, worker: NodeId) -> Steps:
-        """Place what a worker served elsewhere."""
+        """Requeue the job of a suspected worker."""
         if worker not in self.down:
             return self.without(worker).become(down=self.down | {worker})
 
     @on(Free)
     def gain(self, _: Free, worker: NodeId) -> Steps:
-        """Think again of everything that was refused, as there is room."""
+        """Requeue all refused jobs, because a worker has become free."""
         now = self.without(worker)
         return now.become(down=self.down - {worker}, waiting=now.waiting | self.refused, refused=frozenset())
 
     def without(self, worker: NodeId) -> Gateway:
-        """Return the gateway with what a worker served waiting again."""
+        """Return the gateway with this worker's job requeued."""
         back = {job for job, who in self.placed if who == worker}
         kept = frozenset(one for one in self.placed if one[1] != worker)
         return evolve(self, placed=kept, waiting=self.waiting | back)
@@ -519,17 +518,17 @@ class Gateway(Node):
 
 
 def is_core(job: str) -> bool:
-    """Return whether a job is of the core."""
+    """Return whether a job is a core job."""
     return job.startswith("core")
 
 
 def rank(job: str) -> tuple[bool, str]:
-    """Return how important a job is: the lower, the more."""
+    """Return a sort key that puts important jobs first."""
     return not is_core(job), job
 
 
 def core_is_served(world: World) -> bool | str:
-    """Every job of the core is being served, unless the gateway is down or fewer workers are up than it has jobs."""
+    """Every core job is being served, unless the gateway is down or too few workers are up."""
     workers = world.live(Worker)
     (gateway,) = world.nodes(Gateway)
     if not world.is_up(gateway):
@@ -541,21 +540,21 @@ def core_is_served(world: World) -> bool | str:
 
 
 core_available: Property = eventually_always(core_is_served, name="core available")
-"""As long as the gateway and enough workers are up, all jobs of the core are served, at last and for good."""
+"""While the gateway and enough workers are up, all core jobs are eventually served without interruption."""
 
 
 @possible
 def degrades(world: World) -> bool:
-    """A job that is not of the core can be refused."""
+    """A non-core job can be refused."""
     return any(not is_core(job) for gateway in world.nodes(Gateway) for job in gateway.refused)
 
 
 @frozen
 class LoadShedding(Protocol):
-    """Where there are too few workers for all jobs, those that are not of the core are refused.
+    """Load shedding: when there are too few workers for all jobs, the non-core jobs are refused.
 
-    What a worker is told must arrive, and in the order in which it was said, or it goes back to a job that was shed.
-    The gateway has no copy: while it is down, nothing is placed.
+    It assumes reliable FIFO links to the workers; otherwise a worker may return to a job that was shed. The
+    gateway is not replicated, so no job is placed while it is down.
     """
 
     name: ClassVar[str] = "load-shedding"
@@ -565,9 +564,9 @@ class LoadShedding(Protocol):
     assumes = (assume(losses=0, partitions=0, suspicions=0),)
     may_be_unused = (Free,)
 
-    workers: int = parameter(2, help="how many workers there are, each for one job", at_least=1)
-    core: int = parameter(1, help="how many jobs are of the core", at_least=1)
-    extra: int = parameter(2, help="how many jobs are not", at_least=0)
+    workers: int = parameter(2, help="number of workers, each for one job", at_least=1)
+    core: int = parameter(1, help="number of core jobs", at_least=1)
+    extra: int = parameter(2, help="number of non-core jobs", at_least=0)
 
     def nodes(self) -> dict[NodeId, Node]:
         jobs = [f"core {k}" for k in range(1, self.core + 1)] + [
@@ -589,7 +588,7 @@ class LoadShedding(Protocol):
 
 
 class ImpartialGateway(Gateway):
-    """Makes no difference between jobs."""
+    """Treats all jobs as equally important."""
 
     def eligible(self) -> list[str]:
         return sorted(self.waiting)
@@ -603,7 +602,7 @@ class ImpartialGateway(Gateway):
 
 
 class Impartial(LoadShedding):
-    """Wrong: any job may be refused where there are too few workers, even one of the core."""
+    """Wrong: when workers are scarce any job may be refused, even a core job."""
 
     variant = "impartial"
     gateway_class = ImpartialGateway

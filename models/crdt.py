@@ -1,16 +1,17 @@
-"""Replicated data types that converge by themselves: a counter, a set and a map.
+"""State-based conflict-free replicated data types (CRDTs): a counter, a set and a map.
 
-Each replica takes updates without asking anybody, and tells the others its state now and then; they merge it into
-theirs. A state only grows in a partial order, and merging gives the least upper bound: so it matters neither in which
-order states arrive, nor how often, nor how many are lost, as long as some later one arrives. Replicas that have seen
-the same updates show the same value.
+Each replica applies updates locally and sends its state to the others, which merge it into theirs. States
+grow in a partial order and merging computes the least upper bound. Reordering, duplication and loss are
+therefore harmless, as long as some later state arrives. Replicas that have seen the same updates show the
+same value.
 
-Shapiro, Preguica, Baquero & Zawirski, "Conflict-free replicated data types" (2011), and "A comprehensive study of
-convergent and commutative replicated data types" (2011): the PN-counter is its specification 7, the observed-remove set
-its specification 15; the map keeps a last-writer-wins register (specification 8) for each key.
+Shapiro, Preguica, Baquero & Zawirski, "Conflict-free replicated data types" (2011), and "A comprehensive
+study of convergent and commutative replicated data types" (2011): the PN-counter is its specification 7, the
+observed-remove set its specification 15; the map keeps a last-writer-wins register (specification 8) for each
+key.
 
-The network is a set: whatever was sent may arrive late, again, or never. Promises over time need no more than that what
-stays in flight arrives at last.
+The network is a set: a message may arrive late, repeatedly or never. The liveness properties assume only that
+a message that stays in flight is eventually delivered.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ from everyway.models import deprecated
 
 @frozen
 class Update:
-    """One update, as the promises speak of it: who made it, what it does, and what its replica had seen by then."""
+    """An update as the properties see it: its origin, its operation, and the updates that causally precede it."""
 
     replica: NodeId
     number: int
@@ -54,7 +55,7 @@ class Update:
 
     @property
     def name(self) -> str:
-        """A name that no other update has."""
+        """A unique name for the update."""
         return f"{self.replica}.{self.number}"
 
     def __str__(self) -> str:
@@ -62,14 +63,14 @@ class Update:
 
 
 Seen = frozenset[Update]
-"""The updates that a replica has seen: its own, and what others had seen when they told it their states."""
+"""The causal history of a replica: its own updates and those included in the states that it has merged."""
 
 
 class Payload(Interface):
-    """What a replica keeps. Every method returns something; none changes anything."""
+    """The immutable state of a CRDT."""
 
     def updates(self, replica: NodeId, number: int) -> Iterable[tuple[str, Any]]:
-        """Return the updates that a replica may make next, in words, each with the state after it."""
+        """Return the updates that a replica may make next, as pairs of a description and the resulting state."""
         ...
 
     def merge(self, other: Any) -> Any:
@@ -78,21 +79,21 @@ class Payload(Interface):
 
     @property
     def value(self) -> Hashable:
-        """What a reader sees."""
+        """The value that a query returns."""
         ...
 
     def violation(self, seen: Seen) -> str:
-        """Return what is wrong with the value, given the updates that were seen; nothing if it is what they make."""
+        """Return why the value does not follow from the updates in ``seen``, or an empty string if it does."""
         ...
 
 
 @frozen
 class State(Message):
-    """This is my state; merge it into yours."""
+    """A replica's state, for the receiver to merge."""
 
     payload: Payload
     seen: Seen
-    """What the state comes from. Only the promises look at it."""
+    """The state's causal history. Only the properties read it."""
 
     def __str__(self) -> str:
         return f"state {shown(self.payload.value)}"
@@ -100,20 +101,20 @@ class State(Message):
 
 @frozen
 class Replica(Node):
-    """Updates its state of its own accord, tells it to the others after every change, and merges what they tell."""
+    """Applies updates locally, broadcasts its state after a change, and merges the states that it receives."""
 
     peers: frozenset[NodeId]
     updates: int
     """How many updates it makes."""
     payload: Payload = durable()
     seen: Seen = durable(frozenset())
-    """What the state comes from. Only the promises look at it."""
+    """The state's causal history. Only the properties read it."""
     has_news: bool = durable(False)
-    """Whether its state has changed since it last told it."""
+    """Whether the state has changed since the last broadcast."""
 
     @choice
     def update(self) -> Steps:
-        """Change the own state without asking anybody."""
+        """Apply an update locally."""
         number = sum(one.replica == self.id for one in self.seen) + 1
         if number <= self.updates:
             for words, payload in self.payload.updates(self.id, number):
@@ -122,7 +123,7 @@ class Replica(Node):
 
     @choice
     def tell(self) -> Steps:
-        """Send the own state to all others."""
+        """Broadcast the local state."""
         if self.has_news:
             return self.become(has_news=False).send(self.peers, State(self.payload, self.seen))
 
@@ -136,7 +137,7 @@ class Replica(Node):
         return shown(self.payload.value)
 
 
-# What is promised.
+# Properties.
 
 
 @always
@@ -144,16 +145,16 @@ def strong_convergence(world: World) -> Any:
     """Two replicas that have seen the same updates show the same value."""
     for one, other in combinations(world.nodes(Replica), 2):
         if one.seen == other.seen and one.payload.value != other.payload.value:
-            told = (
+            reason = (
                 f"{one.id} shows {one} and {other.id} shows {other}, though both have seen the same updates"
             )
-            return broken(told, [one, other])
+            return broken(reason, [one, other])
     return True
 
 
 @always
 def nothing_is_made_up(world: World) -> Any:
-    """What a replica shows is what the updates that it has seen make."""
+    """A replica's value follows from the updates that it has seen."""
     for replica in world.nodes(Replica):
         violation = replica.payload.violation(replica.seen)
         if violation:
@@ -162,12 +163,12 @@ def nothing_is_made_up(world: World) -> Any:
 
 
 def value_of(node: Node) -> Hashable:
-    """Return what a node shows."""
+    """Return a node's visible value."""
     return shown(node.payload.value) if isinstance(node, Replica) else None
 
 
 convergence = eventually_always(converged(value_of), name="convergence")
-"""In the end all replicas show the same value."""
+"""Eventually all replicas show the same value."""
 
 
 @possible
@@ -180,16 +181,16 @@ def everything_is_seen(world: World) -> bool:
 
 @frozen
 class Replicated(Protocol):
-    """A data type on several replicas, each of which takes updates and tells the others its state."""
+    """Base class for a CRDT whose replicas apply updates locally and exchange their states."""
 
     network: ClassVar[Network] = Network.SET
     assumes = (assume("convergence", crashes=0, partitions=0),)
 
-    replicas: int = parameter(2, help="how many replicas there are", at_least=1)
+    replicas: int = parameter(2, help="number of replicas", at_least=1)
     updates: int = parameter(2, help="how many updates each replica makes", at_least=1)
 
     def payload(self) -> Payload:
-        """Return the state at the start."""
+        """Return the initial state."""
         raise NotImplementedError
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -213,7 +214,7 @@ class Replicated(Protocol):
 
 @frozen
 class Counts:
-    """How often each replica has counted up, and how often down; every replica changes only its own two numbers."""
+    """Increments and decrements per replica. Each replica changes only its own two counts."""
 
     up: Map[NodeId, int] = Map(default=0)
     down: Map[NodeId, int] = Map(default=0)
@@ -234,19 +235,19 @@ class Counts:
 
 
 def highest(one: Map[NodeId, int], other: Map[NodeId, int]) -> Map[NodeId, int]:
-    """Return the higher of two numbers for each replica."""
+    """Return the pointwise maximum of two vectors of counts."""
     return one.merged({replica: max(count, one[replica]) for replica, count in other.items()})
 
 
 def flaw_of_count(value: int, seen: Seen) -> str:
-    """Return what is wrong with a counter's value."""
+    """Return why a counter's value is wrong, or an empty string."""
     words = [update.words for update in seen]
     up, down = words.count("increment"), words.count("decrement")
     return "" if value == up - down else f"it has seen {up} up and {down} down"
 
 
 class PnCounter(Replicated):
-    """A counter that goes up and down: one number for each replica and direction, merged by taking the higher."""
+    """A PN-counter CRDT: each replica counts its increments and decrements, and merging takes the maximum."""
 
     name = "pn-counter"
 
@@ -259,7 +260,7 @@ class PnCounter(Replicated):
 
 @frozen
 class Tagged:
-    """What was added, each time under a tag of its own, and which of these tags were removed."""
+    """The added elements, each with a unique tag, and the tagged elements that were removed."""
 
     added: frozenset[tuple[str, str]] = frozenset()
     removed: frozenset[tuple[str, str]] = frozenset()
@@ -290,11 +291,11 @@ class Tagged:
 
 
 ELEMENTS = ("x",)
-"""What may be added: elements do not touch each other, so one is enough."""
+"""The elements that may be added. Elements are independent, so one is enough."""
 
 
 def flaw_of_set(value: frozenset[str], seen: Seen) -> str:
-    """Return what is wrong with a set: an element is in it if it was added, and no remove has seen that add."""
+    """Return why a set's value is wrong, or an empty string. An element belongs if some add was not removed."""
     for element in ELEMENTS:
         removes = [update for update in seen if update.words == f"remove {element}"]
         standing = sorted(
@@ -303,14 +304,14 @@ def flaw_of_set(value: frozenset[str], seen: Seen) -> str:
             if update.words == f"add {element}" and not any(update in remove.after for remove in removes)
         )
         if standing and element not in value:
-            return f"no remove that it has seen was after {standing[0]}"
+            return f"it has seen no remove after {standing[0]}"
         if element in value and not standing:
             return f"every add of {element} that it has seen was removed"
     return ""
 
 
 class OrSet(Replicated):
-    """An observed-remove set: a remove takes away what its replica has seen, so an add at the same time wins."""
+    """An observed-remove set CRDT: a remove deletes only the adds that it has seen, so a concurrent add wins."""
 
     name = "or-set"
 
@@ -323,7 +324,7 @@ class OrSet(Replicated):
 
 @frozen
 class Entry:
-    """What was last written to a key: when, by which replica, and the value; None if the key was deleted."""
+    """The last write to a key: its timestamp, replica and value. The value is None for a deletion."""
 
     key: str
     clock: int
@@ -333,7 +334,7 @@ class Entry:
 
 @frozen
 class Entries:
-    """One entry for each key; of two, the one with the later clock stays, or the greater name if clocks are equal."""
+    """One entry per key. The later timestamp wins, and the greater replica name breaks ties."""
 
     entries: frozenset[Entry] = frozenset()
 
@@ -345,11 +346,11 @@ class Entries:
                 yield f"delete {key}", self.merge(self.single(Entry(key, clock, replica, None)))
 
     def single(self, entry: Entry) -> Entries:
-        """Return the map with nothing but an entry."""
+        """Return a map that holds only this entry."""
         return type(self)(frozenset([entry]))
 
     def clock(self, number: int) -> int:
-        """Return the time of the next update: later than all that was seen (a Lamport clock)."""
+        """Return the Lamport timestamp of the next update."""
         return max((entry.clock for entry in self.entries), default=0) + 1
 
     def merge(self, other: Entries) -> Entries:
@@ -360,7 +361,7 @@ class Entries:
         return type(self)(frozenset(kept.values()))
 
     def wins(self, entry: Entry, kept: Entry) -> bool:
-        """Return whether an entry takes the place of the one that is kept."""
+        """Return whether ``entry`` replaces the stored one."""
         return (entry.clock, entry.replica) > (kept.clock, kept.replica)
 
     @property
@@ -368,7 +369,7 @@ class Entries:
         return frozenset((entry.key, entry.value) for entry in self.entries if entry.value is not None)
 
     def violation(self, seen: Seen) -> str:
-        """A key has what some update wrote that no other had seen when it wrote the same key."""
+        """Check that each key holds the value of a write that no other write causally follows."""
         for key in KEYS:
             writes = [update for update in seen if update.words in (f"put {key}", f"delete {key}")]
             last = [one for one in writes if not any(one in other.after for other in writes)]
@@ -379,11 +380,11 @@ class Entries:
 
 
 KEYS = ("k",)
-"""What may be written to: keys do not touch each other, so one is enough."""
+"""The keys that may be written. Keys are independent, so one is enough."""
 
 
 class LwwMap(Replicated):
-    """A map in which the last writer of a key wins; replicas count time as Lamport clocks do."""
+    """A last-writer-wins map CRDT, with Lamport timestamps."""
 
     name = "lww-map"
 
@@ -391,15 +392,15 @@ class LwwMap(Replicated):
         return Entries()
 
     def interchangeable(self) -> Iterable[Iterable[NodeId]]:
-        return []  # their names decide between equal clocks
+        return []  # names break ties between timestamps
 
 
-# Variants of the counter. Each is the protocol above with one deviation.
+# Variants of the counter. Each changes one thing in the protocol above.
 
 
 @frozen
 class Sum:
-    """A bare number; two are merged by adding them."""
+    """A single number, merged by addition."""
 
     value: int = 0
 
@@ -415,7 +416,7 @@ class Sum:
 
 
 class SumMerge(PnCounter):
-    """Wrong: states are merged by adding them, so what comes back, or comes twice, is counted twice."""
+    """Wrong: states are merged by addition, so an update that is echoed or duplicated counts twice."""
 
     variant = "sum-merge"
     network = Network.BAG
@@ -425,14 +426,14 @@ class SumMerge(PnCounter):
 
 
 class Greatest(Sum):
-    """A bare number; of two, the greater stays."""
+    """A single number, merged by taking the maximum."""
 
     def merge(self, other: Sum) -> Sum:
         return type(self)(max(self.value, other.value))
 
 
 class MaxMerge(PnCounter):
-    """Wrong: one number for all, merged by taking the higher: of updates at the same time one is lost."""
+    """Wrong: all replicas share one number, merged by maximum, so one of two concurrent updates is lost."""
 
     variant = "max-merge"
 
@@ -449,7 +450,7 @@ class OneVector(Counts):
 
 
 class OneNumberEach(PnCounter):
-    """Wrong: one number for each replica, which goes up and down: a merge takes the decrement for the older state."""
+    """Wrong: each replica has one number for both directions, so a merge mistakes a decrement for an older state."""
 
     variant = "one-vector"
 
@@ -462,7 +463,7 @@ class OneNumberEach(PnCounter):
 
 @frozen
 class Plain:
-    """The elements themselves; two sets are merged by uniting them."""
+    """A plain set, merged by union."""
 
     value: frozenset[str] = frozenset()
 
@@ -480,7 +481,7 @@ class Plain:
 
 
 class PlainRemove(OrSet):
-    """Wrong: a remove leaves no trace; merged with a replica that has not heard of it, the element comes back."""
+    """Wrong: a remove leaves no tombstone, so merging with a replica that missed it restores the element."""
 
     variant = "plain-remove"
 
@@ -489,14 +490,14 @@ class PlainRemove(OrSet):
 
 
 class Tombstones(Tagged):
-    """Has no tags: what was removed once stays removed."""
+    """Uses no tags, so a removal is permanent."""
 
     def add(self, element: str, tag: str) -> Tagged:
         return super().add(element, "")
 
 
 class TwoPhase(OrSet):
-    """The 2P-set (specification 12): it converges, but what was removed cannot be added again."""
+    """The 2P-set (specification 12): it converges, but a removed element cannot be added again."""
 
     variant = "two-phase"
 
@@ -508,14 +509,14 @@ class TwoPhase(OrSet):
 
 
 class Stubborn(Entries):
-    """Keeps what it has if clocks are equal."""
+    """Keeps its current entry if the timestamps are equal."""
 
     def wins(self, entry: Entry, kept: Entry) -> bool:
         return entry.clock > kept.clock
 
 
 class NoTieBreak(LwwMap):
-    """Wrong: nothing decides between equal clocks; each replica keeps its own value for ever."""
+    """Wrong: ties between timestamps are not broken, so each replica keeps its own value forever."""
 
     variant = "no-tie-break"
 
@@ -531,7 +532,7 @@ class OwnClock(Entries):
 
 
 class SkewedClocks(LwwMap):
-    """Wrong: a replica's clock does not follow the others': replicas agree, but a later write may lose to an older."""
+    """Wrong: clocks ignore received timestamps. Replicas converge, but a later write may lose to an earlier one."""
 
     variant = "skewed-clocks"
 

@@ -84,7 +84,7 @@ class WithRetryLimit(Protocol, metaclass=_IgnoresRetryLimit):
 
 
 def _formerly(name: str, advice: str) -> Callable[[Callable[P, R]], Callable[P, R]]:
-    """Return a decorator for a function that its model exports as ``name``, such as ``crdt.total``."""
+    """Return a decorator that deprecates a function, exported by its model as ``name``, such as ``crdt.total``."""
 
     def decorate(function: Callable[P, R]) -> Callable[P, R]:
         @functools.wraps(function)
@@ -107,7 +107,7 @@ def cluster_throughput(servers: int, capacity: Fraction, writes: Fraction) -> Fr
 
 @_formerly("leader_workers.throughput", "compute min(1 / dispatch, workers / service)")
 def leader_throughput(workers: int, dispatch: Fraction, service: Fraction) -> Fraction:
-    """Return the tasks per unit of time: the limit of the leader, or that of its workers."""
+    """Return the tasks per unit of time, limited by either the leader or the workers."""
     return min(1 / dispatch, workers / service)
 
 
@@ -159,5 +159,5 @@ def told(nodes: Iterable[NodeId]) -> str:
 
 @_formerly("split_brain.told_pieces", "use split_brain.format_pieces")
 def told_pieces(pieces: Iterable[Iterable[NodeId]]) -> str:
-    """Return the pieces of a network as text."""
+    """Return the sides of a partition as text."""
     return " | ".join(sorted(" ".join(sorted(piece)) for piece in pieces))

@@ -1,8 +1,8 @@
-"""Two proposers outbid each other for ever: why Paxos needs a leader.
+"""Dueling proposers: two proposers preempt each other forever, which is why Paxos needs a leader.
 
-An acceptor promises itself to whoever asked last, and accepts a proposal only of that one; so numbers need not even be
-told, each ask is higher than all before it (Lamport, "Paxos made simple", 2001, section 2.4). That makes an endless run
-a loop in a finite space. With ``proposers=1`` there is nobody to be outbid by.
+Every request has a higher number than all earlier ones (Lamport, "Paxos made simple", 2001, section 2.4), so
+the model omits the numbers: the acceptor accepts a proposal only from the proposer that asked last. The
+infinite run then becomes a cycle in a finite state space. With ``proposers=1`` there is no competitor.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from everyway.language import (
 
 
 class Phase(Enum):
-    """How far a proposer came."""
+    """The phase of a proposer."""
 
     IDLE = "idle"
     ASKS = "asks"
@@ -38,27 +38,27 @@ class Phase(Enum):
 
 @frozen
 class Ask(Message):
-    """With a number higher than any before it: will you listen to me alone?"""
+    """A prepare request, with a number higher than all earlier ones."""
 
 
 @frozen
 class Promise(Message):
-    """I will, until somebody else asks."""
+    """A promise, valid until another proposer asks."""
 
 
 @frozen
 class Propose(Message):
-    """Then take my value."""
+    """An accept request."""
 
 
 @frozen
 class Accepted(Message):
-    """I did."""
+    """The proposal was accepted."""
 
 
 @frozen
 class Refused(Message):
-    """Somebody else asked in the meantime."""
+    """The proposal was refused, because another proposer has asked since."""
 
 
 @frozen
@@ -95,7 +95,7 @@ class Proposer(Node):
 
 @frozen
 class Acceptor(Node):
-    """Promises itself to whoever asked last."""
+    """Gives its promise to the proposer that asked last."""
 
     promised: NodeId | None = volatile(None)
     accepted: NodeId | None = volatile(None)
@@ -123,32 +123,32 @@ def begun(world: World) -> bool:
 
 def somebody_won(world: World) -> bool | str:
     """Some proposer has won."""
-    return any(proposer.phase is Phase.WON for proposer in world.nodes(Proposer)) or "nobody has won"
+    return any(proposer.phase is Phase.WON for proposer in world.nodes(Proposer)) or "no proposer has won"
 
 
 @eventually
 def something_is_accepted(world: World) -> bool | str:
-    """At last the acceptor takes a value."""
-    return any(acceptor.accepted for acceptor in world.nodes(Acceptor)) or "no value was ever taken"
+    """The acceptor eventually accepts a value."""
+    return any(acceptor.accepted for acceptor in world.nodes(Acceptor)) or "no value was ever accepted"
 
 
 @possible
 def something_can_be_accepted(world: World) -> bool:
-    """The acceptor can take a value."""
+    """The acceptor can accept a value."""
     return any(acceptor.accepted for acceptor in world.nodes(Acceptor))
 
 
 @never_again
 def accepted(world: World) -> bool:
-    """What was accepted stays accepted."""
+    """An accepted value stays accepted."""
     return any(acceptor.accepted for acceptor in world.nodes(Acceptor))
 
 
 @frozen
 class Duel(Protocol):
-    """Proposers and one acceptor, all up, no message lost."""
+    """Dueling Paxos proposers preempt each other forever, although no node crashes and no message is lost."""
 
-    proposers: int = parameter(2, help="how many propose", at_least=1, no_more_than=3)
+    proposers: int = parameter(2, help="number of proposers", at_least=1, no_more_than=3)
 
     def nodes(self) -> Mapping[NodeId, Node]:
         first, *others = [f"P{number}" for number in range(1, self.proposers + 1)]

@@ -1,8 +1,8 @@
 """Two-phase commit as Gray and Lamport specify it: resource managers, a transaction manager, no failures.
 
-Any resource manager may abort as long as it has not prepared. The transaction manager commits once all are
-prepared, and may abort at any time before. Messages are a set that only grows: each may arrive again and
-again, late or never, which is why there is nothing here to lose or to repeat.
+A resource manager may abort until it has prepared. The transaction manager commits once all are prepared, and
+may abort at any time before. Messages form a set that only grows: each may arrive repeatedly, late or never,
+so loss and duplication need no separate faults.
 
 Gray & Lamport, "Consensus on transaction commit", ACM Transactions on Database Systems 31 (2006), section 3
 and appendix A.2, the module TwoPhase. It has 288 states for three resource managers.
@@ -88,7 +88,7 @@ class TransactionManager(Node):
 
 @frozen
 class ResourceManager(Node):
-    """Prepares, or aborts on its own; after that it does as it is told."""
+    """Prepares or aborts on its own, then follows the transaction manager's decision."""
 
     transaction_manager: NodeId
     state: RM = volatile(RM.WORKING)
@@ -118,7 +118,7 @@ def states(world: World) -> set[RM]:
 
 
 def as_transaction_commit(world: World) -> tuple[str, ...]:
-    """Return the state of ``specifications.TransactionCommit`` that a state stands for."""
+    """Map a state to the corresponding state of ``specifications.TransactionCommit``."""
     return tuple(manager.state.name.lower() for manager in world.nodes(ResourceManager))
 
 
@@ -142,7 +142,7 @@ def all_aborted(world: World) -> bool:
 
 @frozen
 class TwoPhase(Protocol):
-    """Gray and Lamport's two-phase commit over a network that forgets nothing; nothing fails."""
+    """Gray and Lamport's TLA+ specification of two-phase commit, without crashes."""
 
     name: ClassVar[str] = "gray-lamport"
     network: ClassVar[Network] = Network.SET

@@ -1,13 +1,14 @@
-"""Replication with in-sync replicas, as in Kafka: what all of them have is kept, whoever leads next.
+"""Kafka's replication with in-sync replicas (ISR) and leader epochs.
 
-A leader appends records, and followers fetch them. What every in-sync replica has is below the high watermark, and is
-acknowledged to producers. A controller notices crashes, takes replicas out of the set, and chooses a new leader from
-it; each change has a new epoch, and each record carries the epoch in which it was appended. A replica that begins to
-follow asks the leader where its own last epoch ends there, and cuts its log off at that point; so logs agree, and
-nothing below the high watermark is cut off.
+The leader appends records and followers fetch them. Records that all in-sync replicas have lie below the high
+watermark and are acknowledged to producers. A controller detects crashes, shrinks the ISR and elects a new
+leader from it. Each change starts a new epoch, and each record carries the epoch in which it was appended. A
+new follower asks the leader where the follower's last epoch ends, and truncates its log there. Logs therefore
+agree, and nothing below the high watermark is truncated.
 
-Apache Kafka, KIP-101 (leader epochs instead of truncation to the high watermark), KIP-279 (asking again until epochs
-agree) and KIP-497 (a leader counts whom it wants back in the set as in it). A leader's and a set's epoch are one here.
+Apache Kafka, KIP-101 (leader epochs instead of truncation to the high watermark), KIP-279 (asking again until
+epochs agree) and KIP-497 (the leader counts a pending member as in sync). The model uses one epoch for both
+leader and ISR.
 """
 
 from __future__ import annotations
@@ -40,12 +41,12 @@ from everyway.language import (
 )
 
 Log = tuple[int, ...]
-"""The epochs of the records. One leader appends in an epoch, so offset and epoch tell a record from all others."""
+"""The epoch of each record. An epoch has one leader, so offset and epoch identify a record."""
 
 
 @frozen
 class LeaderAndIsr(Message):
-    """The controller: this is the leader of this epoch, and these are the in-sync replicas."""
+    """The controller announces the leader and the ISR of an epoch."""
 
     epoch: int
     leader: NodeId | None
@@ -56,12 +57,12 @@ class LeaderAndIsr(Message):
 
 
 class Register(Message):
-    """A broker has come up again."""
+    """A broker announces that it has restarted."""
 
 
 @frozen
 class Expand(Message):
-    """The leader: this replica has caught up, and may be in the set again."""
+    """The leader asks the controller to add a replica that has caught up to the ISR."""
 
     epoch: int
     replica: NodeId
@@ -69,7 +70,7 @@ class Expand(Message):
 
 @frozen
 class AskEnd(Message):
-    """A follower: where does this epoch end in your log?"""
+    """A follower asks where an epoch ends in the leader's log."""
 
     epoch: int
     last: int
@@ -77,7 +78,7 @@ class AskEnd(Message):
 
 @frozen
 class End(Message):
-    """The leader: the last epoch up to the one that you ask for, and the offset where it ends."""
+    """The leader's reply: its last epoch up to the requested one, and the end offset of that epoch."""
 
     epoch: int
     last: int
@@ -86,7 +87,7 @@ class End(Message):
 
 @frozen
 class Fetch(Message):
-    """A follower: what comes after this offset? I know of this high watermark."""
+    """A follower requests the records from an offset, and reports its high watermark."""
 
     epoch: int
     offset: int
@@ -98,7 +99,7 @@ class Fetch(Message):
 
 @frozen
 class Records(Message):
-    """The leader: these records, the high watermark, and the offset of the first record."""
+    """The leader's reply: records, the high watermark, and the offset of the first record."""
 
     epoch: int
     records: Log
@@ -122,13 +123,13 @@ class Controller(Node):
 
     @suspect
     def notice(self, broker: NodeId) -> Steps:
-        """Take a broker that is down out of the set, unless it is the last in it."""
+        """Remove a crashed broker from the ISR, unless it is the last member."""
         if broker in self.brokers - self.down:
             return self.chosen(self.isr, self.down | {broker})
 
     @on(Register)
     def take_back(self, _: Register, broker: NodeId) -> Steps:
-        """Tell a broker that has come up again who leads."""
+        """Announce the current leader after a broker has restarted."""
         return self.chosen(self.isr, self.down - {broker})
 
     @on(Expand)
@@ -137,14 +138,14 @@ class Controller(Node):
             return self.chosen(self.isr | {expand.replica}, self.down)
 
     def chosen(self, isr: frozenset[NodeId], down: frozenset[NodeId]) -> Step:
-        """Return the step that chooses a leader, and tells everybody in a new epoch."""
+        """Return the step that starts a new epoch, picks its leader and notifies all brokers."""
         isr = isr - down or isr
         leader = self.leader if self.leader in isr - down else self.choose(isr, down)
         changed = self.become(epoch=self.epoch + 1, leader=leader, isr=isr, down=down)
         return changed.send(self.brokers, LeaderAndIsr(self.epoch + 1, leader, isr))
 
     def choose(self, isr: frozenset[NodeId], down: frozenset[NodeId]) -> NodeId | None:
-        """Return a new leader from the set; None if nobody in it is up."""
+        """Return a live member of the ISR as the new leader, or None if there is none."""
         return min(isr - down, default=None)
 
     def __str__(self) -> str:
@@ -157,7 +158,7 @@ class Broker(Node):
 
     controller: NodeId
     records: int
-    """How many records there may be."""
+    """Maximum length of the log."""
     epoch: int = durable()
     leader: NodeId | None = volatile()
     isr: frozenset[NodeId] = volatile()
@@ -165,47 +166,47 @@ class Broker(Node):
     watermark: int = durable(0)
     """The high watermark: every record before it is in the logs of all in-sync replicas."""
     ends: Map[NodeId, int] = volatile(Map())
-    """As leader: how far each follower has come."""
+    """As leader: the log end offset of each follower."""
     is_truncating: bool = volatile(False)
-    """As follower: whether the own log may still have records that the leader's has not."""
+    """As follower: whether its log may still contain records that the leader lacks."""
     is_fetching: bool = volatile(False)
 
     @on(LeaderAndIsr)
-    def obey(self, told: LeaderAndIsr) -> Steps:
-        if told.epoch <= self.epoch and self.leader is not None:
+    def obey(self, message: LeaderAndIsr) -> Steps:
+        if message.epoch <= self.epoch and self.leader is not None:
             return None
         changed = evolve(
-            self, epoch=told.epoch, leader=told.leader, isr=told.isr, ends=Map(), is_fetching=False
+            self, epoch=message.epoch, leader=message.leader, isr=message.isr, ends=Map(), is_fetching=False
         )
-        if told.leader == self.id:
+        if message.leader == self.id:
             return changed.become(is_truncating=False).named("lead")
         return changed.truncated().named("follow")
 
     def truncated(self) -> Step:
-        """Return the step that begins to follow: first to find out where the logs part."""
+        """Return the step that makes it a follower, which first finds where the logs diverge."""
         return self.become(is_truncating=True)
 
     @property
     def leads(self) -> bool:
-        """Whether this broker takes itself for the leader."""
+        """Whether this broker believes that it is the leader."""
         return self.leader == self.id
 
     @choice
     def append(self) -> Steps:
-        """Append what a producer sends."""
+        """Append a producer's record."""
         if self.leads and len(self.log) < self.records:
             longer = evolve(self, log=(*self.log, self.epoch))
             return longer.become(watermark=longer.reached(longer.isr, longer.ends))
 
     def reached(self, isr: frozenset[NodeId], ends: Map[NodeId, int]) -> int:
-        """Return the high watermark: how far all in-sync replicas have come."""
+        """Return the high watermark: the offset that all in-sync replicas have reached."""
         return max(
             self.watermark, min([len(self.log), *(ends.get(replica, 0) for replica in isr - {self.id})])
         )
 
     @choice
     def ask(self) -> Steps:
-        """As follower: ask for the end of the own last epoch, then for records."""
+        """As follower: ask where its last epoch ends, and afterwards fetch records."""
         if self.leader is None or self.leads or self.is_fetching:
             return None
         asking = self.become(is_fetching=True)
@@ -225,7 +226,7 @@ class Broker(Node):
 
     @on(End)
     def truncate(self, end: End) -> Steps:
-        """Cut off what the leader has not; ask again as long as the last epochs differ."""
+        """Truncate the records that the leader lacks, and ask again while the last epochs differ."""
         if end.epoch == self.epoch and self.is_truncating:
             kept = [epoch for epoch in self.log[: end.offset] if epoch <= end.last]
             differs = bool(kept) and kept[-1] != end.last
@@ -233,7 +234,7 @@ class Broker(Node):
 
     @on(Fetch)
     def give(self, fetch: Fetch, follower: NodeId) -> Steps:
-        """Note how far a follower has come; answer once there is news for it."""
+        """Record a follower's offset, and reply once there is something new for it."""
         if fetch.epoch > self.epoch:
             return LATER
         if not self.leads or fetch.epoch < self.epoch:
@@ -251,7 +252,7 @@ class Broker(Node):
         return noted.send(self.controller, Expand(self.epoch, follower)) if returns else noted
 
     counts_pending: ClassVar[bool] = True
-    """Whether the leader counts a replica as in sync from the moment it asks to have it back."""
+    """Whether the leader counts a replica as in sync as soon as it asks the controller to add it."""
 
     @on(Records)
     def take(self, records: Records) -> Steps:
@@ -263,19 +264,21 @@ class Broker(Node):
 
     @restart
     def register(self) -> Steps:
-        return self.become(leader=None).send(self.controller, Register())  # it led or followed before
+        return self.become(leader=None).send(
+            self.controller, Register()
+        )  # forget the role from before the crash
 
     def __str__(self) -> str:
         role = "LEADS" if self.leads else "FOLLOWS" if self.leader else "WAITS"
         return f"{role} {self.epoch}: {' '.join(map(str, self.log)) or '-'} | {self.watermark}"
 
 
-# What is promised.
+# Properties.
 
 
 @frozen
 class Acknowledged(Observer):
-    """Remembers every record that a leader has told a producer it will keep: offset and epoch."""
+    """Records the offset and epoch of every record that a leader has acknowledged to a producer."""
 
     records: frozenset[tuple[int, int]] = frozenset()
 
@@ -291,7 +294,7 @@ class Acknowledged(Observer):
 
 
 def newest_leader(world: World) -> Broker | None:
-    """Return the broker that leads in the controller's epoch, if it is up and knows."""
+    """Return the live broker that knows it leads the controller's current epoch, or None."""
     (controller,) = world.nodes(Controller)
     for broker in world.live(Broker):
         if broker.leads and broker.epoch == controller.epoch:
@@ -301,7 +304,7 @@ def newest_leader(world: World) -> Broker | None:
 
 @always
 def no_acknowledged_record_is_lost(world: World) -> Any:
-    """Every record that was acknowledged is in the log of whoever leads now."""
+    """Every acknowledged record is in the current leader's log."""
     leader = newest_leader(world)
     if leader is None:
         return True
@@ -323,14 +326,14 @@ def logs_agree(world: World) -> Any:
 
 @possible
 def everything_is_acknowledged(world: World) -> bool:
-    """All records can be acknowledged, and be everywhere."""
+    """All records can be acknowledged and replicated to every broker."""
     brokers = world.nodes(Broker)
     return all(broker.watermark == broker.records for broker in brokers)
 
 
 @frozen
 class KafkaIsr(Protocol):
-    """In-sync replicas with leader epochs, as in Kafka: no acknowledged record is lost while one of them is left."""
+    """Kafka's in-sync replicas with leader epochs: no acknowledged record is lost while one of them survives."""
 
     name: ClassVar[str] = "kafka-isr"
     tones: ClassVar[dict[str, str]] = {"LEADS": "good", "FOLLOWS": "near", "WAITS": "wait", "EPOCH": "idle"}
@@ -339,7 +342,7 @@ class KafkaIsr(Protocol):
     observer_class: ClassVar[type[Acknowledged]] = Acknowledged
     may_be_unused = (Register, Expand, LeaderAndIsr, AskEnd, End)
 
-    brokers: int = parameter(2, help="how many brokers there are", at_least=1)
+    brokers: int = parameter(2, help="number of brokers", at_least=1)
     records: int = parameter(2, help="how many records a log has at most", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -357,46 +360,46 @@ class KafkaIsr(Protocol):
         return [no_acknowledged_record_is_lost, logs_agree, everything_is_acknowledged]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class ToWatermark(Broker):
-    """Cuts its log off at its high watermark when it begins to follow."""
+    """Truncates its log to its high watermark when it becomes a follower."""
 
     def truncated(self) -> Step:
         return self.become(log=self.log[: self.watermark], is_truncating=False)
 
 
 class HighWatermarkTruncation(KafkaIsr):
-    """Wrong, as before KIP-101: followers cut off at their high watermark, which lags behind (2 crashes, 1 restart)."""
+    """Wrong, as before KIP-101: followers truncate to their high watermark, which lags (2 crashes, 1 restart)."""
 
     variant = "high-watermark-truncation"
     broker_class = ToWatermark
 
 
 class Unclean(Controller):
-    """Chooses whoever is up, in sync or not."""
+    """Elects any live broker, in sync or not."""
 
     def choose(self, isr: frozenset[NodeId], down: frozenset[NodeId]) -> NodeId | None:
         return min(isr - down, default=min(self.brokers - down, default=None))
 
 
 class UncleanElection(KafkaIsr):
-    """Wrong: if nobody in the set is up, any broker may lead, whatever it lacks (2 crashes, 1 restart)."""
+    """Wrong: if no in-sync replica is up, a broker that lacks records may lead (2 crashes, 1 restart)."""
 
     variant = "unclean-election"
     controller_class = Unclean
 
 
 class AtOnce(Acknowledged):
-    """Counts as acknowledged whatever the leader has appended."""
+    """Counts every record that the leader has appended as acknowledged."""
 
     def count(self, leader: Broker) -> int:
         return len(leader.log)
 
 
 class LeaderAcknowledges(KafkaIsr):
-    """Wrong (acks=1): the leader acknowledges what it has appended itself; if it crashes, that is lost (1 crash)."""
+    """Wrong (acks=1): the leader acknowledges records before they are replicated, and may lose them (1 crash)."""
 
     variant = "leader-acknowledges"
     observer_class = AtOnce
@@ -409,7 +412,7 @@ class Early(Broker):
 
 
 class PendingNotCounted(KafkaIsr):
-    """Wrong, as before KIP-497: who is let in lacks what was acknowledged meanwhile (2 crashes, 1 restart)."""
+    """Wrong, as before KIP-497: a replica joins the ISR without newly acknowledged records (2 crashes, 1 restart)."""
 
     variant = "pending-not-counted"
     broker_class = Early

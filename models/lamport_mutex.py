@@ -1,11 +1,11 @@
-"""Mutual exclusion by logical clocks: requests are granted in the order of their time stamps.
+"""Lamport's mutual exclusion algorithm: requests are granted in the order of their logical timestamps.
 
-Every process keeps all requests that it has heard of, each with the time of its clock when it was made; names break
-ties. A process enters once its own request is the earliest that it knows of, and it has heard from every other process
-something that was sent later: as channels keep the order, no earlier request can still come.
+Every process queues all requests that it has received, ordered by timestamp and then by process name. A
+process enters the critical section once its own request is first in its queue and it has received a later
+message from every other process. Channels are FIFO, so no earlier request can still arrive.
 
-Lamport, "Time, clocks, and the ordering of events in a distributed system" (1978), "Ordering the events totally",
-rules 1 to 5.
+Lamport, "Time, clocks, and the ordering of events in a distributed system" (1978), "Ordering the events
+totally", rules 1 to 5.
 """
 
 from __future__ import annotations
@@ -42,19 +42,19 @@ class Stamped(Message):
 
 
 class Request(Stamped):
-    """I want to enter."""
+    """Requests the critical section."""
 
 
 class Acknowledgement(Stamped):
-    """I have your request."""
+    """Acknowledges a request."""
 
 
 class Release(Stamped):
-    """I have left."""
+    """Announces that the sender has left the critical section."""
 
 
 class State(Enum):
-    """Where a process is."""
+    """The state of a process, relative to the critical section."""
 
     OUTSIDE = "outside"
     WAITING = "waiting"
@@ -62,7 +62,7 @@ class State(Enum):
 
 
 Entry = tuple[int, NodeId]
-"""A request in the queue: its time, and whose it is."""
+"""A queued request: its timestamp and its process."""
 
 
 @frozen
@@ -78,7 +78,7 @@ class Process(Node):
 
     @choice
     def request(self) -> Steps:
-        """Rule 1: tell everybody, with the time."""
+        """Rule 1: broadcast a timestamped request."""
         if self.state is State.OUTSIDE and self.requests_left:
             time = self.clock + 1
             waiting = self.become(
@@ -91,7 +91,7 @@ class Process(Node):
 
     @on(Request)
     def take_request(self, request: Request, sender: NodeId) -> Steps:
-        """Rule 2: keep it, and acknowledge it."""
+        """Rule 2: queue the request and acknowledge it."""
         time = self.after(request)
         kept = self.become(
             clock=time, heard=self.heard_from(sender, request), queue=self.queue | {(request.time, sender)}
@@ -104,18 +104,18 @@ class Process(Node):
 
     @on(Release)
     def take_release(self, release: Release, sender: NodeId) -> Steps:
-        """Rule 4: forget that process's request."""
+        """Rule 4: remove the sender's request from the queue."""
         left = frozenset(entry for entry in self.queue if entry[1] != sender)
         return self.become(clock=self.after(release), heard=self.heard_from(sender, release), queue=left)
 
     @choice
     def enter(self) -> Steps:
-        """Rule 5: the own request is the earliest, and everybody was heard of later."""
+        """Rule 5: enter if its request is the earliest and every other process has sent a later message."""
         if self.state is State.WAITING and self.may_enter(self.own):
             return self.become(state=State.INSIDE)
 
     def may_enter(self, own: Entry) -> bool:
-        """Return whether the own request is granted."""
+        """Return whether its request is granted."""
         return self.is_earliest(own) and self.was_heard_by_all(own)
 
     def is_earliest(self, own: Entry) -> bool:
@@ -123,12 +123,12 @@ class Process(Node):
         return own == min(self.queue)
 
     def was_heard_by_all(self, own: Entry) -> bool:
-        """Return whether every other process has sent something later."""
+        """Return whether every other process has sent a message with a later timestamp."""
         return all(time > own[0] for _, time in self.heard)
 
     @choice
     def leave(self) -> Steps:
-        """Rule 3: forget the own request, and tell everybody."""
+        """Rule 3: remove its request from the queue and broadcast a release."""
         if self.state is State.INSIDE:
             time = self.clock + 1
             left = self.become(clock=time, state=State.OUTSIDE, queue=self.queue - {self.own})
@@ -136,15 +136,15 @@ class Process(Node):
 
     @property
     def own(self) -> Entry:
-        """The own request."""
+        """This process's request."""
         return next(entry for entry in self.queue if entry[1] == self.id)
 
     def after(self, message: Stamped) -> int:
-        """Return the clock's time after a message: later than it was sent, and than now (rules IR1 and IR2)."""
+        """Return the clock after a message: greater than both its timestamp and the current time (IR1 and IR2)."""
         return max(self.clock, message.time) + 1
 
     def heard_from(self, sender: NodeId, message: Stamped) -> frozenset[tuple[NodeId, int]]:
-        """Return from whom what was heard last, after a message."""
+        """Return the latest timestamp from each process, updated with this message."""
         known = dict(self.heard)
         return frozenset((known | {sender: max(known[sender], message.time)}).items())
 
@@ -152,19 +152,21 @@ class Process(Node):
         return f"{self.state.name}, time {self.clock}"
 
 
-# What is promised.
+# Properties.
 
 
 @always
 def mutual_exclusion(world: World) -> Any:
-    """No two processes are inside at once."""
+    """At most one process is in the critical section."""
     inside = [process for process in world.nodes(Process) if process.state is State.INSIDE]
-    return len(inside) <= 1 or broken(f"{' and '.join(one.id for one in inside)} are inside", inside)
+    return len(inside) <= 1 or broken(
+        f"{' and '.join(one.id for one in inside)} are in the critical section", inside
+    )
 
 
 @every_step
 def in_the_order_of_time(before: World, action: Action, after: World) -> Any:
-    """Who enters made its request before all others that wait, by the time stamps."""
+    """A process enters only if no waiting process has an earlier request."""
     if action.handler != "enter" or action.node is None:
         return True
     entered: Any = before[action.node]
@@ -184,18 +186,18 @@ def all_have_been_inside(world: World) -> bool:
 
 @eventually
 def every_request_is_granted(world: World) -> Any:
-    """In the end nobody waits any more."""
+    """Every request is eventually granted."""
     waiting = [
         process
         for process in world.nodes(Process)
         if process.state is not State.OUTSIDE or process.requests_left
     ]
-    return not waiting or broken(f"{waiting[0].id} waits for ever", waiting)
+    return not waiting or broken(f"{waiting[0].id} waits forever", waiting)
 
 
 @frozen
 class LamportMutex(Protocol):
-    """Lamport's mutual exclusion: requests are granted by time stamps, without anybody in the middle."""
+    """Lamport's mutual exclusion: requests are granted in timestamp order, without a central server."""
 
     name: ClassVar[str] = "lamport-mutex"
     network: ClassVar[Network] = Network.FIFO
@@ -203,7 +205,7 @@ class LamportMutex(Protocol):
     process_class: ClassVar[type[Process]] = Process
     assumes = (assume(losses=0, duplicates=0, crashes=0, partitions=0),)
 
-    processes: int = parameter(2, help="how many processes there are", at_least=1)
+    processes: int = parameter(2, help="number of processes", at_least=1)
     requests: int = parameter(2, help="how often each process wants to enter", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -221,60 +223,60 @@ class LamportMutex(Protocol):
         return [mutual_exclusion, in_the_order_of_time, all_have_been_inside, every_request_is_granted]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Reordering(LamportMutex):
-    """Wrong on a network that changes the order: an acknowledgement may overtake a request that was sent before it."""
+    """Wrong on a network that reorders messages: an acknowledgement may overtake an earlier request."""
 
     variant = "reordering"
     network = Network.BAG
 
 
 class Hasty(Process):
-    """Looks at its queue only."""
+    """Does not wait for messages from the other processes."""
 
     def was_heard_by_all(self, own: Entry) -> bool:
         return True
 
 
 class NoAcknowledgements(LamportMutex):
-    """Wrong: enters as soon as its request is the earliest that it knows of; an earlier one may be under way."""
+    """Wrong: a process enters once its request is first in its own queue, while an earlier one may be in flight."""
 
     variant = "no-wait-for-acknowledgements"
     process_class = Hasty
 
 
 class Indifferent(Process):
-    """Compares times, and not names."""
+    """Compares timestamps without breaking ties."""
 
     def is_earliest(self, own: Entry) -> bool:
         return own[0] == min(time for time, _ in self.queue)
 
 
 class TiesUnbroken(LamportMutex):
-    """Wrong: requests of the same time come first both."""
+    """Wrong: ties are not broken, so two requests with the same timestamp are both granted."""
 
     variant = "ties-unbroken"
     process_class = Indifferent
 
 
 class Stopped(Process):
-    """Has a clock that does not follow the others'."""
+    """Does not advance its clock when it receives a message."""
 
     def after(self, message: Stamped) -> int:
         return self.clock
 
 
 class NoClock(LamportMutex):
-    """Wrong: clocks do not follow the messages; what was sent later may carry an earlier time, and nobody can enter."""
+    """Wrong: clocks ignore received timestamps, so a later message may look earlier and no process can enter."""
 
     variant = "clocks-stand-still"
     process_class = Stopped
 
 
 class Silent(Process):
-    """Does not say that it has left."""
+    """Sends no release."""
 
     @choice
     def leave(self) -> Steps:
@@ -283,7 +285,7 @@ class Silent(Process):
 
 
 class NoRelease(LamportMutex):
-    """Wrong: nobody says that it has left, so the others wait for ever."""
+    """Wrong: a process sends no release when it leaves, so the others wait forever."""
 
     variant = "no-release"
     process_class = Silent

@@ -1,16 +1,17 @@
-"""Leader and workers: one node hands out tasks, the others carry them out.
+"""Leader and workers: one node assigns tasks, and the others execute them.
 
-The leader assigns each task to a worker; the worker carries it out, which is one write to a store, and reports. If a
-failure detector says that a worker is down, the leader gives its tasks to others. Backups stand by: an assignment
-leaves only after they have noted it. If the leader is down, the next of them leads, under an epoch of its own, once its
-own backups have noted what it knows.
+A worker executes a task by writing to a store, and then reports to the leader. If a failure detector suspects
+a worker, the leader reassigns its tasks. In the variants with backups, an assignment is sent only after the
+backups have recorded it. If the leader crashes, the next backup takes over in a new epoch, after replicating
+its state to the remaining backups.
 
-Dean & Ghemawat, "MapReduce: simplified data processing on large clusters" (OSDI 2004), section 3.3, for tasks given to
-other workers; Budhiraja, Marzullo, Schneider & Toueg, "The primary-backup approach" (1993) for the backups; Chandra &
-Toueg, "Unreliable failure detectors for reliable distributed systems" (JACM 1996) for what a detector may say; Gray &
-Cheriton, "Leases" (SOSP 1989), and Kleppmann, "How to do distributed locking" (2016) for epochs that fence off.
+Dean & Ghemawat, "MapReduce: simplified data processing on large clusters" (OSDI 2004), section 3.3, for
+reassignment; Budhiraja, Marzullo, Schneider & Toueg, "The primary-backup approach" (1993) for the backups;
+Chandra & Toueg, "Unreliable failure detectors for reliable distributed systems" (JACM 1996) for failure
+detectors; Gray & Cheriton, "Leases" (SOSP 1989), and Kleppmann, "How to do distributed locking" (2016) for
+fencing with epochs.
 
-A detector that is always right is the default. With ``suspicions`` it may wrongly suspect nodes that are up.
+The failure detector is perfect by default. With ``suspicions`` it may wrongly suspect live nodes.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ from everyway.models import deprecated
 
 @frozen
 class Assign(Message):
-    """Carry out this task."""
+    """Assigns a task to a worker."""
 
     task: int
     epoch: int
@@ -77,7 +78,7 @@ class Written(Message):
 
 @frozen
 class Done(Message):
-    """I have carried out this task."""
+    """A worker reports a completed task."""
 
     task: int
 
@@ -86,16 +87,16 @@ class Done(Message):
 
 
 class Back(Message):
-    """I was down, and have forgotten what I was doing."""
+    """A node announces that it has restarted and lost its state."""
 
 
 Holders = tuple[NodeId | None, ...]
-"""Who each task was given to; None while nobody has it."""
+"""The worker assigned to each task, or None."""
 
 
 @frozen
 class Leader(Node):
-    """Hands out tasks, and gives those of a worker that is down to others."""
+    """Assigns tasks, and reassigns those of a crashed worker."""
 
     workers: frozenset[NodeId]
     holders: Holders = volatile()
@@ -106,7 +107,7 @@ class Leader(Node):
 
     @property
     def leads(self) -> bool:
-        """Whether it takes itself for the leader."""
+        """Whether it believes that it is the leader."""
         return self.epoch > 0
 
     @choice
@@ -118,7 +119,7 @@ class Leader(Node):
                     yield self.give(task, worker).named(f"give task {task} to {worker}")
 
     def open_tasks(self) -> list[int]:
-        """Return the tasks that are not done and that nobody has who is trusted."""
+        """Return the unfinished tasks that are unassigned or whose worker is suspected."""
         return [
             task
             for task, holder in enumerate(self.holders, 1)
@@ -136,19 +137,19 @@ class Leader(Node):
 
     @suspect
     def give_up_on(self, node: NodeId) -> Steps:
-        """Take the tasks of a worker back that is down."""
+        """Reopen the tasks of a suspected worker."""
         if node in self.workers - self.suspected:
             return self.become(suspected=self.suspected | {node}).named("take its tasks back")
 
     @on(Back)
     def meet_again(self, _: Back, worker: NodeId) -> Steps:
-        """Take the tasks of a worker back that was down, and trust it again."""
+        """Reopen the tasks of a restarted worker, and stop suspecting it."""
         left = tuple(None if holder == worker else holder for holder in self.holders)
         return self.become(holders=left, suspected=self.suspected - {worker})
 
     @restart
     def come_back(self) -> Steps:
-        """Lead no more, as nobody remembers what was given to whom."""
+        """Stop leading, because the assignments were lost in the crash."""
         return self.become(epoch=0)
 
     def __str__(self) -> str:
@@ -156,13 +157,13 @@ class Leader(Node):
 
 
 def placed(holders: Holders, task: int, holder: NodeId | None) -> Holders:
-    """Return the table in which a task is given to somebody, or to nobody."""
+    """Return the assignments with one task's worker replaced."""
     return (*holders[: task - 1], holder, *holders[task:])
 
 
 @frozen
 class Worker(Node):
-    """Carries out what it is told, each task once, and reports to all leaders."""
+    """Executes each assigned task once, and reports to all leaders."""
 
     leaders: frozenset[NodeId]
     store: NodeId
@@ -183,7 +184,7 @@ class Worker(Node):
 
     @restart
     def come_back(self) -> Steps:
-        """Tell the leaders, who may not have noticed that it was down."""
+        """Notify the leaders, which may not have noticed the crash."""
         return self.send(self.leaders, Back())
 
     def __str__(self) -> str:
@@ -192,7 +193,7 @@ class Worker(Node):
 
 @frozen
 class Store(Node):
-    """Where the effects of tasks are kept, in the order in which they arrived; it masks its own failures."""
+    """A fault-tolerant store that records the effects of tasks in order of arrival."""
 
     can_fail: ClassVar[bool] = False
 
@@ -206,7 +207,7 @@ class Store(Node):
         return f"did {', '.join(str(one.task) for one in self.effects)}" if self.effects else "EMPTY"
 
 
-# What is promised.
+# Properties.
 
 
 def effects(world: World) -> tuple[Write, ...]:
@@ -216,13 +217,13 @@ def effects(world: World) -> tuple[Write, ...]:
 
 
 def all_tasks(world: World) -> set[int]:
-    """Return all tasks there are."""
+    """Return the numbers of all tasks."""
     return set(range(1, len(world.nodes(Leader)[0].holders) + 1))
 
 
 @every_step
 def roles(before: World, action: Action, after: World) -> Any:
-    """Leaders hand tasks out, workers carry them out, and nobody does the other's work."""
+    """Only leaders assign tasks, and only workers execute them."""
     role_for: dict[type, type[Node]] = {Assign: Leader, Write: Worker}
     for envelope in action.sent:
         if not isinstance(after[envelope.sender], role_for.get(type(envelope.message), Node)):
@@ -232,7 +233,7 @@ def roles(before: World, action: Action, after: World) -> Any:
 
 @every_step
 def only_a_leader_assigns(before: World, action: Action, after: World) -> Any:
-    """Only a node that leads, and is up, assigns tasks."""
+    """Only a live leader assigns tasks."""
     for envelope in action.sent:
         sender = envelope.sender
         if isinstance(envelope.message, Assign):
@@ -250,11 +251,11 @@ def no_leader_no_assignment(before: World, action: Action, after: World) -> Any:
 
 @every_step
 def no_leader_no_effect(before: World, action: Action, after: World) -> Any:
-    """While no leader is up, nothing is carried out: not true, as workers finish what they have."""
+    """No task takes effect while no leader is up. This is false: workers finish their current tasks."""
     return (
         bool(before.live(Leader))
         or effects(before) == effects(after)
-        or "no leader is up, and still a task is carried out"
+        or "a task takes effect although no leader is up"
     )
 
 
@@ -275,7 +276,7 @@ def at_least_once(world: World) -> bool:
 
 
 def a_crashed_worker_has_a_task(world: World) -> bool:
-    """A worker is down that was given a task which has not taken effect."""
+    """A crashed worker has a task that has not taken effect."""
     undone = all_tasks(world) - {write.task for write in effects(world)}
     return any(
         leader.leads and holder is not None and not world.is_up(holder) and task in undone
@@ -289,19 +290,19 @@ reassign: Property = leads_to(
     lambda world: {write.task for write in effects(world)} == all_tasks(world),
     name="reassign",
 )
-"""If a worker that was given a task is down, another does it."""
+"""The tasks of a crashed worker are eventually executed by another."""
 
 
 @always
 def single_active(world: World) -> Any:
-    """At most one node that is up leads."""
+    """At most one live node acts as leader."""
     leading = [leader for leader in world.live(Leader) if leader.leads]
     return len(leading) <= 1 or broken(f"{' and '.join(one.id for one in leading)} both lead", leading)
 
 
 @always
 def stale_leader_is_harmless(world: World) -> Any:
-    """Nothing takes effect on behalf of an earlier epoch after something of a later one did."""
+    """No write of an earlier epoch takes effect after a write of a later epoch."""
     epochs = [write.epoch for write in effects(world)]
     return epochs == sorted(epochs) or broken(
         f"epoch {min(epochs)} wrote after epoch {max(epochs)}", world.nodes(Store)
@@ -316,10 +317,10 @@ def all_is_done(world: World) -> bool:
 
 @frozen
 class LeaderWorkers(Protocol):
-    """One leader hands out tasks to workers, and to others if one is down; if the leader itself is down, that is it.
+    """A leader assigns tasks to workers and reassigns them after a crash. The leader is a single point of failure.
 
-    Who comes up again says so: a worker gets new tasks, a leader has missed too much to lead. Messages are taken to
-    arrive, and one worker that is up to be trusted; else tasks stay undone.
+    A restarted worker gets new tasks, but a restarted leader has lost its state and stops leading. All tasks
+    complete only if messages arrive and at least one live worker is not suspected.
     """
 
     name: ClassVar[str] = "leader-workers"
@@ -338,8 +339,8 @@ class LeaderWorkers(Protocol):
     )
     may_be_unused = (Back,)
 
-    tasks: int = parameter(2, help="how many tasks there are", at_least=1)
-    workers: int = parameter(2, help="how many workers there are", at_least=1)
+    tasks: int = parameter(2, help="number of tasks", at_least=1)
+    workers: int = parameter(2, help="number of workers", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
         leaders = self.leaders_at_the_start()
@@ -370,12 +371,12 @@ class LeaderWorkers(Protocol):
         ]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 @frozen
 class Note(Message):
-    """These workers have, or are about to get, these tasks."""
+    """Replicates the leader's assignments to a backup."""
 
     holders: Holders
     epoch: int
@@ -386,24 +387,24 @@ class Note(Message):
 
 
 class Noted(Message):
-    """I have noted it."""
+    """A backup acknowledges the assignments."""
 
 
 @frozen
 class BackedLeader(Leader):
-    """Has its backups note each assignment before it leaves; a backup takes over once all before it are suspected."""
+    """Replicates each assignment before sending it. A backup takes over once it suspects all its predecessors."""
 
     number: int = 1
     before: frozenset[NodeId] = frozenset()
-    """The leaders who come first."""
+    """Its predecessors in the order of succession."""
     after: frozenset[NodeId] = frozenset()
-    """The leaders who stand by for this one."""
+    """Its backups."""
     offer: frozenset[int] = volatile(frozenset())
-    """The tasks that leave once all backups have noted who gets them."""
+    """The tasks to send once all backups have acknowledged their assignment."""
     unaware: frozenset[NodeId] = volatile(frozenset())
-    """The backups that have not noted it yet."""
+    """The backups that have not acknowledged yet."""
     latest: int = volatile(0)
-    """The latest epoch of which it has noted something."""
+    """The latest epoch from which it has recorded assignments."""
 
     @choice
     def assign(self) -> Steps:
@@ -413,14 +414,14 @@ class BackedLeader(Leader):
         return evolve(self, holders=placed(self.holders, task, worker)).offered(frozenset([task]))
 
     def offered(self, tasks: frozenset[int]) -> Step:
-        """Have the backups note who has which task; once they have, these tasks leave."""
+        """Replicate the assignments to the backups, and send these tasks once all have acknowledged."""
         backups = self.after - self.suspected
         if not (tasks and backups):
             return self.sent(tasks)
         return self.become(offer=tasks, unaware=backups).send(backups, Note(self.holders, self.epoch))
 
     def sent(self, tasks: frozenset[int]) -> Step:
-        """Assign tasks to those who have them; nobody has a task any more whose worker was down in the meantime."""
+        """Send these tasks to their workers, skipping those whose worker has crashed in the meantime."""
         step = self.become(offer=frozenset(), unaware=frozenset())
         for task in sorted(tasks):
             holder = self.holders[task - 1]
@@ -429,7 +430,7 @@ class BackedLeader(Leader):
 
     @on(Note)
     def note(self, note: Note, leader: NodeId) -> Steps:
-        """Note what a leader is about to do, unless a later one has said otherwise."""
+        """Record a leader's assignments, unless a later epoch has superseded them."""
         if self.leads or note.epoch < self.latest:
             return self.send(leader, Noted()).named("know better")
         return self.become(holders=note.holders, latest=note.epoch).send(leader, Noted())
@@ -439,13 +440,13 @@ class BackedLeader(Leader):
         return self.counted(backup, self.suspected)
 
     def counted(self, backup: NodeId, suspected: frozenset[NodeId]) -> Step:
-        """Wait no longer for a backup; once all have noted the assignment, it leaves."""
+        """Stop waiting for one backup, and send the pending tasks if it was the last."""
         now = evolve(self, unaware=self.unaware - {backup}, suspected=suspected)
         return now.stay() if now.unaware or not now.offer else now.sent(now.offer).named("send tasks")
 
     @suspect
     def give_up_on(self, node: NodeId) -> Steps:
-        """Take the tasks of a worker back that is down; take over from a leader that is."""
+        """Reopen the tasks of a suspected worker, or take over from a suspected leader."""
         if node in self.workers:
             return super().give_up_on(node)
         if node in self.suspected or node not in self.before | self.after:
@@ -457,21 +458,21 @@ class BackedLeader(Leader):
 
     @on(Back)
     def meet_again(self, message: Back, node: NodeId) -> Steps:
-        """Do without a leader that was down: it has missed what was noted."""
+        """Treat a restarted leader as failed, because it has missed assignments."""
         return super().meet_again(message, node) if node in self.workers else self.give_up_on(node)
 
     @restart
     def come_back(self) -> Steps:
-        """Neither lead nor take over."""
+        """Stop leading, and never take over again."""
         others = self.before | self.after
         return self.become(epoch=0, suspected=others).send(others, Back())
 
     def taken_over(self, suspected: frozenset[NodeId]) -> Step:
-        """Lead, and assign once more what may have been noted but not sent: a worker does not do it twice."""
+        """Become leader and resend the recorded assignments, which may not have been sent. Workers ignore repeats."""
         return evolve(self, epoch=self.number, suspected=suspected).offered(self.held(suspected))
 
     def held(self, suspected: frozenset[NodeId]) -> frozenset[int]:
-        """Return the tasks that somebody has who is trusted, and has not reported."""
+        """Return the unfinished tasks that are assigned to workers that are not suspected."""
         return frozenset(
             task
             for task, holder in enumerate(self.holders, 1)
@@ -481,16 +482,14 @@ class BackedLeader(Leader):
 
 @frozen
 class Backup(LeaderWorkers):
-    """A second leader stands by; with ``--suspicions 1`` both may lead at once, and tasks be done twice."""
+    """A backup leader stands by. With ``--suspicions 1`` both may lead at once, and tasks may run twice."""
 
     variant: ClassVar[str] = "backup"
     leader_class: ClassVar[type[BackedLeader]] = BackedLeader
 
-    tasks: int = parameter(2, help="how many tasks there are", at_least=1)
-    workers: int = parameter(2, help="how many workers there are", at_least=1)
-    leaders: int = parameter(
-        2, help="how many leaders there are, all but the first of them backups", at_least=1
-    )
+    tasks: int = parameter(2, help="number of tasks", at_least=1)
+    workers: int = parameter(2, help="number of workers", at_least=1)
+    leaders: int = parameter(2, help="number of leaders; all but the first are backups", at_least=1)
 
     def leaders_at_the_start(self) -> dict[NodeId, Leader]:
         names = [f"L{k}" for k in range(1, self.leaders + 1)]
@@ -509,7 +508,7 @@ class Backup(LeaderWorkers):
 
 @frozen
 class Refused(Message):
-    """The store has heard of a later epoch, and refuses an earlier one."""
+    """The store refuses a write, because it has seen a later epoch."""
 
     task: int
     epoch: int
@@ -520,7 +519,7 @@ class Refused(Message):
 
 @frozen
 class Failed(Message):
-    """I could not carry out this task, as a later epoch has begun."""
+    """A worker reports that its write was refused because of a later epoch."""
 
     task: int
     epoch: int
@@ -534,7 +533,7 @@ class DeposableLeader(BackedLeader):
 
     @on(Failed)
     def take_back(self, message: Failed, worker: NodeId) -> Steps:
-        """Step down if another leads by now; otherwise the task is open again."""
+        """Step down if a later epoch has begun; otherwise reopen the task."""
         if self.leads and self.epoch < message.epoch:
             return self.become(epoch=0, offer=frozenset(), unaware=frozenset()).named("step down")
         if self.holders[message.task - 1] == worker:
@@ -551,10 +550,10 @@ class FencedWorker(Worker):
 
 
 class FencedStore(Store):
-    """Refuses what comes on behalf of an earlier epoch than the latest it has heard of."""
+    """Refuses writes from an epoch earlier than the latest that it has seen."""
 
     def newest(self) -> int:
-        """Return the latest epoch of which there is an effect."""
+        """Return the latest epoch among the stored writes."""
         return max((write.epoch for write in self.effects), default=0)
 
     @on(Write)
@@ -565,7 +564,7 @@ class FencedStore(Store):
 
 
 class BackupFenced(Backup):
-    """The store refuses writes of an earlier epoch: a replaced leader does no harm, even with ``--suspicions 1``."""
+    """The store refuses writes from earlier epochs, so a deposed leader is harmless even with ``--suspicions 1``."""
 
     variant = "backup-fenced"
     assumes = (*LeaderWorkers.assumes, assume("single active", suspicions=0))
@@ -578,7 +577,7 @@ class BackupFenced(Backup):
 
 
 class IdempotentStore(Store):
-    """Knows tasks by their number, and keeps the effect of each once."""
+    """Deduplicates writes by task number."""
 
     @on(Write)
     def store(self, write: Write, worker: NodeId) -> Steps:
@@ -588,14 +587,14 @@ class IdempotentStore(Store):
 
 
 class Idempotent(LeaderWorkers):
-    """The store knows each task by its number: it may be carried out twice, but takes effect once."""
+    """The store deduplicates by task number: a task may run twice, but takes effect once."""
 
     variant = "idempotent"
     store_class = IdempotentStore
 
 
 class ForgetfulLeader(BackedLeader):
-    """Has noted nothing when it takes over."""
+    """Takes over without any recorded assignments."""
 
     def taken_over(self, suspected: frozenset[NodeId]) -> Step:
         nothing: Holders = (None,) * len(self.holders)
@@ -603,42 +602,42 @@ class ForgetfulLeader(BackedLeader):
 
 
 class StateLost(Backup):
-    """Wrong: a backup takes over with nothing noted, and hands out again what was done; with ``--crashes 1:leader``."""
+    """Wrong: a backup takes over with an empty state and reassigns finished tasks (``--crashes 1:leader``)."""
 
     variant = "state-lost"
     leader_class = ForgetfulLeader
 
 
 class HastyLeader(BackedLeader):
-    """Hands out again what was noted before its own backups have noted it."""
+    """Resends the recorded assignments without replicating them to its own backups first."""
 
     def taken_over(self, suspected: frozenset[NodeId]) -> Step:
         return evolve(self, epoch=self.number, suspected=suspected).sent(self.held(suspected))
 
 
 class NoStateTransfer(Backup):
-    """Wrong: who takes over does not tell its own backups what it knows; with ``--leaders 3 --crashes 2:leader``."""
+    """Wrong: a new leader does not replicate its state to its own backups (``--leaders 3 --crashes 2:leader``)."""
 
     variant = "no-state-transfer"
     leader_class = HastyLeader
 
 
 class GullibleLeader(BackedLeader):
-    """Believes what arrives last, whatever its epoch."""
+    """Records the assignments that arrive last, whatever their epoch."""
 
     def note(self, note: Note, leader: NodeId) -> Steps:
         return super().note(evolve(note, epoch=self.latest), leader)
 
 
 class NotesWithoutEpochs(Backup):
-    """Wrong: a late note of the first leader undoes what the second said; with ``--leaders 3 --crashes 2:leader``."""
+    """Wrong: a late message of the first leader overwrites newer assignments (``--leaders 3 --crashes 2:leader``)."""
 
     variant = "notes-without-epochs"
     leader_class = GullibleLeader
 
 
 class AsNoted(Backup):
-    """The study notes' telling: backups of the leader, and an election of which no majority and no epoch is told."""
+    """As commonly taught: the leader has backups and an election, but neither majorities nor epochs."""
 
     variant = "as-noted"
 

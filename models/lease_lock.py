@@ -1,16 +1,16 @@
 """A lock with leases, clients that may pause, and a storage that checks fencing tokens.
 
-A lock service grants the lock for a while only, so that a client that crashes does not keep it for ever. But a client
-that pauses for too long, or whose message is late, writes to the storage after its lease has run out and another
-client has the lock. So each grant comes with a token, a number that only grows; every write carries it, and the
-storage refuses a write with a lower token than it has seen.
+A lock service grants the lock for a limited time, so that a crashed client does not keep it forever. But a
+client that pauses, or whose message is delayed, may write after its lease has expired and another client
+holds the lock. Each grant therefore carries an increasing fencing token, and the storage refuses a write
+whose token is lower than one that it has seen.
 
-Gray & Cheriton, "Leases: an efficient fault-tolerant mechanism for distributed file cache consistency" (1989);
-Kleppmann, "How to do distributed locking" (2016), section "Making the lock safe with fencing".
+Gray & Cheriton, "Leases: an efficient fault-tolerant mechanism for distributed file cache consistency"
+(1989); Kleppmann, "How to do distributed locking" (2016), section "Making the lock safe with fencing".
 
-There is no time here. That a lease runs out is a timeout of the service. An *early* one, as here, may come at any
-moment: nothing is known of how long a client pauses, a message travels, or how fast the service's clock runs. A *late*
-one comes only when nothing else can happen: clocks are right, nobody pauses, and every lease is long enough.
+The model is untimed: lease expiry is a timeout of the service. An *early* timeout, the default here, may fire
+at any moment, which models unbounded pauses, delays and clock drift. A *late* timeout fires only when nothing
+else can happen, which models accurate clocks, no pauses and long enough leases.
 """
 
 from __future__ import annotations
@@ -46,41 +46,41 @@ from everyway.language import (
 
 
 class Acquire(Message):
-    """I want the lock."""
+    """Requests the lock."""
 
 
 @frozen
 class Granted(Message):
-    """You have the lock, under this token, until the lease runs out."""
+    """Grants the lock with a fencing token, until the lease expires."""
 
     token: int
 
 
 @frozen
 class Release(Message):
-    """I no longer need the lock that I had under this token."""
+    """Releases the lock that was granted with this token."""
 
     token: int
 
 
 @frozen
 class Write(Message):
-    """Write, if nobody with a higher token was here."""
+    """A write with its fencing token."""
 
     token: int
 
 
 class Written(Message):
-    """Your write has landed."""
+    """The write was applied."""
 
 
 class Refused(Message):
-    """Your token is too old; nothing was written."""
+    """The write was refused because its token is stale."""
 
 
 @frozen
 class LockService(Node):
-    """Grants the lock to one client at a time; whoever else asks, waits."""
+    """Grants the lock to one client at a time. Other requests wait."""
 
     holder: NodeId | None = durable(None)
     token: int = durable(0)
@@ -95,13 +95,13 @@ class LockService(Node):
 
     @timeout(awaiting="holder")
     def let_lease_run_out(self) -> Steps:
-        """Take the lock back from whoever has it, without asking."""
+        """Let the lease expire, without notifying its holder."""
         if self.holder is not None:
             return self.become(holder=None).because(f"the lease of {self.holder}")
 
     @on(Release)
     def take_back(self, release: Release, client: NodeId) -> Steps:
-        """Take the lock back, unless it is somebody else's by now."""
+        """Release the lock, unless it has been granted again since."""
         if self.holder == client and release.token == self.token:
             return self.become(holder=None)
 
@@ -110,7 +110,7 @@ class LockService(Node):
 
 
 class Phase(Enum):
-    """How far a client has come."""
+    """The phase of a client."""
 
     IDLE = "idle"
     WAITING = "waiting"
@@ -128,7 +128,7 @@ class Phase(Enum):
 
 @frozen
 class Client(Node):
-    """Takes the lock, writes once, and releases it. It may pause anywhere: nothing hurries it, and nothing wakes it."""
+    """Acquires the lock, writes once, and releases it. It may pause indefinitely between any two steps."""
 
     service: NodeId
     storage: NodeId
@@ -164,7 +164,7 @@ class Client(Node):
 
 @frozen
 class Storage(Node):
-    """Keeps what is written, and the highest token that it has seen."""
+    """Applies writes, and remembers the highest token that it has seen."""
 
     seen: int = durable(0)
 
@@ -175,26 +175,26 @@ class Storage(Node):
         return self.send(client, Refused()).named("refuse")
 
     def accepts(self, write: Write) -> bool:
-        """Return whether a write may land."""
+        """Return whether a write is accepted."""
         return write.token >= self.seen
 
     def __str__(self) -> str:
         return f"has seen {self.seen}" if self.seen else "untouched"
 
 
-# What is promised.
+# Properties.
 
 
 @frozen
 class InOrder(Observer):
-    """Remembers in which order the lock was granted, and whose writes landed out of it."""
+    """Records the order of grants, and detects a write that is applied out of that order."""
 
     granted: tuple[tuple[NodeId, int], ...] = ()
-    """To whom, and under which token."""
+    """The client and token of each grant."""
     newest: int = -1
-    """Which of the grants the newest write belongs to that has landed."""
+    """The index of the latest grant whose write was applied."""
     stale: NodeId | None = None
-    """Whose write landed after that of a later holder."""
+    """The client whose write was applied after that of a later holder."""
 
     def observe(self, event: Event) -> InOrder:
         for envelope in event.action.sent:
@@ -207,24 +207,26 @@ class InOrder(Observer):
         return self.landed(delivered.sender, delivered.message.token) if is_landing else self
 
     def landed(self, client: NodeId, token: int) -> InOrder:
-        """Return what is known after a client's write."""
+        """Return the observer after a client's write was applied."""
         place = self.granted.index((client, token))
         return evolve(self, stale=client) if place < self.newest else evolve(self, newest=place)
 
 
 @always
 def no_stale_write(world: World) -> Any:
-    """No write of an old holder lands after one of a newer holder."""
+    """An earlier holder's write is never applied after a later holder's."""
     history = world.observer("order")
     if history.stale is None:
         return True
     newer, _ = history.granted[history.newest]
-    return broken(f"{history.stale}'s write landed after {newer}'s, who had the lock later", history.stale)
+    return broken(
+        f"{history.stale}'s write was applied after that of {newer}, which held the lock later", history.stale
+    )
 
 
 @every_step
 def only_the_holder_releases(before: World, action: Action, after: World) -> Any:
-    """A lease ends when it runs out or when its holder gives the lock back, and not by anybody else's message."""
+    """A lease ends only by expiring or by its holder's release."""
     (was,), (now,), envelope = before.nodes(LockService), after.nodes(LockService), action.envelope
     if envelope is None or action.crashed or was.holder in (None, now.holder, envelope.sender):
         return True
@@ -233,7 +235,7 @@ def only_the_holder_releases(before: World, action: Action, after: World) -> Any
 
 @always
 def mutual_exclusion(world: World) -> Any:
-    """No two clients believe at the same time that they have the lock: not promised where a client may pause."""
+    """At most one client believes that it holds the lock. This is not guaranteed if clients may pause."""
     believers = [
         one for one in world.live(Client) if one.phase in (Phase.HOLDING, Phase.CHECKING, Phase.WRITING)
     ]
@@ -244,22 +246,22 @@ def mutual_exclusion(world: World) -> Any:
 
 @possible
 def everybody_writes(world: World) -> bool:
-    """The writes of all clients can land."""
+    """The writes of all clients can be applied."""
     return all(client.phase is Phase.WROTE for client in world.nodes(Client))
 
 
 @eventually
 def everybody_ends(world: World) -> Any:
-    """Every client that stays up gets the lock and hears whether its write has landed, even if others crash."""
+    """Every live client eventually gets the lock and a reply to its write, even if others crash."""
     for client in world.live(Client):
         if not client.phase.is_over:
-            return broken(f"{client.id} is {client.phase.value} for ever", client)
+            return broken(f"{client.id} is {client.phase.value} forever", client)
     return True
 
 
 @frozen
 class LeaseLock(Protocol):
-    """A lock with leases and fencing tokens: whoever pauses too long cannot spoil what later holders wrote."""
+    """A lock with leases and fencing tokens: a client that pauses too long cannot overwrite later writes."""
 
     name: ClassVar[str] = "lease-lock"
     timeouts: ClassVar[Timeouts] = Timeouts.EARLY
@@ -298,11 +300,11 @@ class LeaseLock(Protocol):
         return [no_stale_write, only_the_holder_releases, everybody_writes, everybody_ends]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class TrustingStorage(Storage):
-    """Writes whatever comes."""
+    """Accepts every write."""
 
     def accepts(self, write: Write) -> bool:
         return True
@@ -323,11 +325,12 @@ class NoFencing(LeaseLock):
 
 
 class Synchronous(NoFencing):
-    """No fencing, but clocks are right and nobody pauses, so that a lease runs out only if its holder is gone."""
+    """No fencing, but clocks are accurate and no client pauses, so a lease expires only if its holder crashed."""
 
     variant = "synchronous"
     timeouts = Timeouts.LATE
-    # Every message arrives once and in time. A client may crash, but a budget of crashes includes the storage.
+    # Every message arrives once and in time. Client crashes are harmless, but the crash budget includes the
+    # storage.
     assumes = (assume(losses=0, duplicates=0, crashes=0, partitions=0, premature=0),)
 
     def promises(self) -> Iterable[Property]:
@@ -336,17 +339,17 @@ class Synchronous(NoFencing):
 
 @frozen
 class Check(Message):
-    """Do I still have the lock that I had under this token?"""
+    """Asks whether the lease with this token is still valid."""
 
     token: int
 
 
 class Valid(Message):
-    """You do."""
+    """The lease is valid."""
 
 
 class Expired(Message):
-    """You do not."""
+    """The lease has expired."""
 
 
 class AnsweringService(LockService):
@@ -368,7 +371,7 @@ class CheckingClient(Unrefused):
 
     @on(Valid)
     def write_now(self) -> Steps:
-        """Write, as the lock is still held, or was when the service said so."""
+        """Write, since the lease was valid when the service replied."""
         if self.phase is Phase.CHECKING:
             return self.become(phase=Phase.WRITING).send(self.storage, Write(self.token))
 
@@ -380,7 +383,7 @@ class CheckingClient(Unrefused):
 
 
 class CheckFirst(NoFencing):
-    """Wrong: a client checks its lease right before it writes, which is no fencing: it may pause right after that."""
+    """Wrong: a client checks its lease just before writing instead of fencing, but it may pause after the check."""
 
     variant = "check-first"
     service_class = AnsweringService
@@ -389,14 +392,14 @@ class CheckFirst(NoFencing):
 
 @frozen
 class ForgetfulService(LockService):
-    """Keeps its books in memory only."""
+    """Keeps the holder and the token in memory only."""
 
     holder: NodeId | None = volatile(None)
     token: int = volatile(0)
 
 
 class ForgetOnCrash(LeaseLock):
-    """Wrong: the service forgets the last token; after a crash and a restart (--crashes 1:L) it gives it out again."""
+    """Wrong: the service keeps the last token in memory, and reissues it after a restart (--crashes 1:L)."""
 
     variant = "forget-on-crash"
     service_class = ForgetfulService
@@ -409,7 +412,7 @@ class PatientService(LockService):
 
 
 class NoLease(NoFencing):
-    """Wrong: the lock is never taken back: safe, but if a client crashes (--crashes 1:client), the rest wait."""
+    """Wrong: the lock never expires. That is safe, but a crashed holder blocks the others (--crashes 1:client)."""
 
     variant = "no-lease"
     service_class = PatientService

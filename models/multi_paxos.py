@@ -1,8 +1,8 @@
-"""A replicated log from Paxos: one round of Paxos for each slot, with the first phase done once for all of them.
+"""Multi-Paxos: a replicated log with one Paxos instance per slot and a single phase 1 for all slots.
 
-A leader prepares its ballot for every slot at once, and from then on needs one round trip for each command. What the
-acceptors tell it of, it proposes again, slot by slot, the proposal of the highest ballot; a slot below these of which
-nobody tells it anything gets a no-op, so that the log has no gap. A command is applied once all slots before it are.
+A leader prepares its ballot for all slots at once, and then needs one round trip per command. For each slot
+that the acceptors report, it proposes the command with the highest ballot again. It fills the empty slots
+below those with no-ops, so that the log has no gap. A command is applied after all earlier slots.
 
 Lamport, "Paxos made simple" (2001), section 3; "The part-time parliament" (1998), section 3.1.
 """
@@ -35,28 +35,28 @@ from everyway.language import (
 
 NO_OP = "no-op"
 Slots = tuple[tuple[int, str] | None, ...]
-"""For each slot the ballot and the command that was accepted last; None for nothing."""
+"""The last accepted ballot and command of each slot, or None."""
 Plan = tuple[str | None, ...]
-"""For each slot the command that a leader proposes; None for nothing yet."""
+"""The command that a leader proposes for each slot, or None."""
 
 
 @frozen
 class Prepare(Message):
-    """Phase 1, for all slots: promise not to take part in a lower ballot, and tell what you have accepted."""
+    """Phase 1a for all slots: asks for a promise to ignore lower ballots."""
 
     ballot: int
 
 
 @frozen
 class Promise(Message):
-    """I do, and this is what I have accepted."""
+    """Phase 1b: the promise, with the acceptor's accepted proposals."""
 
     ballot: int
     accepted: Slots
 
     def __str__(self) -> str:
-        told = ", ".join(f"{one[1]} {one[0]}" if one else "-" for one in self.accepted)
-        return f"promise {self.ballot}: {told}"
+        slots = ", ".join(f"{one[1]} {one[0]}" if one else "-" for one in self.accepted)
+        return f"promise {self.ballot}: {slots}"
 
 
 @frozen
@@ -70,7 +70,7 @@ class Accept(Message):
 
 @frozen
 class Accepted(Message):
-    """I have accepted what you proposed for this slot."""
+    """Phase 2b: the proposal for this slot was accepted."""
 
     ballot: int
     slot: int
@@ -78,7 +78,7 @@ class Accepted(Message):
 
 @frozen
 class Acceptor(Node):
-    """Remembers the ballot that it has promised, and for each slot what it has accepted last."""
+    """Stores its promised ballot, and the last accepted proposal of each slot."""
 
     accepted: Slots = durable()
     promised: int = durable(0)
@@ -97,12 +97,12 @@ class Acceptor(Node):
             return now.send(leader, Accepted(accept.ballot, accept.slot))
 
     def __str__(self) -> str:
-        told = ", ".join(f"{one[1]} {one[0]}" if one else "-" for one in self.accepted)
-        return f"PROMISED {self.promised}: {told}"
+        slots = ", ".join(f"{one[1]} {one[0]}" if one else "-" for one in self.accepted)
+        return f"PROMISED {self.promised}: {slots}"
 
 
 class Phase(Enum):
-    """How far a leader is."""
+    """The phase of a leader."""
 
     IDLE = "idle"
     PREPARING = "preparing"
@@ -111,18 +111,18 @@ class Phase(Enum):
 
 @frozen
 class Leader(Node):
-    """Has one ballot; proposes what it must, then its own commands, and applies what is chosen."""
+    """Runs one ballot: proposes recovered commands, then its own, and applies the chosen ones."""
 
     ballot: int
     acceptors: frozenset[NodeId]
     quorum: int
     plan: Plan = durable()
     applied: tuple[str, ...] = durable(())
-    """The commands that were carried out, in this order."""
+    """The applied commands, in order."""
     phase: Phase = durable(Phase.IDLE)
     promises: frozenset[tuple[NodeId, Slots]] = durable(frozenset())
     votes: frozenset[tuple[int, NodeId]] = durable(frozenset())
-    """Which acceptor has accepted what this leader proposed for which slot."""
+    """The slot and acceptor of each acceptance of this leader's proposals."""
 
     @choice
     def begin(self) -> Steps:
@@ -144,9 +144,9 @@ class Leader(Node):
                 leading = leading.send(self.acceptors, Accept(self.ballot, slot, command))
         return leading
 
-    def recovered(self, told: list[Slots]) -> Plan:
-        """Return what must be proposed again, and no-ops where there would be a gap."""
-        plan = [self.highest([accepted[slot] for accepted in told]) for slot in range(len(self.plan))]
+    def recovered(self, reports: list[Slots]) -> Plan:
+        """Return the commands that must be proposed again, with no-ops in the gaps."""
+        plan = [self.highest([accepted[slot] for accepted in reports]) for slot in range(len(self.plan))]
         last = max((slot for slot, command in enumerate(plan) if command), default=-1)
         return tuple(
             self.gap(slot) if slot < last and not command else command for slot, command in enumerate(plan)
@@ -158,12 +158,12 @@ class Leader(Node):
         return max(known)[1] if known else None
 
     def gap(self, slot: int) -> str | None:
-        """Return what to propose for a slot of which nobody tells anything, below one of which somebody does."""
+        """Return the command for an empty slot below an occupied one."""
         return NO_OP
 
     @choice
     def propose(self) -> Steps:
-        """Propose an own command for the next free slot, without waiting for those before it."""
+        """Propose a new command for the next free slot, without waiting for earlier slots."""
         if self.phase is Phase.LEADING and None in self.plan:
             slot = self.plan.index(None)
             command = f"{self.id}.{slot + 1}"
@@ -172,13 +172,13 @@ class Leader(Node):
 
     @on(Accepted)
     def count(self, accepted: Accepted, acceptor: NodeId) -> Steps:
-        """Count the votes, and apply what is chosen as far as there is no gap before it."""
+        """Count an acceptance, and apply the chosen commands up to the first gap."""
         votes = self.votes | {(accepted.slot, acceptor)}
         if votes != self.votes:
             return self.become(votes=votes, applied=self.applicable(votes))
 
     def applicable(self, votes: frozenset[tuple[int, NodeId]]) -> tuple[str, ...]:
-        """Return the commands that can be applied: those that are chosen, up to the first that is not."""
+        """Return the longest prefix of the log in which every command is chosen."""
         log = []
         for slot, command in enumerate(self.plan):
             if command is None or not self.is_chosen(slot, votes):
@@ -194,11 +194,11 @@ class Leader(Node):
         return f"{self.phase.name}: {' '.join(self.applied)}" if self.applied else self.phase.name
 
 
-# What is promised.
+# Properties.
 
 
 def acceptances(event: Event) -> Iterator[tuple[NodeId, int, int, str]]:
-    """Yield which acceptor took which command for which slot in which ballot, to be remembered."""
+    """Yield the acceptor, slot, ballot and command of an acceptance, for the observer."""
     message = event.message
     if event.node is not None and event.action.handler and isinstance(message, Accept):
         yield event.node, message.slot, message.ballot, message.command
@@ -226,7 +226,7 @@ def one_command_for_each_slot(world: World) -> Any:
 
 @always
 def logs_agree(world: World) -> Any:
-    """What one leader has applied is the beginning of what the other has, or the other way round."""
+    """Of any two leaders' applied logs, one is a prefix of the other."""
     for one in world.nodes(Leader):
         for other in world.nodes(Leader):
             both = min(len(one.applied), len(other.applied))
@@ -257,7 +257,7 @@ def a_gap_is_filled(world: World) -> bool:
 
 @frozen
 class MultiPaxos(Protocol):
-    """A log from Paxos: one leader, one first phase for all slots, and no-ops for the gaps that others left."""
+    """Multi-Paxos: a replicated log with one phase 1 for all slots, and no-ops for the gaps of earlier leaders."""
 
     name: ClassVar[str] = "multi-paxos"
     network: ClassVar[Network] = Network.SET
@@ -270,8 +270,8 @@ class MultiPaxos(Protocol):
     leader_class: ClassVar[type[Leader]] = Leader
     acceptor_class: ClassVar[type[Acceptor]] = Acceptor
 
-    leaders: int = parameter(2, help="how many leaders there are, each with one ballot", at_least=1)
-    acceptors: int = parameter(3, help="how many acceptors there are", at_least=1)
+    leaders: int = parameter(2, help="number of leaders, each with one ballot", at_least=1)
+    acceptors: int = parameter(3, help="number of acceptors", at_least=1)
     slots: int = parameter(2, help="how many slots the log has", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -287,7 +287,7 @@ class MultiPaxos(Protocol):
 
     @property
     def quorum(self) -> int:
-        """How many acceptors it takes."""
+        """The size of a quorum."""
         return self.acceptors // 2 + 1
 
     @property
@@ -305,18 +305,18 @@ class MultiPaxos(Protocol):
         return [one_command_for_each_slot, logs_agree, the_log_is_full, a_later_slot_first, a_gap_is_filled]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Forgetful(Leader):
-    """Does not look at what the acceptors tell."""
+    """Ignores the proposals that the acceptors report."""
 
     def highest(self, accepted: list[tuple[int, str] | None]) -> str | None:
         return None
 
 
 class ReuseOwn(MultiPaxos):
-    """Wrong: a new leader ignores what was accepted before it, and proposes its own commands for the same slots."""
+    """Wrong: a new leader ignores previously accepted proposals, and proposes its own commands for those slots."""
 
     variant = "reuse-own"
     leader_class = Forgetful
@@ -326,7 +326,7 @@ class ReuseOwn(MultiPaxos):
 
 
 class Hasty(Leader):
-    """Applies what is chosen, whether or not there is a gap before it."""
+    """Applies chosen commands even after a gap."""
 
     def applicable(self, votes: frozenset[tuple[int, NodeId]]) -> tuple[str, ...]:
         known = enumerate(self.plan)
@@ -334,22 +334,22 @@ class Hasty(Leader):
 
 
 class SkipGap(MultiPaxos):
-    """Wrong: commands are applied as they are chosen, past a gap; others apply them in another order."""
+    """Wrong: commands are applied as soon as they are chosen, even after a gap, so leaders disagree on the order."""
 
     variant = "skip-gap"
     leader_class = Hasty
 
 
 class Filler(Leader):
-    """Fills gaps with commands of its own, without asking what was accepted there."""
+    """Proposes a no-op for the first slot, even if a command was accepted there."""
 
-    def recovered(self, told: list[Slots]) -> Plan:
-        full = super().recovered(told)
+    def recovered(self, reports: list[Slots]) -> Plan:
+        full = super().recovered(reports)
         return tuple(NO_OP if slot == 0 and any(full[1:]) else command for slot, command in enumerate(full))
 
 
 class OverwritesWithNoOp(MultiPaxos):
-    """Wrong: a new leader takes the first slot for a gap whenever a later one is taken, and writes a no-op over it."""
+    """Wrong: if a later slot is occupied, a new leader treats the first slot as a gap and overwrites it."""
 
     variant = "overwrites-with-no-op"
     leader_class = Filler
@@ -357,12 +357,12 @@ class OverwritesWithNoOp(MultiPaxos):
 
 @frozen
 class HalfQuorum(MultiPaxos):
-    """Wrong: half of the acceptors are enough; two halves need not meet."""
+    """Wrong: half of the acceptors form a quorum, but two halves need not intersect."""
 
     variant = "half-quorum"
 
-    leaders: int = parameter(2, help="how many leaders there are, each with one ballot", at_least=1)
-    acceptors: int = parameter(2, help="how many acceptors there are", at_least=1)
+    leaders: int = parameter(2, help="number of leaders, each with one ballot", at_least=1)
+    acceptors: int = parameter(2, help="number of acceptors", at_least=1)
     slots: int = parameter(1, help="how many slots the log has", at_least=1)
 
     @property

@@ -1,13 +1,12 @@
-"""A local message table (transactional outbox): a change in one database brings about a change in another, at last.
+"""The transactional outbox (local message table): a change in one database eventually takes effect in another.
 
-The producer writes its business row and a message for the others in one local transaction. A relay forwards what
-stands in the table of messages to a broker, and deletes a message once the broker has confirmed that it keeps it; until
-then it tries again. The broker delivers a message until the consumer acknowledges it, which it does after it has
-carried it out. So nothing is lost, but a message may come twice; the consumer looks in its database whether it has
-carried it out already.
+The producer writes its business row and a message in one local transaction. A relay publishes each message in
+the outbox table to a broker, retries until the broker confirms it, and then deletes it. The broker redelivers
+a message until the consumer acknowledges it, which the consumer does after processing it. No message is lost,
+but one may arrive twice, so the consumer deduplicates in its own database.
 
-Pritchett, "BASE: an ACID alternative" (2008); Helland, "Life beyond distributed transactions" (2007); a queue in a
-database is Gray's (1978).
+Pritchett, "BASE: an ACID alternative" (2008); Helland, "Life beyond distributed transactions" (2007); queues
+in a database go back to Gray (1978).
 """
 
 from __future__ import annotations
@@ -50,7 +49,7 @@ class Publish(Message):
 
 @frozen
 class Confirm(Message):
-    """The broker keeps the message."""
+    """The broker confirms that it has stored the message."""
 
     order: int
     relay: int
@@ -68,29 +67,29 @@ class Deliver(Message):
 
 @frozen
 class Acknowledge(Message):
-    """The consumer needs the message no longer."""
+    """The consumer acknowledges the message."""
 
     order: int
 
 
 @frozen
 class Producer(Node):
-    """Takes orders in its database, in which the table of messages is too; its relays forward them.
+    """Records orders and their messages in one database. Its relays publish the messages.
 
-    A transaction that is rolled back leaves nothing in either table, as if it had not begun: so it is no step.
+    A transaction that rolls back changes neither table, so it is not modelled as a step.
     """
 
     broker: NodeId
     orders: int
     """How many orders come in."""
     sending: tuple[int, ...] = volatile()
-    """For each relay, which message it waits for the broker to confirm; 0 for none."""
+    """For each relay, the message that awaits the broker's confirmation, or 0."""
     rows: frozenset[int] = durable(frozenset())
-    """The orders that were taken: the business table."""
+    """The business table: the committed orders."""
     outbox: frozenset[int] = durable(frozenset())
-    """The table of messages."""
+    """The outbox table."""
     deleted: frozenset[int] = durable(frozenset())
-    """What was deleted from it. Only the promises look at that."""
+    """The messages deleted from the outbox. Only the properties read it."""
 
     @choice
     def take_order(self) -> Steps:
@@ -115,7 +114,7 @@ class Producer(Node):
 
     @on(Confirm)
     def delete(self, confirm: Confirm) -> Steps:
-        """Delete the message that the broker keeps."""
+        """Delete a message that the broker has confirmed."""
         if self.sending[confirm.relay] == confirm.order:
             idle = (*self.sending[: confirm.relay], 0, *self.sending[confirm.relay + 1 :])
             deleted = self.become(
@@ -176,15 +175,15 @@ class Broker(Node):
 
 @frozen
 class Consumer(Node):
-    """Carries out each message once: what it has done stands in its database, in the same transaction."""
+    """Processes each message once, by recording it in the same transaction as its effect."""
 
     broker: NodeId
     effects: tuple[int, ...] = durable(())
-    """What was carried out, in this order."""
+    """The processed orders, in order."""
     taken: int = volatile(0)
-    """The message in hand; 0 for none."""
+    """The current message, or 0."""
     is_done: bool = volatile(False)
-    """Whether it is carried out."""
+    """Whether the current message has been processed."""
 
     @on(Deliver)
     def take(self, deliver: Deliver) -> Steps:
@@ -197,15 +196,13 @@ class Consumer(Node):
         if self.taken and not self.is_done:
             if self.knows(self.taken):
                 return (
-                    self.become(is_done=True)
-                    .named(f"skip {self.taken}")
-                    .because("it was carried out already")
+                    self.become(is_done=True).named(f"skip {self.taken}").because("it was already processed")
                 )
             done = self.become(effects=(*self.effects, self.taken), is_done=True)
             return done.named(f"carry out {self.taken}")
 
     def knows(self, order: int) -> bool:
-        """Return whether the database says that a message was carried out."""
+        """Return whether the database records a message as processed."""
         return order in self.effects
 
     @choice
@@ -219,7 +216,7 @@ class Consumer(Node):
         return f"DID {', '.join(map(str, self.effects))}" if self.effects else "IDLE"
 
 
-# What is promised.
+# Properties.
 
 
 def producer(world: World) -> Producer:
@@ -234,17 +231,19 @@ def consumer(world: World) -> Consumer:
 
 @always
 def row_iff_message(world: World) -> Any:
-    """An order is taken if and only if its message was written."""
+    """An order is committed if and only if its message was written."""
     made = producer(world)
     for order in sorted(made.rows ^ (made.outbox | made.deleted)):
-        what = "was taken without a message" if order in made.rows else "has a message, but was not taken"
+        what = (
+            "was committed without a message" if order in made.rows else "has a message but was not committed"
+        )
         return broken(f"order {order} {what}", made)
     return True
 
 
 @always
 def no_loss(world: World) -> Any:
-    """What follows from an order is on disk: in the table, in the broker's queue, or carried out."""
+    """Every committed order has its message in the outbox or the broker's queue, or has been processed."""
     kept = producer(world).outbox | {*consumer(world).effects}
     kept |= {order for broker in world.nodes(Broker) for order in broker.queue}
     lost = sorted(producer(world).rows - kept)
@@ -253,41 +252,41 @@ def no_loss(world: World) -> Any:
 
 @always
 def no_phantom(world: World) -> Any:
-    """Nothing is carried out for an order that was not taken."""
-    strange = sorted({*consumer(world).effects} - producer(world).rows)
-    return not strange or broken(f"{strange[0]} is carried out, but not taken", consumer(world))
+    """Only committed orders are processed."""
+    phantoms = sorted({*consumer(world).effects} - producer(world).rows)
+    return not phantoms or broken(f"order {phantoms[0]} was processed but never committed", consumer(world))
 
 
 @always
 def exactly_once(world: World) -> Any:
-    """Nothing is carried out twice."""
+    """No order is processed twice."""
     done = consumer(world).effects
     twice = sorted({order for order in done if done.count(order) > 1})
-    return not twice or broken(f"{twice[0]} is carried out twice", consumer(world))
+    return not twice or broken(f"order {twice[0]} was processed twice", consumer(world))
 
 
 @always
 def in_order(world: World) -> Any:
-    """Orders are carried out in the order in which they were taken."""
+    """Orders are processed in the order in which they were committed."""
     done = consumer(world).effects
     for before, after in pairwise(done):
         if before > after:
-            return broken(f"{after} is carried out after {before}", consumer(world))
+            return broken(f"order {after} was processed after order {before}", consumer(world))
     return True
 
 
 @eventually_always
 def eventual(world: World) -> Any:
-    """In the end every order that was taken is carried out, unless somebody stays down or the network stays cut."""
+    """Every committed order is eventually processed, unless a node stays down or the network stays partitioned."""
     if len(world.live()) < len(tuple(world)) or world.is_partitioned:
         return True
     missing = sorted(producer(world).rows - {*consumer(world).effects})
-    return not missing or f"{missing[0]} is never carried out"
+    return not missing or f"order {missing[0]} is never processed"
 
 
 @possible
 def everything_is_carried_out(world: World) -> bool:
-    """All orders can be taken and carried out."""
+    """All orders can be committed and processed."""
     return len({*consumer(world).effects}) == producer(world).orders
 
 
@@ -299,13 +298,13 @@ def an_order_is_published(world: World) -> bool:
 
 @possible
 def a_message_comes_twice(world: World) -> bool:
-    """The consumer can be handed what it has carried out already."""
+    """The consumer can receive a message that it has already processed."""
     return not consumer(world).is_done and consumer(world).taken in consumer(world).effects
 
 
 @frozen
 class Outbox(WithRetryLimit):
-    """A local message table: what is committed in one database takes effect in another, at last and once."""
+    """The transactional outbox: a commit in one database eventually takes effect in another, exactly once."""
 
     tones: ClassVar[dict[str, str]] = {
         "SENDING": "near",
@@ -323,7 +322,7 @@ class Outbox(WithRetryLimit):
     _retry_limit = retry_limit("retries", 1)
 
     orders: int = parameter(2, help="how many orders come in", at_least=1)
-    relays: int = parameter(1, help="how many relays read the table of messages", at_least=1)
+    relays: int = parameter(1, help="number of relays that read the outbox table", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
         idle = (0,) * self.relays
@@ -344,18 +343,18 @@ class Outbox(WithRetryLimit):
         ]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Repeating(Consumer):
-    """Carries out whatever comes."""
+    """Processes every message, including duplicates."""
 
     def knows(self, order: int) -> bool:
         return False
 
 
 class AsNoted(Outbox):
-    """The notes' reading: nothing is said of messages that come twice, so one duplicate is carried out twice."""
+    """As commonly taught: the consumer does not deduplicate, so a duplicated message is processed twice."""
 
     variant = "as-noted"
     consumer_class = Repeating
@@ -363,7 +362,7 @@ class AsNoted(Outbox):
 
 @frozen
 class Separate(Consumer):
-    """Notes in a transaction of its own what it has carried out."""
+    """Records a processed message in a separate transaction."""
 
     noted: frozenset[int] = durable(frozenset())
 
@@ -379,14 +378,14 @@ class Separate(Consumer):
 
 
 class NotedSeparately(Outbox):
-    """Wrong: the consumer notes in a second transaction what it has carried out; a crash may come between the two."""
+    """Wrong: the consumer records a processed message in a second transaction, and may crash between the two."""
 
     variant = "noted-separately"
     consumer_class = Separate
 
 
 class Hasty(Consumer):
-    """Acknowledges first, and carries out then."""
+    """Acknowledges a message before processing it."""
 
     @on(Deliver)
     def take(self, deliver: Deliver) -> Steps:
@@ -402,7 +401,7 @@ class Hasty(Consumer):
 
 
 class AcknowledgeFirst(Outbox):
-    """Wrong: a message is acknowledged before it is carried out; it is lost if the consumer crashes in between."""
+    """Wrong: a message is acknowledged before it is processed, so it is lost if the consumer crashes in between."""
 
     variant = "acknowledge-first"
     consumer_class = Hasty
@@ -431,7 +430,7 @@ class Forgetful(Broker):
 
 
 class VolatileBroker(Outbox):
-    """Wrong: the broker keeps messages in memory, and confirms them all the same."""
+    """Wrong: the broker confirms messages that it keeps only in memory."""
 
     variant = "volatile-broker"
     broker_class = Forgetful
@@ -439,23 +438,23 @@ class VolatileBroker(Outbox):
 
 @frozen
 class Tell(Message):
-    """A message that nobody confirms."""
+    """A message that is published without confirmation."""
 
     order: int
 
 
 class Addressed(Broker):
-    """Keeps what it is told."""
+    """Queues messages without confirming them."""
 
     keep = REMOVED
 
     @on(Tell)
-    def note(self, told: Tell) -> Steps:
-        return self.become(queue=(*self.queue, told.order)).named(f"keep {told.order}")
+    def note(self, message: Tell) -> Steps:
+        return self.become(queue=(*self.queue, message.order)).named(f"keep {message.order}")
 
 
 class Announcing(Producer):
-    """Has no table of messages: takes the order, then publishes its message."""
+    """Has no outbox table: commits the order, then publishes its message."""
 
     @choice
     def take_order(self) -> Steps:
@@ -470,7 +469,7 @@ class Announcing(Producer):
 
 
 class DatabaseFirst(Outbox):
-    """Wrong: no table of messages; the order is committed, then published. A crash between the two loses it."""
+    """Wrong: without an outbox, the order is committed and then published. A crash in between loses the message."""
 
     variant = "database-first"
     broker_class = Addressed
@@ -482,7 +481,7 @@ class DatabaseFirst(Outbox):
 
 @frozen
 class Optimist(Announcing):
-    """Publishes the message of an order, then tries to take the order."""
+    """Publishes an order's message, then tries to commit the order."""
 
     announced: int = volatile(0)
     has_failed: bool = durable(False)
@@ -491,8 +490,8 @@ class Optimist(Announcing):
     def take_order(self) -> Steps:
         order = len(self.rows) + 1
         if not self.announced and order <= self.orders and not self.has_failed:
-            told = self.become(announced=order).named(f"announce order {order}")
-            yield told.send(self.broker, Tell(order))
+            announced = self.become(announced=order).named(f"announce order {order}")
+            yield announced.send(self.broker, Tell(order))
         if self.announced:
             yield self.become(rows=self.rows | {self.announced}, announced=0).named(
                 f"take order {self.announced}"
@@ -506,7 +505,7 @@ class Optimist(Announcing):
 
 
 class BrokerFirst(DatabaseFirst):
-    """Wrong: no table of messages; the message is published, then the order is committed, if it can be."""
+    """Wrong: without an outbox, the message is published before the order is committed, and the commit may fail."""
 
     variant = "broker-first"
     producer_class = Optimist
@@ -514,7 +513,7 @@ class BrokerFirst(DatabaseFirst):
 
 @frozen
 class TwoStores(Producer):
-    """Has its table of messages in another database than the orders."""
+    """Keeps the outbox table in a different database from the orders."""
 
     unwritten: int = volatile(0)
     """The order whose message is still to be written."""
@@ -530,18 +529,18 @@ class TwoStores(Producer):
 
 
 class TwoDatabases(Outbox):
-    """Wrong: the table of messages is in another database, so that a crash may come between order and message."""
+    """Wrong: the outbox is in a different database, so a crash may separate an order from its message."""
 
     variant = "two-databases"
     producer_class = TwoStores
 
 
 class Refuse(Message):
-    """The consumer cannot do what the message asks; it is to come again."""
+    """The consumer rejects a message, which the broker then redelivers."""
 
 
 class Failing(Consumer):
-    """Cannot carry out what is asked of it, however often it is asked."""
+    """Fails on every message, however often it is redelivered."""
 
     @choice
     def carry_out(self) -> Steps:
@@ -552,7 +551,7 @@ class Failing(Consumer):
 
 
 class Patient(Broker):
-    """Delivers again what was refused."""
+    """Redelivers rejected messages."""
 
     drop = REMOVED
 
@@ -563,7 +562,7 @@ class Patient(Broker):
 
 
 class Poison(Outbox):
-    """What is asked can never be carried out; the order stands all the same. It takes compensation, as in a saga."""
+    """A poison message: the order is committed but can never be processed. That needs compensation, as in a saga."""
 
     variant = "poison"
     broker_class = Patient

@@ -1,12 +1,12 @@
 """Paxos: acceptors agree on one value, although messages are lost and proposers compete.
 
-A proposer asks all acceptors to promise that they accept nothing under a lower number; once a majority has promised, it
-proposes the value of the highest-numbered proposal that one of them had accepted, or its own if there is none. A
-proposal is chosen when a majority has accepted it.
+A proposer asks all acceptors to promise that they accept nothing under a lower number; once a majority has
+promised, it proposes the value of the highest-numbered proposal that one of them had accepted, or its own if
+there is none. A proposal is chosen when a majority has accepted it.
 
-Lamport, "Paxos made simple" (2001), section 2. The network forgets nothing, so every message may arrive late, again, or
-never; a proposer that stops is one that does nothing more, and if it crashes it has used up its number all the same.
-Each proposer has one number, and all have different values, which is the hardest case.
+Lamport, "Paxos made simple" (2001), section 2. The network is a set of messages, so each may arrive late,
+repeatedly or never. Each proposer has a single proposal number, which it cannot reuse after a crash. All
+proposers have different values, which is the hardest case.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ from everyway.language import (
 
 @frozen
 class Proposal:
-    """A value under a number."""
+    """A proposal number with a value."""
 
     number: int
     value: str
@@ -52,10 +52,10 @@ class Proposal:
 
 @frozen
 class Prepare(Message):
-    """Promise to accept nothing under a lower number, and say what you have accepted."""
+    """Phase 1a: asks for a promise to accept no lower-numbered proposal."""
 
     proposal: Proposal
-    """The number; its value is the proposer's own, which the textbook's acceptors do not look at."""
+    """The proposal number, with the proposer's own value. Only incorrect variants read the value."""
 
     def __str__(self) -> str:
         return f"prepare {self.proposal.number}"
@@ -63,7 +63,7 @@ class Prepare(Message):
 
 @frozen
 class Promise(Message):
-    """I promise, and this is the highest-numbered proposal that I have accepted, if any."""
+    """Phase 1b: the promise, with the highest-numbered proposal that the acceptor has accepted, if any."""
 
     number: int
     accepted: Proposal | None
@@ -74,7 +74,7 @@ class Promise(Message):
 
 @frozen
 class Accept(Message):
-    """Accept this proposal."""
+    """Phase 2a: asks the acceptor to accept a proposal."""
 
     proposal: Proposal
 
@@ -84,7 +84,7 @@ class Accept(Message):
 
 @frozen
 class Accepted(Message):
-    """I have accepted this proposal."""
+    """Phase 2b: the acceptor has accepted a proposal."""
 
     proposal: Proposal
 
@@ -93,7 +93,7 @@ class Accepted(Message):
 
 
 class Phase(Enum):
-    """How far a proposer has come."""
+    """The phase of a proposer."""
 
     IDLE = "idle"
     PREPARING = "preparing"
@@ -101,18 +101,18 @@ class Phase(Enum):
 
 
 Answers = frozenset[tuple[NodeId, Proposal | None]]
-"""Who has promised, and what each had accepted."""
+"""The acceptors that have promised, each with the proposal that it had accepted."""
 
 
 @frozen
 class Proposer(Node):
-    """Gets the promises of a majority, then proposes what cannot contradict a value that was chosen."""
+    """Collects promises from a majority, then proposes a value that cannot conflict with a chosen one."""
 
     own: Proposal
     acceptors: frozenset[NodeId]
     quorum: int
     is_used: bool = durable(False)
-    """Whether its number was ever used: that is on disk, so that it is never used again (section 2.2)."""
+    """Whether its number has been used. This is on disk, so that the number is never reused (section 2.2)."""
     phase: Phase = volatile(Phase.IDLE)
     answers: Answers = volatile(frozenset())
 
@@ -132,12 +132,12 @@ class Proposer(Node):
         if len({who for who, _ in answers}) < self.quorum:
             return self.become(answers=answers)
         proposal = Proposal(self.own.number, self.value(answers))
-        # What was answered no longer matters.
+        # Discard the replies, which are no longer needed.
         done = self.become(phase=Phase.PROPOSED, answers=frozenset())
         return done.send(self.acceptors, Accept(proposal)).named(f"propose {proposal.value}")
 
     def value(self, answers: Answers) -> str:
-        """Return the value to propose: that of the highest-numbered proposal, or the own one if there is none."""
+        """Return the value to propose: that of the highest-numbered proposal, or its own if there is none."""
         reported = accepted_in(answers)
         return max(reported, key=lambda one: one.number).value if reported else self.own.value
 
@@ -146,7 +146,7 @@ class Proposer(Node):
 
 
 def accepted_in(answers: Answers) -> list[Proposal]:
-    """Return the proposals that answers tell of."""
+    """Return the accepted proposals that the replies report."""
     return [proposal for _, proposal in answers if proposal is not None]
 
 
@@ -182,7 +182,7 @@ class Acceptor(Node):
 
 @frozen
 class Learner(Node):
-    """Hears from acceptors what they have accepted, and sends nothing."""
+    """Learns the chosen value from the acceptors' messages."""
 
     quorum: int
     votes: frozenset[tuple[Proposal, NodeId]] = durable(frozenset())
@@ -203,11 +203,11 @@ class Learner(Node):
         return f"learned {', '.join(sorted(self.learned))}" if self.learned else "learns"
 
 
-# What is promised.
+# Properties.
 
 
 def acceptances(event: Event) -> Iterator[tuple[NodeId, Proposal]]:
-    """Yield which acceptor took which proposal in a step, to be remembered."""
+    """Yield the acceptor and proposal of an acceptance, for the observer."""
     if event.node is not None and event.action.handler and isinstance(event.message, Accept):
         yield event.node, event.message.proposal
 
@@ -219,7 +219,7 @@ def chosen(world: World) -> set[Proposal]:
 
 
 def quorum(world: World) -> int:
-    """Return how many acceptances it takes, as the proposers have it."""
+    """Return the quorum size that the proposers use."""
     return min(proposer.quorum for proposer in world.nodes(Proposer))
 
 
@@ -232,15 +232,15 @@ def agreement(world: World) -> Any:
 
 @always
 def validity(world: World) -> Any:
-    """Only a value that somebody proposed is chosen."""
+    """Only a proposed value is chosen."""
     own = {proposer.own.value for proposer in world.nodes(Proposer) if proposer.is_used}
-    strange = {proposal.value for proposal in chosen(world)} - own
-    return not strange or f"{', '.join(sorted(strange))} was chosen, but nobody's own value"
+    unproposed = {proposal.value for proposal in chosen(world)} - own
+    return not unproposed or f"{', '.join(sorted(unproposed))} was chosen but never proposed"
 
 
 @always
 def one_value_per_number(world: World) -> Any:
-    """Under one number one value is proposed."""
+    """At most one value is proposed with each number."""
     values: dict[int, set[str]] = {}
     for envelope in world.in_flight(Accept):
         proposal = envelope.message.proposal
@@ -253,7 +253,7 @@ def one_value_per_number(world: World) -> Any:
 
 @every_step
 def promises_only_grow(before: World, action: Action, after: World) -> Any:
-    """An acceptor never goes back behind a number that it has promised."""
+    """An acceptor's promised number never decreases."""
     for was, now in zip(before.nodes(Acceptor), after.nodes(Acceptor), strict=True):
         if now.promised < was.promised:
             return broken(f"{now.id} had promised {was.promised}, and now {now.promised}", now)
@@ -262,7 +262,7 @@ def promises_only_grow(before: World, action: Action, after: World) -> Any:
 
 @always
 def learned_is_chosen(world: World) -> Any:
-    """What a learner has learned is chosen."""
+    """A learner learns only chosen values."""
     values = {proposal.value for proposal in chosen(world)}
     for learner in world.nodes(Learner):
         for value in sorted(learner.learned - values):
@@ -284,13 +284,13 @@ def a_value_is_chosen(world: World) -> bool:
 
 @recoverable
 def can_finish(world: World) -> Any:
-    """As long as a number is left, a value can still be chosen."""
+    """As long as an unused proposal number remains, a value can still be chosen."""
     return bool(chosen(world))
 
 
 @frozen
 class Paxos(Protocol):
-    """Single-decree Paxos over a network that forgets nothing."""
+    """Single-decree Paxos: acceptors agree on one value, although messages may be lost, repeated or reordered."""
 
     name: ClassVar[str] = "paxos"
     network: ClassVar[Network] = Network.SET
@@ -300,15 +300,13 @@ class Paxos(Protocol):
     learner_class: ClassVar[type[Learner]] = Learner
     assumes = (assume("can finish", crashes=1),)  # a majority stays up
 
-    acceptors: int = parameter(3, help="how many acceptors there are", at_least=1)
-    proposers: int = parameter(2, help="how many proposers there are, each with one number", at_least=1)
-    learners: int = parameter(
-        1, help="how many learners there are; without any there are far fewer states", at_least=0
-    )
+    acceptors: int = parameter(3, help="number of acceptors", at_least=1)
+    proposers: int = parameter(2, help="number of proposers, each with one number", at_least=1)
+    learners: int = parameter(1, help="number of learners; with none there are far fewer states", at_least=0)
 
     @property
     def quorum(self) -> int:
-        """How many promises and acceptances it takes."""
+        """The size of a quorum."""
         return self.acceptors // 2 + 1
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -336,7 +334,7 @@ class Paxos(Protocol):
         return [self.acceptor_names]
 
     def state_constraint(self, world: World) -> bool:
-        """The highest number was not used yet."""
+        """The highest proposal number is still unused, and its proposer is up."""
         last = max(world.nodes(Proposer), key=lambda proposer: proposer.own.number)
         return not last.is_used and world.is_up(last)
 
@@ -352,11 +350,12 @@ class Paxos(Protocol):
         return [*promised, learned_is_chosen, a_value_is_learned] if self.learners else promised
 
 
-# Variants. Each is the protocol above with one deviation; the first three are readings of the study notes.
+# Variants. Each changes one thing in the protocol above. The first three follow a commonly taught summary of
+# Paxos.
 
 
 class HastyAcceptor(Acceptor):
-    """As the notes have it: a prepare request is already recorded as if it was accepted, and the answer is empty."""
+    """Records a prepare request as if it were accepted, and replies with an empty promise."""
 
     @on(Prepare)
     def promise(self, prepare: Prepare, proposer: NodeId) -> Steps:
@@ -366,7 +365,7 @@ class HastyAcceptor(Acceptor):
             return recorded.send(proposer, Promise(number, self.told()))
 
     def told(self) -> Proposal | None:
-        """Return what the answer tells."""
+        """Return the proposal to report in a promise."""
         return None
 
     @on(Accept)
@@ -385,35 +384,35 @@ class StrictAcceptor(HastyAcceptor):
 
 
 class AdoptingAcceptor(HastyAcceptor):
-    """Answers with what it had recorded before."""
+    """Reports the previously recorded proposal in its promise."""
 
     def told(self) -> Proposal | None:
         return self.accepted
 
 
 class AsNoted(Paxos):
-    """The study notes to the letter: accept only greater numbers, so nothing is ever chosen."""
+    """As commonly taught: acceptors accept only numbers greater than the promised one, so nothing is chosen."""
 
     variant = "as-noted"
     acceptor_class = StrictAcceptor
 
 
 class NotesAtLeast(Paxos):
-    """The notes with "at least" for "greater": something is chosen, and then something else."""
+    """Like as-noted, with "at least" for "greater". Promises report nothing, so two values can be chosen."""
 
     variant = "notes-ge"
     acceptor_class = HastyAcceptor
 
 
 class NotesAdopt(Paxos):
-    """The notes, with the answer telling what was recorded; but preparing still overwrites it."""
+    """Like notes-ge, but promises report the recorded proposal. A prepare request still overwrites it."""
 
     variant = "notes-adopt"
     acceptor_class = AdoptingAcceptor
 
 
 class SelfishProposer(Proposer):
-    """Proposes its own value, whatever it hears."""
+    """Always proposes its own value."""
 
     def value(self, answers: Answers) -> str:
         return self.own.value
@@ -427,7 +426,7 @@ class IgnoreHighest(Paxos):
 
 
 class EagerProposer(Proposer):
-    """Proposes its own value if one acceptor leaves it free to."""
+    """Proposes its own value if any acceptor reports no proposal."""
 
     def value(self, answers: Answers) -> str:
         is_free = len(accepted_in(answers)) < len(answers)
@@ -435,7 +434,7 @@ class EagerProposer(Proposer):
 
 
 class AnyFree(Paxos):
-    """Wrong: one empty answer is enough for a proposer to propose its own value."""
+    """Wrong: a proposer uses its own value as soon as one acceptor reports no accepted proposal."""
 
     variant = "any-free"
     proposer_class = EagerProposer
@@ -450,7 +449,7 @@ class LowestProposer(Proposer):
 
 
 class AdoptLowest(Paxos):
-    """Wrong: of the proposals it hears of, a proposer takes that of the lowest number."""
+    """Wrong: a proposer adopts the lowest-numbered reported proposal instead of the highest."""
 
     variant = "adopt-lowest"
     proposer_class = LowestProposer
@@ -465,7 +464,7 @@ class LaxAcceptor(Acceptor):
 
 
 class NoPromiseOnAccept(Paxos):
-    """Wrong: accepting a proposal does not promise its number."""
+    """Wrong: accepting a proposal does not raise the acceptor's promised number."""
 
     variant = "no-promise-on-accept"
     acceptor_class = LaxAcceptor
@@ -488,7 +487,7 @@ class AcceptUnchecked(Paxos):
 
 
 class CarelessAcceptor(Acceptor):
-    """Promises without making a note of it."""
+    """Does not record its promise."""
 
     @on(Prepare)
     def promise(self, prepare: Prepare, proposer: NodeId) -> Steps:
@@ -498,7 +497,7 @@ class CarelessAcceptor(Acceptor):
 
 
 class PromiseNotStored(Paxos):
-    """Wrong: an acceptor promises, and forgets at once."""
+    """Wrong: an acceptor sends a promise without recording it."""
 
     variant = "promise-not-stored"
     acceptor_class = CarelessAcceptor
@@ -520,13 +519,13 @@ class ForgetOnCrash(Paxos):
 
 @frozen
 class ForgetfulProposer(Proposer):
-    """Keeps in memory only that it has used its number."""
+    """Does not record on disk that it has used its number."""
 
     is_used: bool = volatile(False)
 
 
 class ReuseNumber(Paxos):
-    """Wrong: a proposer keeps in memory which number it has used; after a crash and a restart it uses it again."""
+    """Wrong: a proposer does not record its used number on disk, and reuses it after a crash and restart."""
 
     variant = "reuse-number"
     proposer_class = ForgetfulProposer
@@ -534,13 +533,13 @@ class ReuseNumber(Paxos):
 
 @frozen
 class HalfQuorum(Paxos):
-    """Wrong: half of the acceptors are enough; two halves of an even number need not meet."""
+    """Wrong: half of the acceptors form a quorum. With an even number, two halves need not intersect."""
 
     variant: ClassVar[str] = "half-quorum"
 
-    acceptors: int = parameter(4, help="how many acceptors there are", at_least=1)
-    proposers: int = parameter(2, help="how many proposers there are, each with one number", at_least=1)
-    learners: int = parameter(0, help="how many learners there are", at_least=0)
+    acceptors: int = parameter(4, help="number of acceptors", at_least=1)
+    proposers: int = parameter(2, help="number of proposers, each with one number", at_least=1)
+    learners: int = parameter(0, help="number of learners", at_least=0)
 
     @property
     def quorum(self) -> int:
@@ -564,7 +563,7 @@ class SharedNumber(Paxos):
     variant: ClassVar[str] = "shared-number"
     acceptor_class: ClassVar[type[Acceptor]] = ObligingAcceptor
 
-    learners: int = parameter(0, help="how many learners there are", at_least=0)
+    learners: int = parameter(0, help="number of learners", at_least=0)
 
     def proposal(self, proposer: int) -> Proposal:
         return Proposal(1, f"v{proposer}")
@@ -580,7 +579,7 @@ class StubbornAcceptor(Acceptor):
 
 
 class AcceptOnce(Paxos):
-    """An acceptor accepts one proposal, ever: still safe, but votes may split for good."""
+    """An acceptor accepts only one proposal, ever. That is safe, but a split vote is permanent."""
 
     variant = "accept-once"
     acceptor_class = StubbornAcceptor
@@ -599,11 +598,11 @@ class HastyLearner(Learner):
 
 @frozen
 class LearnByValue(Paxos):
-    """Wrong: a learner counts acceptors that accepted a value under any numbers."""
+    """Wrong: a learner counts acceptances of a value together, even if their proposal numbers differ."""
 
     variant: ClassVar[str] = "learn-by-value"
     learner_class: ClassVar[type[Learner]] = HastyLearner
 
-    acceptors: int = parameter(3, help="how many acceptors there are", at_least=1)
-    proposers: int = parameter(3, help="how many proposers there are, each with one number", at_least=1)
-    learners: int = parameter(1, help="how many learners there are", at_least=0)
+    acceptors: int = parameter(3, help="number of acceptors", at_least=1)
+    proposers: int = parameter(3, help="number of proposers, each with one number", at_least=1)
+    learners: int = parameter(1, help="number of learners", at_least=0)

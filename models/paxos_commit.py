@@ -1,13 +1,14 @@
-"""Paxos Commit: two-phase commit in which no single node can block the others.
+"""Paxos Commit: an atomic commit protocol that no single crash can block.
 
-Each resource manager's vote is decided by a round of Paxos of its own, all among the same acceptors. In ballot 0 the
-resource manager proposes its vote itself, without asking. An acceptor that has the votes of all tells the leaders, and
-if a majority of the acceptors has told the same, that is the outcome: commit if all are prepared. If that takes too
-long, another leader begins a greater ballot for all votes at once: it takes over what a majority of the acceptors tells
-it of, and proposes "aborted" for whoever has not voted. With one acceptor and one leader this is two-phase commit.
+One Paxos instance decides each resource manager's vote, and all instances share the same acceptors. In ballot
+0 a resource manager proposes its own vote, skipping phase 1. An acceptor that has all votes reports them to
+the leaders. Matching reports from a majority determine the outcome, which is commit if all votes are
+"prepared". If that takes too long, another leader starts a higher ballot for all instances: it adopts the
+votes that a majority reports, and proposes "aborted" for missing ones. With one acceptor and one leader this
+is two-phase commit.
 
-Gray & Lamport, "Consensus on transaction commit" (2006), sections 4.1 and 4.2 (acceptors bundle their messages for all
-instances); their TLA+ module PaxosCommit.
+Gray & Lamport, "Consensus on transaction commit" (2006), sections 4.1 and 4.2 (acceptors bundle their
+messages for all instances); their TLA+ module PaxosCommit.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ from everyway.models.specifications import TransactionCommit
 
 
 class RM(Enum):
-    """What a resource manager is."""
+    """The state of a resource manager."""
 
     WORKING = "working"
     PREPARED = "prepared"
@@ -46,7 +47,7 @@ class RM(Enum):
 
 
 Ballots = tuple[tuple[int, RM] | None, ...]
-"""For each resource manager the ballot and the vote that was accepted last; None for nothing."""
+"""The last accepted ballot and vote for each resource manager, or None."""
 
 
 @frozen
@@ -62,7 +63,7 @@ class Vote(Message):
 
 @frozen
 class Prepare(Message):
-    """Phase 1a: promise not to take part in a lower ballot, and tell what you have accepted."""
+    """Phase 1a: asks for a promise to ignore lower ballots."""
 
     ballot: int
 
@@ -85,7 +86,7 @@ class Accept(Message):
 
 @frozen
 class Accepted(Message):
-    """Phase 2b: I have accepted these votes."""
+    """Phase 2b: the acceptor has accepted these votes."""
 
     ballot: int
     votes: tuple[RM, ...]
@@ -101,7 +102,7 @@ class Abort(Message):
 
 @frozen
 class ResourceManager(Node):
-    """Votes, and does what is decided."""
+    """Votes, then follows the decision."""
 
     number: int
     acceptors: frozenset[NodeId]
@@ -130,7 +131,7 @@ class ResourceManager(Node):
 
 @frozen
 class Acceptor(Node):
-    """Remembers for each vote what it has accepted, and up to which ballot it has promised; both are on disk."""
+    """Stores its promised ballot and the accepted vote of each instance on disk."""
 
     leaders: frozenset[NodeId]
     accepted: Ballots = durable()
@@ -138,7 +139,7 @@ class Acceptor(Node):
 
     @on(Vote)
     def note(self, vote: Vote) -> Steps:
-        """Accept a vote in ballot 0, and tell once all have voted."""
+        """Accept a vote in ballot 0, and report to the leaders once all votes are in."""
         if self.promised > 0 or self.accepted[vote.manager]:
             return None
         accepted = (*self.accepted[: vote.manager], (0, vote.vote), *self.accepted[vote.manager + 1 :])
@@ -158,7 +159,7 @@ class Acceptor(Node):
             return taken.send(self.leaders, Accepted(accept.ballot, accept.votes))
 
     def of(self, accept: Accept) -> Ballots:
-        """Return what is accepted after a message."""
+        """Return the acceptor's record after it accepts this message."""
         return tuple((accept.ballot, vote) for vote in accept.votes)
 
     def __str__(self) -> str:
@@ -167,7 +168,7 @@ class Acceptor(Node):
 
 
 class Phase(Enum):
-    """How far a leader is."""
+    """The phase of a leader."""
 
     LISTENING = "listening"
     ASKING = "asking"
@@ -183,7 +184,7 @@ class Phase(Enum):
 
 @frozen
 class Leader(Node):
-    """Learns the outcome from the acceptors and tells it; all but the first may begin a ballot of their own."""
+    """Learns the outcome from the acceptors and announces it. All leaders but the first may start a ballot."""
 
     ballot: int
     managers: tuple[NodeId, ...]
@@ -192,7 +193,7 @@ class Leader(Node):
     phase: Phase = durable(Phase.LISTENING)
     promises: frozenset[tuple[NodeId, Ballots]] = durable(frozenset())
     told: frozenset[tuple[NodeId, int, tuple[RM, ...]]] = durable(frozenset())
-    """Which acceptor has accepted what, in which ballot."""
+    """The acceptor, ballot and votes of each phase 2b message received."""
 
     @choice
     def begin(self) -> Steps:
@@ -220,7 +221,7 @@ class Leader(Node):
 
     @on(Accepted)
     def learn(self, message: Accepted, acceptor: NodeId) -> Steps:
-        """Learn what a majority has accepted, and tell the outcome."""
+        """Count a phase 2b message, and announce the outcome once a majority agrees."""
         if self.phase.is_over:
             return None
         told = self.told | {(acceptor, message.ballot, message.votes)}
@@ -234,11 +235,11 @@ class Leader(Node):
         )
 
 
-# What is promised.
+# Properties.
 
 
 def as_transaction_commit(world: World) -> tuple[str, ...]:
-    """Return the state of ``specifications.TransactionCommit`` that a state stands for."""
+    """Map a state to the corresponding state of ``specifications.TransactionCommit``."""
     return tuple(manager.state.value for manager in world.nodes(ResourceManager))
 
 
@@ -267,10 +268,10 @@ def all_abort(world: World) -> bool:
 
 @recoverable
 def non_blocking(world: World) -> Any:
-    """As long as a leader is left to begin a ballot, all resource managers that are up can still learn the outcome."""
+    """As long as a leader can still start a ballot, every live resource manager can learn the outcome."""
     for manager in world.live(ResourceManager):
         if manager.state not in (RM.COMMITTED, RM.ABORTED):
-            return broken(f"{manager.id} waits for ever", manager)
+            return broken(f"{manager.id} waits forever", manager)
     return True
 
 
@@ -295,10 +296,8 @@ class PaxosCommit(Protocol):
     assumes = (assume("non blocking", crashes=1),)  # a majority of the acceptors stays up
 
     managers: int = parameter(2, help="how many resource managers take part", at_least=1)
-    acceptors: int = parameter(3, help="how many acceptors there are", at_least=1)
-    leaders: int = parameter(
-        2, help="how many leaders there are; all but the first have a ballot", at_least=1
-    )
+    acceptors: int = parameter(3, help="number of acceptors", at_least=1)
+    leaders: int = parameter(2, help="number of leaders; all but the first have a ballot", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
         managers, acceptors = self.names
@@ -315,7 +314,7 @@ class PaxosCommit(Protocol):
 
     @property
     def quorum(self) -> int:
-        """How many acceptors it takes."""
+        """The size of a quorum."""
         return self.acceptors // 2 + 1
 
     @property
@@ -330,7 +329,7 @@ class PaxosCommit(Protocol):
         return [self.names[1]]
 
     def state_constraint(self, world: World) -> bool:
-        """A leader is up that has not begun its ballot, and nobody has promised a greater one."""
+        """A live leader has not started its ballot, and no acceptor has promised a higher one."""
         greatest = max((acceptor.promised for acceptor in world.nodes(Acceptor)), default=0)
         leaders = world.live(Leader)
         return any(leader.ballot > greatest and leader.phase is Phase.LISTENING for leader in leaders)
@@ -340,25 +339,25 @@ class PaxosCommit(Protocol):
         return [consistency, refines, non_blocking, all_commit, all_abort]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Forgetful(Leader):
-    """Proposes to abort, whatever the acceptors tell."""
+    """Proposes to abort, whatever the acceptors report."""
 
     def choose(self, accepted: list[tuple[int, RM] | None]) -> RM:
         return RM.ABORTED
 
 
 class AlwaysAbort(PaxosCommit):
-    """Wrong: a new leader aborts without regard to what was accepted; it may have been decided to commit."""
+    """Wrong: a new leader aborts regardless of the accepted votes, although commit may have been decided."""
 
     variant = "always-abort"
     leader_class = Forgetful
 
 
 class Optimist(Leader):
-    """Takes who has not voted for prepared."""
+    """Treats a missing vote as "prepared"."""
 
     def choose(self, accepted: list[tuple[int, RM] | None]) -> RM:
         known = [one for one in accepted if one]
@@ -366,7 +365,7 @@ class Optimist(Leader):
 
 
 class FreeMeansPrepared(PaxosCommit):
-    """Wrong: a new leader proposes "prepared" for whoever has not voted; it may be about to abort."""
+    """Wrong: a new leader proposes "prepared" for a resource manager that has not voted and may yet abort."""
 
     variant = "free-means-prepared"
     leader_class = Optimist
@@ -386,7 +385,7 @@ class Lax(Acceptor):
 
 
 class PromiseBroken(PaxosCommit):
-    """Wrong: an acceptor takes a vote of ballot 0 after it has promised a greater ballot."""
+    """Wrong: an acceptor accepts a vote in ballot 0 after it has promised a higher ballot."""
 
     variant = "promise-broken"
     acceptor_class = Lax
@@ -394,15 +393,13 @@ class PromiseBroken(PaxosCommit):
 
 @frozen
 class HalfQuorum(PaxosCommit):
-    """Wrong: half of the acceptors are enough; two halves need not meet."""
+    """Wrong: half of the acceptors form a quorum, but two halves need not intersect."""
 
     variant = "half-quorum"
 
     managers: int = parameter(1, help="how many resource managers take part", at_least=1)
-    acceptors: int = parameter(2, help="how many acceptors there are", at_least=1)
-    leaders: int = parameter(
-        2, help="how many leaders there are; all but the first have a ballot", at_least=1
-    )
+    acceptors: int = parameter(2, help="number of acceptors", at_least=1)
+    leaders: int = parameter(2, help="number of leaders; all but the first have a ballot", at_least=1)
 
     @property
     def quorum(self) -> int:

@@ -1,11 +1,11 @@
-"""Raft: a leader is elected for each term, and copies its log to the others.
+"""Raft: the properties of leader election and log replication, and variants that omit a rule.
 
-A server that hears from no leader for a while stands for election in a new term; whom a majority votes for leads. The
-leader appends its clients' commands to its log and sends them to the others; an entry of its own term that a majority
-has stored is committed, with all that stands before it. Terms, votes and logs are on disk.
+A server that hears from no leader for a while starts an election in a new term, and leads if a majority votes
+for it. The leader appends client commands to its log and replicates them. An entry of its own term that a
+majority has stored is committed, together with all earlier entries. Terms, votes and logs are on disk.
 
-Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (extended version, 2014), section 5. The
-servers are in ``raft_server.py``; here is what they promise, and what comes of leaving a rule out.
+Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (extended version, 2014), section 5.
+The server is defined in ``raft_server.py``.
 """
 
 from __future__ import annotations
@@ -52,11 +52,11 @@ from everyway.models.raft_server import (
 
 P = TypeVar("P", bound="Raft")
 
-# What is promised: figure 3.
+# Properties: figure 3 of the paper.
 
 
 def commits(event: Event) -> Iterator[tuple[int, Entry, int]]:
-    """Yield which entry a leader commits at which index, and in which term, to be remembered."""
+    """Yield the index, entry and current term of each entry that a leader commits, for the observer."""
     before, after = event.before, event.after
     if isinstance(before, Server) and isinstance(after, Server) and after.state is State.LEADER:
         for index in range(before.commit + 1, after.commit + 1):
@@ -64,13 +64,13 @@ def commits(event: Event) -> Iterator[tuple[int, Entry, int]]:
 
 
 def elections(event: Event) -> Iterator[tuple[int, NodeId]]:
-    """Yield who leads which term, to be remembered."""
+    """Yield the term and name of a leader, for the observer."""
     if isinstance(event.after, Server) and event.after.state is State.LEADER:
         yield event.after.term, event.after.id
 
 
 def committed(world: World) -> Iterable[tuple[int, Entry, int]]:
-    """Return what was ever committed: index, entry, and the term in which it was."""
+    """Return every entry ever committed, with its index and the term in which it was committed."""
     return world.observer("committed").values  # type: ignore[no-any-return]
 
 
@@ -118,7 +118,7 @@ def leader_append_only(before: World, action: Action, after: World) -> Any:
 
 @always
 def log_matching(world: World) -> Any:
-    """Logs that have an entry of the same index and term are the same up to there."""
+    """If two logs have an entry with the same index and term, they are identical up to that entry."""
     servers = world.nodes(Server)
     for number, one in enumerate(servers):
         for other in servers[:number]:
@@ -134,12 +134,14 @@ def log_matching(world: World) -> Any:
 
 @always
 def leader_completeness(world: World) -> Any:
-    """What was committed in a term is in the logs of the leaders of all later terms."""
+    """An entry committed in one term is in the logs of the leaders of all later terms."""
     for index, entry, term in committed(world):
         for leader in leaders(world):
             if leader.term > term and leader.log[index - 1 : index] != (entry,):
-                told = f"{leader.id} leads term {leader.term} without entry {index}, committed in term {term}"
-                return broken(told, leader)
+                reason = (
+                    f"{leader.id} leads term {leader.term} without entry {index}, committed in term {term}"
+                )
+                return broken(reason, leader)
     return True
 
 
@@ -168,11 +170,11 @@ ROLES = {
 
 @every_step
 def role_transitions(before: World, action: Action, after: World) -> Any:
-    """A follower becomes a candidate, a candidate a leader, and whoever sees a newer term a follower."""
+    """Roles change only from follower to candidate, from candidate to leader, or back to follower."""
     if action.node is None:
         return True
     was, now = server(before, action.node).state, server(after, action.node).state
-    is_alone = len(before.nodes(Server)) == 1  # and so the majority that elects it as soon as it stands
+    is_alone = len(before.nodes(Server)) == 1  # a single server is a majority, and wins at once
     if was is now or (was, now) in ROLES or (is_alone and now is State.LEADER):
         return True
     return broken(f"{action.node} went from {was.value} to {now.value}", action.node)
@@ -186,13 +188,13 @@ def a_leader_is_elected(world: World) -> bool:
 
 @possible
 def an_entry_is_applied_everywhere(world: World) -> bool:
-    """An entry can be committed, and everybody learn it."""
+    """An entry can be committed and applied on every server."""
     return all(server.commit for server in world.nodes(Server))
 
 
 @recoverable
 def can_elect(world: World) -> bool:
-    """As long as a term is left, a leader can be elected."""
+    """As long as an unused term remains, a leader can be elected."""
     return bool(leaders(world))
 
 
@@ -203,29 +205,29 @@ def logs_have_room(world: World) -> bool:
 
 @recoverable(when=logs_have_room)
 def can_commit(world: World) -> bool:
-    """As long as a term is left, and room in the logs, an entry can be committed."""
+    """As long as an unused term remains and the logs have room, an entry can be committed."""
     return bool(committed(world))
 
 
 @recoverable
 def everybody_can_catch_up(world: World) -> bool:
-    """As long as there is a leader, or a term is left to elect one, everybody who is up can get its whole log."""
+    """As long as there is a leader or an unused term, every live server can still get the leader's whole log."""
     return bool(leaders(world)) and len({one.log for one in world.live(Server)}) == 1
 
 
-# What one may take Raft to promise, and it does not.
+# Properties that are often attributed to Raft, but that it does not guarantee.
 
 
 @always
 def one_leader_at_a_time(world: World) -> Any:
-    """At most one server believes that it leads: not promised by Raft, for an old leader may not have heard."""
+    """At most one server believes that it leads. Raft does not guarantee this: an old leader may be out of date."""
     several = leaders(world)
     return len(several) <= 1 or broken(f"{' and '.join(one.id for one in several)} both lead", several)
 
 
 @always
 def all_equal_at_commit(world: World) -> Any:
-    """Once an entry is committed every server has it: not promised by Raft, a majority is enough."""
+    """Every server has every committed entry. Raft does not guarantee this: a majority is enough."""
     for index, entry, _ in committed(world):
         for server in world.nodes(Server):
             if server.log[index - 1 : index] != (entry,):
@@ -235,7 +237,7 @@ def all_equal_at_commit(world: World) -> Any:
 
 @possible
 def a_vote_is_split(world: World) -> bool:
-    """A vote can be split: all have voted in one term, and nobody has a majority."""
+    """A vote can be split: all servers have voted in one term, and no candidate has a majority."""
     servers = world.nodes(Server)
     votes = [server.voted_for for server in servers]
     is_over = len({server.term for server in servers}) == 1 and None not in votes
@@ -244,7 +246,7 @@ def a_vote_is_split(world: World) -> bool:
 
 @always
 def the_leader_is_kept(world: World) -> Any:
-    """Nobody stands in a newer term while a leader is up: promised only if heartbeats arrive before timeouts fire."""
+    """No server starts a newer term while a leader is up. This requires heartbeats to arrive before timeouts."""
     for leader in leaders(world):
         for server in world.nodes(Server):
             if server.term > leader.term:
@@ -253,28 +255,28 @@ def the_leader_is_kept(world: World) -> Any:
 
 
 def elections_are_over(world: World) -> bool:
-    """Somebody leads whom nobody can unseat any more."""
+    """There is a leader, and no server can start a later term."""
     servers = world.nodes(Server)
     last = max(max((server.term, *server.candidacies)) for server in servers)
     return any(leader.term == last for leader in leaders(world))
 
 
 def all_are_alike(world: World) -> bool:
-    """All logs are the same, and everybody has applied as much as the newest leader."""
+    """All logs are equal, and every server has applied as many entries as the newest leader."""
     servers = world.nodes(Server)
     _, applied = max(((leader.term, leader.commit) for leader in leaders(world)), default=(0, 0))
     return len({server.log for server in servers}) == 1 and all(one.commit >= applied for one in servers)
 
 
 eventual_equality = leads_to(elections_are_over, all_are_alike, name="eventual equality")
-"""On every fair run all logs are the same in the end, once elections have come to one and if nobody stays down."""
+"""On every fair run the logs eventually become equal, once elections end and if no server stays down."""
 
 
 @frozen
 class Raft(Protocol):
     """Raft: leader election and log replication, message by message.
 
-    Variants have small bounds by default: `everyway check raft --variant NAME` soon shows what one gets wrong.
+    Variants have small default bounds, so `everyway check raft --variant NAME` finds their bugs quickly.
     """
 
     name: ClassVar[str] = "raft"
@@ -285,17 +287,19 @@ class Raft(Protocol):
     assumes = (assume("can elect", "can commit", "everybody can catch up", crashes=1),)  # a majority stays up
     may_be_unused = ("repeat", "send_empty_heartbeat")
 
-    servers: int = parameter(3, help="how many servers there are", at_least=1)
-    terms: int = parameter(2, help="in how many terms elections are held", at_least=1)
-    entries: int = parameter(1, help="how long a log may get", at_least=0)
+    servers: int = parameter(3, help="number of servers", at_least=1)
+    terms: int = parameter(2, help="maximum number of terms", at_least=1)
+    entries: int = parameter(1, help="maximum length of a log", at_least=0)
     bystanders: int = parameter(
         0, help="how many servers vote but never stand for election", at_least=0, more="narrows"
     )
     turns: bool = parameter(
-        False, help="whether only one server stands in each term, each in its turn", more="narrows"
+        False, help="whether servers take turns, so that each term has one candidate", more="narrows"
     )
-    refusals: bool = parameter(False, help="whether those whose term is over are told so in an answer")
-    heartbeats: int = parameter(0, help="how often a leader repeats itself in a term", at_least=0)
+    refusals: bool = parameter(False, help="whether servers reply to requests from an outdated term")
+    heartbeats: int = parameter(
+        0, help="how often a leader resends its entries or a heartbeat in one term", at_least=0
+    )
 
     @property
     def names(self) -> list[NodeId]:
@@ -311,7 +315,7 @@ class Raft(Protocol):
         return self.names[: max(self.servers - self.bystanders, 1)]
 
     def server(self, name: NodeId) -> Server:
-        """Return a server at the start."""
+        """Return a server's initial state."""
         peers = frozenset(self.names) - {name}
         return self.server_class(peers, self.candidacies(name), self.entries, self.heartbeats, self.refusals)
 
@@ -330,10 +334,10 @@ class Raft(Protocol):
         return [others] if self.turns else [self.candidates, others]
 
     def state_constraint(self, world: World) -> bool:
-        """A term is left for somebody whose log is good enough, or the last term's leader can repeat what was lost.
+        """An up-to-date server can start another term, or the last term's leader can resend what was lost.
 
-        Elsewhere only the bounds and reductions (``terms``, ``heartbeats``, ``bystanders``, ``turns``, no ``refusals``)
-        may keep the servers from recovering, which says nothing about Raft.
+        In other states, recovery may be prevented only by the bounds and reductions (``terms``,
+        ``heartbeats``, ``bystanders``, ``turns``, no ``refusals``), which says nothing about Raft.
         """
         if any(server.term == self.terms for server in world.nodes(Server)):
             return any(one.term == self.terms and self.can_replicate(one, world) for one in leaders(world))
@@ -346,7 +350,7 @@ class Raft(Protocol):
         )
 
     def can_replicate(self, leader: Server, world: World) -> bool:
-        """Return whether every voter is still in the leader's term or before it, and can be sent its log."""
+        """Return whether the leader can resend its log, and no voter is in a later term."""
         can_resend = world.network is Network.SET or leader.beats < self.heartbeats
         return can_resend and all(server.term <= leader.term for server in voters(world))
 
@@ -364,28 +368,29 @@ class Raft(Protocol):
         return [*safety, an_entry_is_applied_everywhere] if self.entries else safety
 
 
-# Variants. Each is the protocol above with one deviation. Their default parameters are small, and show what it does.
+# Variants. Each changes one thing in the protocol above, with small default parameters that show the effect.
 
 TURNS: dict[str, Any] = {"bystanders": 1, "turns": True}
-"""One server stands in each term, and one never does: few states, and enough for most mistakes with the log."""
+"""One candidate per term and one server that only votes: few states, but enough for most replication bugs."""
 
 
 def by_default(**values: Any) -> Callable[[type[P]], type[P]]:
-    """Return a decorator that gives a protocol other default parameters than it inherits.
+    """Return a class decorator that overrides the defaults of inherited parameters.
 
     >>> CommitOldTerms().terms, Raft().terms
     (4, 2)
     """
 
     def changed(_: type, fields: list[Attribute[Any]]) -> list[Attribute[Any]]:
-        # Not inherited: a subclass would get those of the class where they were first declared.
+        # Mark the fields as not inherited; otherwise a subclass would get the defaults of the declaring
+        # class.
         return [one.evolve(default=values.get(one.name, one.default), inherited=False) for one in fields]
 
     return frozen(field_transformer=changed)
 
 
 class CredulousServer(Server):
-    """Counts answers, not votes, and keeps no note of its own vote."""
+    """Grants every request of the current term, and does not record its vote."""
 
     @on(RequestVote)
     def vote(self, request: RequestVote, candidate: NodeId) -> Steps:
@@ -395,7 +400,7 @@ class CredulousServer(Server):
 
 @by_default(terms=1, entries=0)
 class AsNoted(Raft):
-    """The study notes to the letter: whoever gets an answer from more than half of the servers leads."""
+    """As commonly taught: a candidate leads once more than half of the servers reply, whatever their votes."""
 
     variant = "as-noted"
     server_class = CredulousServer
@@ -403,7 +408,7 @@ class AsNoted(Raft):
 
 @frozen
 class TermlessServer(Server):
-    """Knows no terms: votes for the first who asks, and again after it has stood itself."""
+    """Has no terms: votes for the first candidate, and again after its own candidacy."""
 
     stood: int = durable(0)
 
@@ -413,7 +418,7 @@ class TermlessServer(Server):
             return evolve(self, stood=self.stood + 1).candidacy(self.term)
 
     def may_stand(self) -> bool:
-        """Return whether a vote that was given is in the way."""
+        """Return whether it may become a candidate, given its current vote."""
         return True
 
 
@@ -426,26 +431,26 @@ class SteadyServer(TermlessServer):
 
 @by_default(terms=1, entries=0)
 class WithoutTerms(Raft):
-    """The notes, with votes but without terms, which they do not mention: a vote is free again at the next timeout."""
+    """As commonly taught, with votes but no terms: a server may vote again after its next timeout."""
 
     variant = "notes-no-terms"
     server_class = TermlessServer
 
     def state_constraint(self, world: World) -> bool:
-        """Somebody may stand once more."""
+        """Some live server can still become a candidate."""
         return any(server.stood < len(server.candidacies) for server in world.live(TermlessServer))
 
 
 @by_default(terms=2)
 class WithoutTermsForGood(WithoutTerms):
-    """The notes, with votes but without terms, and a vote is given for good: a split vote is final."""
+    """As commonly taught, with votes but no terms: a vote is permanent, and so is a split vote."""
 
     variant = "notes-vote-once"
     server_class = SteadyServer
 
 
 class GenerousServer(Server):
-    """Votes for everybody who asks."""
+    """Votes for every candidate."""
 
     def vote(self, request: RequestVote, candidate: NodeId) -> Steps:
         return Server.vote(evolve(self, voted_for=None), request, candidate)
@@ -475,7 +480,7 @@ class VolatileVote(Raft):
 
 
 class LateCountingServer(Server):
-    """Takes every vote for one in its present term."""
+    """Counts every vote toward its current term."""
 
     def count_vote(self, vote: Vote, voter: NodeId) -> Steps:
         return super().count_vote(evolve(vote, term=max(vote.term, self.term)), voter)
@@ -490,7 +495,7 @@ class CountOldVotes(Raft):
 
 
 class ClingingServer(Server):
-    """Takes a newer term over without giving up the lead."""
+    """Adopts a newer term without stepping down."""
 
     def hear_of(self, term: int) -> ClingingServer:
         if self.state is State.LEADER and term > self.term:
@@ -500,14 +505,14 @@ class ClingingServer(Server):
 
 @by_default(entries=0)
 class NoStepDown(Raft):
-    """Wrong: a leader that hears of a newer term leads on, in that term."""
+    """Wrong: a leader that sees a newer term adopts it without stepping down."""
 
     variant = "no-step-down"
     server_class = ClingingServer
 
 
 class TrustingServer(Server):
-    """Looks at no log when it votes."""
+    """Ignores the candidate's log when it votes."""
 
     def is_up_to_date(self, request: RequestVote) -> bool:
         return True
@@ -515,7 +520,7 @@ class TrustingServer(Server):
 
 @by_default(**TURNS)
 class NoUpToDateCheck(Raft):
-    """Wrong: servers vote for candidates whose logs lack what is committed."""
+    """Wrong: servers vote for candidates whose logs lack committed entries."""
 
     variant = "no-up-to-date-check"
     server_class = TrustingServer
@@ -537,7 +542,7 @@ class LongestLog(Raft):
 
 
 class UncheckingServer(Server):
-    """Appends whatever comes."""
+    """Appends entries without the consistency check."""
 
     def agrees_before(self, append: Append) -> bool:
         return True
@@ -545,14 +550,14 @@ class UncheckingServer(Server):
 
 @by_default(**TURNS)
 class NoConsistencyCheck(Raft):
-    """Wrong: followers append without checking that they have the entry before; who lacks it never gets it."""
+    """Wrong: followers append without checking the preceding entry, so a missing entry is never repaired."""
 
     variant = "no-consistency-check"
     server_class = UncheckingServer
 
 
 class TruncatingServer(Server):
-    """Deletes what stands behind the leader's entries, in conflict with them or not."""
+    """Deletes everything after the leader's entries, even without a conflict."""
 
     def merged(self, append: Append) -> Log:
         return self.log[: append.previous_index] + append.entries
@@ -560,14 +565,14 @@ class TruncatingServer(Server):
 
 @by_default(**TURNS)
 class TruncateAlways(Raft):
-    """Wrong: every append cuts the follower's log off behind it, so that a late one deletes what was stored since."""
+    """Wrong: every append truncates the follower's log, so a delayed one deletes entries stored since."""
 
     variant = "truncate-always"
     server_class = TruncatingServer
 
 
 class InsistingServer(Server):
-    """Tries the same again when it is refused."""
+    """Ignores a follower's rejection instead of decrementing its next index."""
 
     def note_failure(self, answer: Refused, follower: NodeId) -> Steps:
         return super().note_failure(answer, follower) if answer.term > self.term else None
@@ -575,14 +580,14 @@ class InsistingServer(Server):
 
 @by_default(**TURNS)
 class NeverWalkBack(Raft):
-    """Wrong: a leader that is refused does not go back in its log; who has missed an entry never gets it."""
+    """Wrong: a leader does not go back in its log after a rejection, so a follower never gets a missed entry."""
 
     variant = "never-walk-back"
     server_class = InsistingServer
 
 
 class PresumingServer(Server):
-    """Takes every answer to be about all that it has."""
+    """Treats every acknowledgement as covering its whole log."""
 
     def note_success(self, answer: Appended, follower: NodeId) -> Steps:
         return super().note_success(evolve(answer, match=len(self.log)), follower)
@@ -597,7 +602,7 @@ class CountUnacknowledged(Raft):
 
 
 class HastyServer(Server):
-    """Waits for nobody."""
+    """Commits without waiting for any follower."""
 
     def is_stored(self, servers: frozenset[NodeId]) -> bool:
         return True
@@ -612,7 +617,7 @@ class CommitAtOnce(Raft):
 
 
 class CountingServer(Server):
-    """Commits whatever a majority has stored."""
+    """Commits any entry that a majority has stored, whatever its term."""
 
     def may_commit(self, entry: Entry) -> bool:
         return True
@@ -620,14 +625,14 @@ class CountingServer(Server):
 
 @by_default(terms=4, **TURNS)
 class CommitOldTerms(Raft):
-    """Wrong: a leader commits entries of earlier terms by counting (figure 8 of the paper); shows at four terms."""
+    """Wrong: a leader commits entries of earlier terms by counting replicas (figure 8). The bug needs four terms."""
 
     variant = "commit-old-terms"
     server_class = CountingServer
 
 
 class ApplyingServer(Server):
-    """Takes its whole log for the leader's."""
+    """Assumes that its whole log matches the leader's."""
 
     def agrees_up_to(self, match: int) -> int:
         return len(self.log)
@@ -635,14 +640,14 @@ class ApplyingServer(Server):
 
 @by_default(heartbeats=1, **TURNS)
 class CommitUnchecked(Raft):
-    """Wrong: followers apply as many entries as the leader has committed, be they the same ones or not."""
+    """Wrong: followers apply up to the leader's commit index, even entries that differ from the leader's."""
 
     variant = "commit-unchecked"
     server_class = ApplyingServer
 
 
 class NotedServer(TrustingServer, CountingServer):
-    """Waits for a majority of the followers, itself not among them."""
+    """Waits for a majority of the followers, not counting itself."""
 
     def is_stored(self, servers: frozenset[NodeId]) -> bool:
         return 2 * len(servers - {self.id}) > len(self.peers)
@@ -650,7 +655,7 @@ class NotedServer(TrustingServer, CountingServer):
 
 @by_default(servers=4, bystanders=2)
 class NotesLog(Raft):
-    """The notes on replication: a majority of the followers, no look at logs in a vote, nor at the entry's term."""
+    """Replication as commonly taught: a majority of the followers commits, with no checks of logs or entry terms."""
 
     variant = "notes-log"
     server_class = NotedServer
@@ -665,14 +670,14 @@ class LogForgettingServer(Server):
 
 @by_default(**TURNS)
 class VolatileLog(Raft):
-    """Wrong: the log is not on disk; with --crashes 1 --restarts 1 what was counted as stored is lost."""
+    """Wrong: the log is not on disk, so with --crashes 1 --restarts 1 acknowledged entries are lost."""
 
     variant = "volatile-log"
     server_class = LogForgettingServer
 
 
 class BeatingServer(Server):
-    """Repeats itself by a timer."""
+    """Sends heartbeats on a timer."""
 
     @timeout
     def repeat(self) -> Steps:
@@ -684,7 +689,7 @@ class BeatingServer(Server):
 
 @by_default(entries=0, turns=True)
 class HeartbeatTimer(Raft):
-    """A leader repeats itself by a timer, without end: under time bounds that keeps it in office (docs/time.md)."""
+    """The leader sends unlimited heartbeats on a timer, which keeps it in office under time bounds (docs/time.md)."""
 
     variant = "heartbeat-timer"
     server_class = BeatingServer

@@ -1,15 +1,14 @@
-"""Reading from a Raft leader under a lease: as long as the lease runs it answers at once, asking nobody.
+"""Lease-based reads in Raft: while its lease is valid, the leader answers without contacting the followers.
 
-The leader asks the others for a lease. Who agrees promises to elect nobody else until so much of its own time has
-passed; once a majority has agreed, the lease runs for a while from the moment at which the leader *asked*. So nobody
-else can be elected, and commit anything, while it runs, if a promise outlasts it: by L(1 + r) <= W(1 - r) + dmin for
-a lease of L, a promise of W, clocks that are wrong by a factor of at most r, and messages that take at least dmin.
+A follower that grants a lease promises to elect no other leader for a time W on its own clock. Once a
+majority has granted it, the lease is valid for a time L from the moment at which the leader *asked*. No other
+leader can be elected during the lease if the promises outlast it, that is if L(1 + r) <= W(1 - r) + dmin,
+where r bounds the clock drift and dmin is the minimum message delay.
 
 Ongaro, "Consensus: bridging theory and practice" (2014), section 6.4.1; Gray & Cheriton, "Leases" (1989).
 
-There is no time here, but for a node that stands for it and says when a lease is over, and then when promises are: in
-this order, as the inequality has it, and otherwise at any moment. A promise is kept through a crash, which stands for
-waiting that long after a restart.
+The model is untimed. A ``Time`` node ends the lease and then the promises: in this order, as the inequality
+requires, but otherwise at any moment. A promise survives a crash, which models waiting for W after a restart.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ from everyway.models.raft_server import RequestVote, Server, State
 
 @frozen
 class Renew(Message):
-    """The leader of this term asks for a promise to elect nobody else for a while."""
+    """The leader asks for a promise to elect no other leader for a while."""
 
     term: int
 
@@ -48,7 +47,7 @@ class Renew(Message):
 
 @frozen
 class Renewed(Message):
-    """I promise."""
+    """A follower gives the promise."""
 
     term: int
 
@@ -57,28 +56,28 @@ class Renewed(Message):
 
 
 class Started(Message):
-    """A lease has begun to run."""
+    """A lease has started."""
 
 
 class LeaseIsOver(Message):
-    """The leader's clock: the lease has run out."""
+    """The lease has expired on the leader's clock."""
 
 
 class Noticed(Message):
-    """The leader has seen it."""
+    """The leader has noticed the expiry."""
 
 
 class PromiseIsOver(Message):
-    """A follower's clock: it is free again."""
+    """A follower's promise has expired on its clock."""
 
 
 @frozen
 class Time(Node):
-    """Lets a lease run out, and promises once it has."""
+    """Models time: ends the lease, and then the promises."""
 
     servers: frozenset[NodeId]
     leader: NodeId | None = durable(None)
-    """Whose lease is running, or has run out."""
+    """The leader whose lease has started."""
     has_ended: bool = durable(False)
     is_noticed: bool = durable(False)
     freed: frozenset[NodeId] = durable(frozenset())
@@ -107,7 +106,7 @@ class Time(Node):
 
     @property
     def may_end_promises(self) -> bool:
-        """Whether promises may run out: after the lease has."""
+        """Whether promises may expire, which is only after the lease has."""
         return self.is_noticed
 
     def __str__(self) -> str:
@@ -120,16 +119,16 @@ class LeasingServer(ReadingServer):
 
     time: NodeId = "T"
     terms: frozenset[int] = frozenset()
-    """All terms that there are."""
+    """All terms within the model's bound."""
     is_loyal: bool = durable(False)
-    """Whether a promise keeps it from electing anybody else."""
+    """Whether a promise prevents it from electing another leader."""
     has_promised: bool = durable(False)
     """Each server promises once."""
     has_asked: bool = volatile(False)
     agreed: frozenset[NodeId] = volatile(frozenset())
     has_lease: bool = volatile(False)
     is_too_late: bool = volatile(False)
-    """Whether the lease has run out, be it before enough had agreed."""
+    """Whether the lease has expired, possibly before a majority granted it."""
 
     def stand_for_election(self) -> Steps:
         return None if self.is_loyal else super().stand_for_election()
@@ -139,7 +138,7 @@ class LeasingServer(ReadingServer):
 
     @choice
     def ask_for_lease(self) -> Steps:
-        # Nobody can unseat the leader of the last term that there is.
+        # The leader of the last term cannot be replaced, so its lease would show nothing.
         is_last = not any(term > self.term for term in self.terms)
         if self.state is State.LEADER and not self.has_asked and not is_last:
             asking = self.become(has_asked=True, agreed=frozenset([self.id]))
@@ -191,7 +190,7 @@ class LeasingServer(ReadingServer):
 
 @by_default(turns=True)
 class RaftLeases(RaftReads):
-    """Raft, and a client that reads from a leader, which answers at once as long as its lease runs."""
+    """Raft with lease-based reads: the leader answers at once while its lease is valid."""
 
     name: ClassVar[str] = "raft-leases"
     server_class: ClassVar[type[Server]] = LeasingServer
@@ -209,7 +208,7 @@ class RaftLeases(RaftReads):
         return [election_safety, reads_are_fresh, a_read_is_answered]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class HastyTime(Time):
@@ -221,14 +220,14 @@ class HastyTime(Time):
 
 
 class NoMargin(RaftLeases):
-    """Wrong: a promise may end before the lease does, as clocks differ, or the leader was paused."""
+    """Wrong: a follower's promise may expire before the lease, because of clock drift or a paused leader."""
 
     variant = "no-margin"
     time_class = HastyTime
 
 
 class LateServer(LeasingServer):
-    """Lets its lease run from when enough have agreed, however long ago that was."""
+    """Starts its lease when a majority's replies arrive, however late."""
 
     @on(LeaseIsOver)
     def lose_lease(self, over: LeaseIsOver, time: NodeId) -> Steps:
@@ -236,14 +235,14 @@ class LateServer(LeasingServer):
 
 
 class FromTheAnswer(RaftLeases):
-    """Wrong: a lease runs from when the answers arrive, when the promises may be over already."""
+    """Wrong: the lease starts when the replies arrive, by which time the promises may have expired."""
 
     variant = "from-the-answer"
     server_class = LateServer
 
 
 class DisloyalServer(LeasingServer):
-    """Promises, and elects others all the same."""
+    """Grants a lease, but still votes for other candidates."""
 
     @on(Renew)
     def promise(self, renew: Renew, leader: NodeId) -> Steps:
@@ -252,7 +251,7 @@ class DisloyalServer(LeasingServer):
 
 
 class NoPromise(RaftLeases):
-    """Wrong: those who agree to a lease elect others all the same, so that it is of no use."""
+    """Wrong: followers that grant a lease still elect other leaders, so the lease guarantees nothing."""
 
     variant = "no-promise"
     server_class = DisloyalServer

@@ -1,9 +1,9 @@
-"""Raft whose members change one at a time: a server uses the newest set of members in its log, committed or not.
+"""Raft with single-server membership changes: a server uses the latest configuration in its log, committed or not.
 
-Any majority of a set of members and any of one with a member more or less share a server, so that the change needs no
-second phase. But that is said of two sets, of which one follows the other. Of two leaders each may make its own change
-of the same set, and their majorities need not meet. So a leader may begin a change only after it has committed an entry
-of its own term: by then no older leader's change can still be used by a majority.
+Majorities of two configurations that differ by one server always intersect, so a change needs no second
+phase. But two leaders may each make a different change to the same configuration, and those majorities need
+not intersect. A leader may therefore start a change only after committing an entry of its own term. By then
+no majority can still use an older leader's change.
 
 Ongaro, "Consensus: bridging theory and practice" (2014), chapter 4; the rule was added in his message "bug in
 single-server membership changes" to the raft-dev list (2015).
@@ -32,7 +32,7 @@ from everyway.models.raft_server import Appended, Entry, Refused, Server, State
 
 @frozen
 class Change(Entry):
-    """From here on these servers are the members."""
+    """A log entry with a new configuration."""
 
     members: frozenset[NodeId]
 
@@ -42,7 +42,7 @@ class Change(Entry):
 
 @frozen
 class MemberServer(Server):
-    """A server that takes the set of members from its log; a leader may take one out of it."""
+    """A server that takes its configuration from its log. As leader it may remove a member."""
 
     @property
     def members(self) -> frozenset[NodeId]:
@@ -59,18 +59,18 @@ class MemberServer(Server):
         return super().note_failure(answer, follower) if self.is_asked(follower) else None
 
     def is_asked(self, follower: NodeId) -> bool:
-        """Return whether an answer is of interest: a leader has forgotten those that are no members any more."""
+        """Return whether a follower's reply is relevant. A leader ignores removed servers."""
         return self.state is not State.LEADER or any(one.follower == follower for one in self.progress)
 
     @choice
     def remove_member(self) -> Steps:
-        """Take another server out of the members."""
+        """Remove another server from the configuration."""
         if self.state is State.LEADER and len(self.log) < self.most_entries and self.may_change:
             for name in sorted(self.others):
                 yield self.remove(name)
 
     def remove(self, name: NodeId) -> Step:
-        """Return the step that takes a server out of the members."""
+        """Return the step that removes a server from the configuration."""
         members = self.members - {name}
         progress = frozenset(one for one in self.progress if one.follower in members)
         change = Change(self.term, self.id, self.taken + 1, members)
@@ -78,25 +78,25 @@ class MemberServer(Server):
 
     @property
     def may_change(self) -> bool:
-        """Whether the last change is committed, and so is an entry of the own term."""
+        """Whether the last change and an entry of the current term are both committed."""
         changes = [index for index, entry in enumerate(self.log, 1) if isinstance(entry, Change)]
         return (not changes or changes[-1] <= self.commit) and self.has_committed_in_term
 
     @property
     def has_committed_in_term(self) -> bool:
-        """Whether an entry of the own term is committed."""
+        """Whether an entry of its own term is committed."""
         return any(entry.term == self.term for entry in self.log[: self.commit])
 
 
 @possible
 def a_member_is_removed(world: World) -> bool:
-    """A change of the members can be committed."""
+    """A membership change can be committed."""
     return any(isinstance(entry, Change) for _, entry, _ in world.observer("committed").values)
 
 
 @by_default(entries=2, **TURNS)
 class RaftMembership(Raft):
-    """Raft whose members are removed one at a time, by leaders that have committed an entry of their own term."""
+    """Raft with single-server membership changes, allowed only after the leader has committed in its own term."""
 
     name: ClassVar[str] = "raft-membership"
     server_class: ClassVar[type[Server]] = MemberServer
@@ -105,22 +105,22 @@ class RaftMembership(Raft):
         return [election_safety, log_matching, leader_completeness, state_machine_safety, a_member_is_removed]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class HastyServer(MemberServer):
-    """Changes members as soon as it leads."""
+    """Changes the configuration as soon as it is elected."""
 
     @property
     def has_committed_in_term(self) -> bool:
         return True
 
-    take_command = REMOVED  # the mistake shows without any command
+    take_command = REMOVED  # the bug shows without client commands
 
 
 @by_default(servers=4, terms=3, entries=1, bystanders=2)
 class NoEntryOfOwnTerm(RaftMembership):
-    """Wrong, as first published: a leader changes members at once; two changes of one set may both be used."""
+    """Wrong, as first published: a new leader changes the membership at once, so two configurations can compete."""
 
     variant: ClassVar[str] = "no-entry-of-own-term"
     server_class: ClassVar[type[Server]] = HastyServer

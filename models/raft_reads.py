@@ -1,10 +1,10 @@
-"""Reading from a Raft leader: one that does not ask around may be a leader no more, and answer what is out of date.
+"""Linearizable reads in Raft: a leader must confirm its leadership, or it may return stale data.
 
-With a read index the leader notes how far it has committed, which counts once it has committed an entry of its own
-term, makes sure by a round of messages to a majority that it still leads, and answers from what is applied by then.
+With the read index method, the leader first commits an entry of its own term, so that its commit index is
+current. It then confirms its leadership with a majority, and answers from the applied state.
 
-Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (extended version, 2014), section 8; Ongaro,
-"Consensus: bridging theory and practice" (2014), section 6.4.
+Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (extended version, 2014), section 8;
+Ongaro, "Consensus: bridging theory and practice" (2014), section 6.4.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from everyway.models.raft_server import Server, State
 
 @frozen
 class Confirm(Message):
-    """Am I still the leader of this term?"""
+    """Asks a follower to confirm the sender's leadership of this term."""
 
     term: int
 
@@ -42,7 +42,7 @@ class Confirm(Message):
 
 @frozen
 class Confirmed(Message):
-    """You are, as far as I know."""
+    """The follower knows of no later term."""
 
     term: int
 
@@ -52,7 +52,7 @@ class Confirmed(Message):
 
 @frozen
 class ReadingServer(Server):
-    """Answers a client's read once it knows that it still led when the client asked."""
+    """Answers a read after confirming that it was still the leader when the read arrived."""
 
     asked: bool = volatile(False)
     """Whether a client waits for an answer; each leader is asked once."""
@@ -68,7 +68,7 @@ class ReadingServer(Server):
             return asking.become().send(self.peers, Confirm(self.term))
 
     def knows_what_is_committed(self) -> bool:
-        """Return whether an entry of the own term is committed, and so all that was before, if anything was."""
+        """Return whether its commit index is current: in the first term, or after a commit in its own term."""
         return self.term == 1 or (self.commit > 0 and self.term_at(self.commit) == self.term)
 
     @on(Confirm)
@@ -94,13 +94,13 @@ class ReadingServer(Server):
 
 @frozen
 class Reads(Observer):
-    """Remembers what was committed when each read began, and the read that did not show it."""
+    """Records the commit index at the start of each read, and detects a stale read."""
 
     committed: int = 0
     begun: frozenset[tuple[NodeId, int]] = frozenset()
     finished: bool = False
     stale: tuple[NodeId, int, int] | None = None
-    """Who answered with how many entries, and how many it should have been."""
+    """The server of a stale read, the index that it answered with, and the index that was required."""
 
     def observe(self, event: Event) -> Reads:
         before, after = event.before, event.after
@@ -122,7 +122,7 @@ class Reads(Observer):
 
 @always
 def reads_are_fresh(world: World) -> Any:
-    """Who reads sees everything that was committed when it asked."""
+    """A read sees every entry that was committed before it started."""
     stale = world.observer("reads").stale
     if stale is None:
         return True
@@ -140,7 +140,7 @@ def a_read_is_answered(world: World) -> bool:
 
 @by_default(bystanders=1)
 class RaftReads(Raft):
-    """Raft, and a client that reads from whoever leads, or believes to."""
+    """Raft with linearizable reads: the leader confirms its leadership with a majority before it answers."""
 
     name: ClassVar[str] = "raft-reads"
     server_class: ClassVar[type[Server]] = ReadingServer
@@ -162,21 +162,21 @@ class HastyServer(ReadingServer):
 
 
 class LocalReads(RaftReads):
-    """Wrong: a leader answers reads from its own log at once, and may have been unseated without knowing it."""
+    """Wrong: a leader answers reads from its own log at once, although it may have been deposed."""
 
     variant = "local-reads"
     server_class = HastyServer
 
 
 class AssumingServer(ReadingServer):
-    """Does not wait until it knows what is committed."""
+    """Does not wait until its commit index is current."""
 
     def knows_what_is_committed(self) -> bool:
         return True
 
 
 class NoEntryOfOwnTerm(RaftReads):
-    """Wrong: a new leader reads before it has committed anything itself, so it does not know what is committed."""
+    """Wrong: a new leader serves reads before committing in its own term, so its commit index may be stale."""
 
     variant = "no-entry-of-own-term"
     server_class = AssumingServer

@@ -1,12 +1,13 @@
-"""A server of Raft: how it votes, stands for election, leads and copies its log (figure 2 of the paper).
+"""A Raft server: voting, elections and log replication, as in figure 2 of the paper.
 
-Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (extended version, 2014), section 5 and
-figure 2. An election timeout may fire at any moment. Nobody looks into a client's command, so it is told by who took
-it; each is another one, so that none can be lost or replaced unseen.
+Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (extended version, 2014), section 5
+and figure 2. An election timeout may fire at any moment. Commands are opaque and identified by the leader
+that received them. All are distinct, so a lost or replaced command is always detected.
 
-Answers that tell nothing new are not sent: a no to a candidate of the own term, and that logs agree up to 0. That its
-term is over a server hears from the new term's candidate, unless that one crashes before it has asked everybody; with
-``refusals`` it is told in an answer as well, as in figure 2, which makes many more states and no other verdicts.
+Replies without new information are omitted: a refused vote in the current term, and a match up to index 0. A
+server learns that its term is over from the next candidate, unless that candidate crashes during its
+broadcast. With ``refusals`` it also learns it from replies, as in figure 2, which adds many states and
+changes no verdict.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from everyway.language import (
 
 @frozen
 class Entry:
-    """A client's command, told by the term, the leader that took it, and which of its commands in that term it is."""
+    """A client command, identified by its term, its leader and its sequence number in that term."""
 
     term: int
     leader: NodeId
@@ -47,7 +48,7 @@ Log = tuple[Entry, ...]
 
 @frozen
 class RequestVote(Message):
-    """Vote for me in this term; my log ends at this index with this term."""
+    """A candidate requests a vote, giving the index and term of its last log entry."""
 
     term: int
     last_index: int
@@ -59,7 +60,7 @@ class RequestVote(Message):
 
 @frozen
 class Vote(Message):
-    """The answer: my term, and whether I vote for you."""
+    """The reply to RequestVote: the voter's term, and whether the vote is granted."""
 
     term: int
     granted: bool
@@ -70,7 +71,7 @@ class Vote(Message):
 
 @frozen
 class Append(Message):
-    """The leader's entries after an index; without any it is a heartbeat."""
+    """AppendEntries: the leader's entries after an index, or a heartbeat if there are none."""
 
     term: int
     previous_index: int
@@ -79,13 +80,13 @@ class Append(Message):
     commit: int
 
     def __str__(self) -> str:
-        told = f"append {len(self.entries)} after {self.previous_index}" if self.entries else "heartbeat"
-        return f"{told}, term {self.term}" + (f", committed {self.commit}" if self.commit else "")
+        text = f"append {len(self.entries)} after {self.previous_index}" if self.entries else "heartbeat"
+        return f"{text}, term {self.term}" + (f", committed {self.commit}" if self.commit else "")
 
 
 @frozen
 class Appended(Message):
-    """The answer: up to this index my log is as yours."""
+    """A successful reply: the follower's log matches the leader's up to this index."""
 
     term: int
     match: int
@@ -96,7 +97,7 @@ class Appended(Message):
 
 @frozen
 class Refused(Message):
-    """The answer: your term is over, or my log has not what you say stands at this index."""
+    """A rejection: the leader's term is outdated, or the follower's log does not match at this index."""
 
     term: int
     index: int
@@ -106,7 +107,7 @@ class Refused(Message):
 
 
 class State(Enum):
-    """What a server takes itself for."""
+    """The role of a server."""
 
     FOLLOWER = "follower"
     CANDIDATE = "candidate"
@@ -115,13 +116,13 @@ class State(Enum):
 
 @frozen
 class Progress:
-    """How far a leader has come with one follower."""
+    """The leader's replication progress for one follower."""
 
     follower: NodeId
     next: int
     """The index of the next entry to send."""
     match: int = 0
-    """Up to where the logs are known to agree."""
+    """The highest index at which the logs are known to match."""
 
 
 S = TypeVar("S", bound="Server")
@@ -129,7 +130,7 @@ S = TypeVar("S", bound="Server")
 
 @frozen
 class Server(Node):
-    """Follows, stands for election, or leads."""
+    """A follower, candidate or leader."""
 
     peers: frozenset[NodeId]
     candidacies: frozenset[int]
@@ -137,9 +138,9 @@ class Server(Node):
     most_entries: int
     """The bound on the log's length."""
     heartbeats: int
-    """How often it may repeat itself in a term that it leads."""
+    """How often it may resend entries or a heartbeat in a term that it leads."""
     refuses: bool
-    """Whether it tells those whose term is over that it is."""
+    """Whether it replies to requests from an outdated term."""
     term: int = durable(0)
     voted_for: NodeId | None = durable(None)
     log: Log = durable(())
@@ -148,7 +149,7 @@ class Server(Node):
     votes: frozenset[NodeId] = volatile(frozenset())
     progress: frozenset[Progress] = volatile(frozenset())
     taken: int = volatile(0)
-    """How many commands it has taken in the term that it leads."""
+    """Number of commands that it has received as leader of the current term."""
     beats: int = volatile(0)
 
     # Elections: figure 2, "RequestVote RPC" and "Rules for servers".
@@ -179,12 +180,12 @@ class Server(Node):
         return server.unless_nothing_changed(self)
 
     def is_up_to_date(self, request: RequestVote) -> bool:
-        """Return whether a candidate's log is at least as up to date as the own (section 5.4.1)."""
+        """Return whether a candidate's log is at least as up to date as its own (section 5.4.1)."""
         return (request.last_term, request.last_index) >= self.last
 
     @property
     def last(self) -> tuple[int, int]:
-        """The last entry's term and index; of two logs that with the greater ones is more up to date."""
+        """The term and index of the last entry. The log with the greater pair is more up to date."""
         return self.term_at(len(self.log)), len(self.log)
 
     @on(Vote)
@@ -200,12 +201,12 @@ class Server(Node):
         return vote.granted
 
     def is_majority(self, servers: frozenset[NodeId]) -> bool:
-        """Return whether so many votes elect a leader."""
+        """Return whether these servers are a majority of the members."""
         return 2 * len(servers & self.members) > len(self.members)
 
     @property
     def members(self) -> frozenset[NodeId]:
-        """The servers that vote and store, this one among them."""
+        """The voting members, including this server."""
         return self.peers | {self.id}
 
     @property
@@ -214,13 +215,13 @@ class Server(Node):
         return self.members - {self.id}
 
     def lead(self) -> Step:
-        """Return the step to a leader, which says so at once."""
+        """Return the step that makes it leader and sends the first heartbeat."""
         progress = frozenset(Progress(peer, len(self.log) + 1) for peer in self.others)
         leader = evolve(self, state=State.LEADER, votes=frozenset(), progress=progress)
         return leader.replicate(Step(leader)).named("become leader")
 
     def hear_of(self: S, term: int) -> S:
-        """Return the server after it saw a term: a newer one makes it a follower in it."""
+        """Return the server after it sees a term. A newer term makes it a follower."""
         return self.follow(term) if term > self.term else self
 
     def follow(self: S, term: int) -> S:
@@ -229,7 +230,7 @@ class Server(Node):
         return evolve(self, term=term, voted_for=None, state=State.FOLLOWER, **fresh)
 
     def unless_nothing_changed(self, before: Server) -> Step | None:
-        """Return the step to this state, if it is one."""
+        """Return the step to this state, or None if it equals ``before``."""
         return Step(self) if self != before else None
 
     # The log: figure 2, "AppendEntries RPC" and "Rules for servers, leaders".
@@ -252,13 +253,13 @@ class Server(Node):
 
     @choice
     def send_empty_heartbeat(self) -> Steps:
-        # If nobody lacks an entry, to repeat itself is the same.
+        # If no follower lacks an entry, ``repeat`` sends the same messages.
         if self.beats < self.heartbeats and any(one.next <= len(self.log) for one in self.progress):
             leader = evolve(self, beats=self.beats + 1)
             return leader.replicate(Step(leader), is_heartbeat=True)
 
     def replicate(self, step: Step, is_heartbeat: bool = False) -> Step:
-        """Add to a step what each follower lacks; for a heartbeat the same messages without the entries."""
+        """Add an Append for each follower to a step. For a heartbeat, omit the entries."""
         for index in sorted({one.next for one in self.progress}):
             alike = [one for one in self.progress if one.next == index]
             append = self.missing(alike[0])
@@ -268,7 +269,7 @@ class Server(Node):
         return step
 
     def missing(self, one: Progress) -> Append:
-        """Return the message with all that a follower may lack."""
+        """Return the Append with all entries that a follower may lack."""
         previous = one.next - 1
         return Append(self.term, previous, self.term_at(previous), self.log[previous:], self.commit)
 
@@ -284,15 +285,15 @@ class Server(Node):
         match = append.previous_index + len(append.entries)
         stored = evolve(server, log=server.merged(append))
         stored = evolve(stored, commit=max(server.commit, min(append.commit, stored.agrees_up_to(match))))
-        # A step also if nothing changed: who hears from the leader waits for as long again.
+        # This is a step even if nothing changed, because a message from the leader resets the election timer.
         return Step(stored).send(leader, Appended(append.term, match)) if match else Step(stored)
 
     def agrees_before(self, append: Append) -> bool:
-        """Return whether the log has the entry before the leader's, and so all that stands before it (rule 2)."""
+        """Return whether the log contains the entry that precedes the new ones (receiver rule 2)."""
         return self.has(append.previous_index, append.previous_term)
 
     def merged(self, append: Append) -> Log:
-        """Return the log with the leader's entries; what conflicts goes with all behind it, and no more (3, 4)."""
+        """Return the log with the new entries, truncated only from the first conflict on (receiver rules 3 and 4)."""
         for place, entry in enumerate(append.entries):
             index = append.previous_index + place + 1
             if not self.has(index, entry.term):
@@ -300,7 +301,7 @@ class Server(Node):
         return self.log
 
     def agrees_up_to(self, match: int) -> int:
-        """Return up to where the log is known to be the leader's: to the last entry that it sent (rule 5)."""
+        """Return the last index known to match the leader's log: that of the last new entry (receiver rule 5)."""
         return match
 
     @on(Appended)
@@ -330,16 +331,16 @@ class Server(Node):
             return Step(leader).send(follower, leader.missing(leader.progress_of(follower)))
 
     def progress_of(self, follower: NodeId) -> Progress:
-        """Return how far the leader has come with a follower."""
+        """Return the replication progress of a follower."""
         return next(one for one in self.progress if one.follower == follower)
 
     def noting(self: S, progress: Progress) -> S:
-        """Return the leader with another progress of one follower."""
+        """Return the leader with one follower's progress replaced."""
         others = {one for one in self.progress if one.follower != progress.follower}
         return evolve(self, progress=frozenset({*others, progress}))
 
     def commit_what_is_stored(self: S) -> S:
-        """Return the leader after it committed what a majority has stored (sections 5.3 and 5.4.2)."""
+        """Return the leader with its commit index advanced to what a majority has stored (sections 5.3 and 5.4.2)."""
         for index in range(len(self.log), self.commit, -1):
             stored = frozenset(one.follower for one in self.progress if one.match >= index) | {self.id}
             if self.is_stored(stored) and self.may_commit(self.log[index - 1]):
@@ -347,11 +348,11 @@ class Server(Node):
         return self
 
     def is_stored(self, servers: frozenset[NodeId]) -> bool:
-        """Return whether it is enough that these servers have an entry."""
+        """Return whether these servers are enough to commit an entry."""
         return self.is_majority(servers)
 
     def may_commit(self, entry: Entry) -> bool:
-        """Return whether an entry may be committed by counting: only one of the own term."""
+        """Return whether an entry may be committed by counting replicas, which requires the current term."""
         return entry.term == self.term
 
     def has(self, index: int, term: int) -> bool:

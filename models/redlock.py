@@ -1,19 +1,19 @@
-"""Redlock: a lock kept by several servers that know nothing of each other; whoever has a majority of them has it.
+"""Redlock: a lock over several independent Redis servers, held by the client that has a majority of them.
 
-A client notes the time, and asks every server to set the lock's key to the client's own value if there is none. A key
-runs out after a while, so that a client that crashes does not keep the lock for ever. The client has the lock if it
-gets the keys of a majority before that much time has elapsed, and only for the rest of it: the validity time. Otherwise
-it deletes its keys and gives up.
+A client notes the time and asks every server to set the lock's key to the client's unique value if it is
+absent. Keys expire, so that a crashed client does not keep the lock forever. The client holds the lock if it
+sets the key on a majority within the expiry time, and only for the remainder: the validity time. Otherwise it
+deletes its keys and gives up.
 
-Sanfilippo, "Distributed locks with Redis" (redis.io, 2014), section "The Redlock algorithm"; Kleppmann, "How to do
-distributed locking" (2016), and Sanfilippo's answer, "Is Redlock safe?" (2016).
+Sanfilippo, "Distributed locks with Redis" (redis.io, 2014), section "The Redlock algorithm"; Kleppmann, "How
+to do distributed locking" (2016), and Sanfilippo's answer, "Is Redlock safe?" (2016).
 
-A key's running out is a timeout of its server. *Late* timeouts, as here, are what Redlock assumes: clocks run at about
-the same rate, so a client's validity time, which starts before any of its keys is set, also ends before any runs out.
-Messages may take any time. With *early* timeouts (--timeouts early) a client may pause for longer than its key lives,
-and ``everyway timing redlock`` compares the two durations. A clock that jumps ahead (--variant clock-jump) makes one
-server's key run out at any moment, once. As Redis is set up by default, a server keeps its key in memory: after a crash
-and a restart (--crashes 1:server --restarts 1) it is gone.
+Key expiry is a timeout of the server. The default *late* timeouts model Redlock's assumption that clocks run
+at about the same rate: a client's validity time starts before any of its keys is set, and so ends before any
+expires. Message delays are unbounded. With --timeouts early a client may pause for longer than its key lives,
+and ``everyway timing redlock`` compares the two durations. With --variant clock-jump one server's key expires
+at an arbitrary moment, once. As in Redis's default configuration, keys are in memory, so a crash and restart
+(--crashes 1:server --restarts 1) loses them.
 """
 
 from __future__ import annotations
@@ -45,24 +45,24 @@ from everyway.language import (
 
 
 class Acquire(Message):
-    """Set the key to my value if there is none."""
+    """Sets the key to the client's value if it is absent."""
 
 
 class Granted(Message):
-    """I have set it."""
+    """The key was set."""
 
 
 class Denied(Message):
-    """There is another's."""
+    """Another client holds the key."""
 
 
 class Release(Message):
-    """Delete the key if it has my value."""
+    """Deletes the key if it holds the client's value."""
 
 
 @frozen
 class Server(Node):
-    """Keeps one key in memory: which client has set it."""
+    """Keeps one key in memory, whose value identifies the client that set it."""
 
     key: NodeId | None = volatile(None)
 
@@ -78,7 +78,7 @@ class Server(Node):
             return self.become(key=None).named("delete key")
 
     def may_delete(self, client: NodeId) -> bool:
-        """Return whether a client may delete the key: not another's."""
+        """Return whether a client may delete the key, which requires that it set it."""
         return self.key == client
 
     @timeout(awaiting="key", since="key")
@@ -91,7 +91,7 @@ class Server(Node):
 
 
 class Phase(Enum):
-    """How far a client has come."""
+    """The phase of a client."""
 
     IDLE = "idle"
     ASKING = "asking"
@@ -125,9 +125,9 @@ class Client(Node):
 
     @choice
     def let_validity_elapse(self) -> Steps:
-        """The answers take longer than the validity time.
+        """Let the validity time elapse before the replies arrive.
 
-        As this is a choice, it precedes every late timeout of a key, also across a partition.
+        This is a choice, so it precedes every late timeout of a key, even across a partition.
         """
         if self.phase is Phase.ASKING and not self.is_late:
             return self.become(is_late=True).named("validity time elapses")
@@ -144,7 +144,7 @@ class Client(Node):
         return self.enter(Phase.HOLDING).named("take lock")
 
     def is_in_time(self) -> bool:
-        """Return whether less time has elapsed than a key lives, so that every key that was granted is still set."""
+        """Return whether less than the expiry time has elapsed, so that every granted key is still set."""
         return not self.is_late
 
     @on(Denied)
@@ -182,22 +182,22 @@ class Client(Node):
 
     @restart
     def stay_out(self) -> Steps:
-        """Do not ask again: each attempt has a random value of its own, so a second one is another client here."""
+        """Do not retry. Each attempt uses a new random value, so the model treats a retry as another client."""
         return self.enter(Phase.GAVE_UP)
 
     def enter(self, phase: Phase) -> Step:
-        """Return the step to a phase in which answers do not count."""
+        """Return the step to a phase in which replies are ignored."""
         return self.become(phase=phase, granted=frozenset(), denied=frozenset(), is_late=False)
 
     def leave(self, phase: Phase) -> Step:
-        """Delete the own keys at all servers: a grant may still be on its way."""
+        """Delete its key on all servers, because a grant may still be in flight."""
         return self.enter(phase).send(self.servers, Release())
 
     def __str__(self) -> str:
         return self.phase.name.replace("_", " ")
 
 
-# What is promised.
+# Properties.
 
 
 @always
@@ -217,25 +217,25 @@ def everybody_gets_it(world: World) -> bool:
 
 @possible
 def nobody_gets_it(world: World) -> bool:
-    """Clients can split the servers between them, so that none has a majority, and all give up: it takes three."""
+    """Three or more clients can split the servers so that none has a majority, and all give up."""
     return all(client.phase is Phase.GAVE_UP for client in world.nodes(Client))
 
 
 @eventually
 def the_lock_is_free(world: World) -> Any:
-    """In the end every client that stays up is done or gave up, and no server that is up has a key."""
+    """Eventually every live client has finished or given up, and no live server holds a key."""
     for client in world.live(Client):
         if not client.phase.is_over:
-            return broken(f"{client.id} is {client.phase.value} for ever", client)
+            return broken(f"{client.id} is {client.phase.value} forever", client)
     for server in world.live(Server):
         if server.key is not None:
-            return broken(f"{server.id} keeps {server.key}'s key for ever", server)
+            return broken(f"{server.id} keeps {server.key}'s key forever", server)
     return True
 
 
 @frozen
 class Redlock(Protocol):
-    """The lock of Redis over several servers: safe if clocks are right, nobody pauses and no server forgets a key."""
+    """Redis's distributed lock: safe if clocks are accurate, no client pauses and no server loses a key."""
 
     name: ClassVar[str] = "redlock"
     tones: ClassVar[dict[str, str]] = {
@@ -248,7 +248,7 @@ class Redlock(Protocol):
     }
     server_class: ClassVar[type[Server]] = Server
     client_class: ClassVar[type[Client]] = Client
-    # Clocks are right, nobody pauses, and a server that crashed stays down for as long as a key lives.
+    # Clocks are accurate, no client pauses, and a crashed server stays down until its keys have expired.
     assumes = (assume("mutual exclusion", restarts=0, premature=0),)
     may_be_unused = ("stop_waiting", "timeouts")
 
@@ -257,7 +257,7 @@ class Redlock(Protocol):
 
     @property
     def quorum(self) -> int:
-        """How many servers' keys make the lock."""
+        """Number of servers on which a client must set the key."""
         return self.servers // 2 + 1
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -282,12 +282,12 @@ class Redlock(Protocol):
         return [mutual_exclusion, everybody_gets_it, the_lock_is_free]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 @frozen
 class JumpyServer(Server):
-    """Its clock may jump ahead."""
+    """A server whose clock may jump ahead."""
 
     jumps_left: int = durable(1)
 
@@ -313,13 +313,13 @@ class ClockJump(Redlock):
 
 @frozen
 class PersistentServer(Server):
-    """Has its key on disk before it answers."""
+    """Writes its key to disk before it replies."""
 
     key: NodeId | None = durable(None)
 
 
 class Persistent(Redlock):
-    """Every server writes its key to disk before it answers (appendfsync always): crashes do no harm any more."""
+    """Every server writes its key to disk before it replies (appendfsync always), so crashes are harmless."""
 
     variant = "persistent"
     assumes = (assume("mutual exclusion", premature=0),)
@@ -328,7 +328,7 @@ class Persistent(Redlock):
 
 @frozen
 class ShyServer(Server):
-    """After a restart says nothing until every key that it may have forgotten has run out."""
+    """Ignores requests after a restart, until every key that it may have lost has expired."""
 
     is_silent: bool = volatile(False)
 
@@ -350,7 +350,7 @@ class ShyServer(Server):
 
 
 class DelayedRestart(Redlock):
-    """A server that restarts stays silent for as long as a key lives: crashes do no harm, if clocks are right."""
+    """A restarted server ignores requests for one expiry time, so crashes are harmless if clocks are accurate."""
 
     variant = "delayed-restart"
     assumes = (assume("mutual exclusion", premature=0),)
@@ -359,7 +359,7 @@ class DelayedRestart(Redlock):
 
 @frozen
 class HalfQuorum(Redlock):
-    """Wrong: half of the servers are enough; two halves need not meet."""
+    """Wrong: half of the servers form a quorum, but two halves need not intersect."""
 
     variant: ClassVar[str] = "half-quorum"
 
@@ -372,7 +372,7 @@ class HalfQuorum(Redlock):
 
 
 class CarelessServer(Server):
-    """Deletes the key, whoever has set it."""
+    """Deletes the key regardless of which client set it."""
 
     def may_delete(self, client: NodeId) -> bool:
         return True
@@ -380,7 +380,7 @@ class CarelessServer(Server):
 
 @frozen
 class DeleteAny(Redlock):
-    """Wrong: keys are deleted without a look at whose they are; who gives up frees what another holds, for a third."""
+    """Wrong: a release does not check the key's owner, so a client that gives up frees another client's lock."""
 
     variant: ClassVar[str] = "delete-any"
     server_class: ClassVar[type[Server]] = CarelessServer
@@ -390,14 +390,14 @@ class DeleteAny(Redlock):
 
 
 class CarefreeClient(Client):
-    """Does not look at its clock when it has a majority."""
+    """Does not check the elapsed time when it has a majority."""
 
     def is_in_time(self) -> bool:
         return True
 
 
 class NoElapsedCheck(Redlock):
-    """Wrong: a client takes the lock however long the answers took; it counts keys that have run out meanwhile."""
+    """Wrong: a client takes the lock however long the replies took, and so counts keys that have expired."""
 
     variant = "no-elapsed-check"
     client_class = CarefreeClient

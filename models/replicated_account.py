@@ -1,13 +1,14 @@
-"""A replicated account: which invariants survive that replicas act alone, and which do not?
+"""A replicated bank account: which invariants hold without coordination between replicas.
 
-Every replica serves its clients at once and tells the others afterwards; what it hears it adds up, in any order. Then
-"the balance is never below zero" holds for deposits and not for withdrawals: two of them, each covered where it was
-made, need not be covered together. Bailis, Fekete, Franklin, Ghodsi, Hellerstein & Stoica, "Coordination avoidance in
-database systems" (VLDB 2014), sections 3 and 5: *invariant confluence* is what divides the two.
+Every replica serves its clients at once and informs the others afterwards. The invariant "the balance is
+never negative" holds for deposits but not for withdrawals: two withdrawals that are each covered locally may
+together overdraw the account. This is the difference that *invariant confluence* captures: Bailis, Fekete,
+Franklin, Ghodsi, Hellerstein & Stoica, "Coordination avoidance in database systems" (VLDB 2014), sections 3
+and 5.
 
-So if consistency means only that such an invariant holds, as in ACID, consistency, availability and partitions go
-together for deposits. Messages of one replica arrive in order; a partition, if there is one, ends at last unless
-``--heals 0`` says that it does not.
+If consistency means only that such an invariant holds, as in ACID, then deposits are consistent, available
+and partition tolerant at once. Links are FIFO, and a partition eventually heals unless ``--heals 0`` is
+given.
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ from everyway.language.fairness import Strength
 
 @frozen
 class Booked(Message):
-    """This was paid in, or if it is negative paid out, where I am."""
+    """Reports a deposit, or a withdrawal if the amount is negative."""
 
     amount: int
 
@@ -50,11 +51,11 @@ class Booked(Message):
 
 
 class MayWithdraw(Message):
-    """A client of mine wants to withdraw 1; may it?"""
+    """Asks the primary to approve a withdrawal of 1."""
 
 
 class Granted(Message):
-    """It may, and I have booked it."""
+    """The primary has approved and recorded the withdrawal."""
 
 
 class Declined(Message):
@@ -63,18 +64,18 @@ class Declined(Message):
 
 @frozen
 class Replica(Node):
-    """Has its own view of the balance: what it was at first, what was booked here, and what it has heard of."""
+    """Keeps a local view of the balance: the opening balance plus all transactions that it knows of."""
 
     others: frozenset[NodeId]
     share: int = durable(0)
-    """Its part of the money, where each replica pays out of its own part only."""
+    """Its share of the balance, in the escrow variant."""
     balance: int = durable(0)
     deposits: int = durable(0)
-    """How many deposits of 1 clients still want to make here."""
+    """Number of deposits of 1 that are still to be made here."""
     withdrawals: int = durable(0)
-    """How many withdrawals of 1 clients still want to make here."""
+    """Number of withdrawals of 1 that are still to be made here."""
     waits: bool = durable(False)
-    """Whether a client waits for its money."""
+    """Whether a withdrawal is waiting for approval."""
 
     @choice
     def deposit(self) -> Steps:
@@ -89,7 +90,7 @@ class Replica(Node):
 
     @on(Booked)
     def add(self, message: Booked) -> Steps:
-        """Add what happened elsewhere; the order does not matter."""
+        """Apply another replica's transaction. Transactions commute."""
         return self.become(balance=self.balance + message.amount)
 
     @property
@@ -98,11 +99,11 @@ class Replica(Node):
         return not (self.deposits or self.withdrawals or self.waits)
 
     def __str__(self) -> str:
-        told = f"OWES {-self.balance}" if self.balance < 0 else f"HAS {self.balance}"
-        return f"{told}, ASKS" if self.waits else told
+        text = f"OWES {-self.balance}" if self.balance < 0 else f"HAS {self.balance}"
+        return f"{text}, ASKS" if self.waits else text
 
 
-# What is promised.
+# Properties.
 
 
 @always
@@ -120,7 +121,7 @@ def somebody_is_not_served(world: World) -> bool:
 
 
 def everybody_is_served(world: World) -> Any:
-    """Every client is served at last by its own replica, if only by being told that there is no money left."""
+    """Every client eventually gets a reply from its own replica, even if the withdrawal is declined."""
     waiting = [replica for replica in world.live(Replica) if not replica.is_done]
     return not waiting or broken(f"{waiting[0].id}'s clients are not all served", waiting)
 
@@ -131,13 +132,13 @@ converges: Property = eventually_always(converged(lambda replica: replica.balanc
 
 @possible
 def a_booking_is_heard_of(world: World) -> bool:
-    """All bookings can have been heard of everywhere."""
+    """All transactions can reach all replicas."""
     return everybody_is_served(world) and not world.in_flight()
 
 
 @frozen
 class ReplicatedAccount(Protocol):
-    """An account into which money is paid at any replica: never overdrawn, and always available."""
+    """A replicated account that accepts deposits at any replica: never overdrawn, and always available."""
 
     name: ClassVar[str] = "replicated-account"
     network: ClassVar[Network] = Network.FIFO
@@ -153,8 +154,8 @@ class ReplicatedAccount(Protocol):
     replica_class: ClassVar[type[Replica]] = Replica
     assumes = (assume(losses=0, duplicates=0, crashes=0),)
 
-    replicas: int = parameter(2, help="how many replicas there are", at_least=2)
-    opening: int = parameter(1, help="the balance at first", at_least=0, more="helps")
+    replicas: int = parameter(2, help="number of replicas", at_least=2)
+    opening: int = parameter(1, help="the opening balance", at_least=0, more="helps")
     deposits: int = parameter(1, help="how many deposits of 1 are made at each replica", at_least=0)
 
     @property
@@ -163,11 +164,11 @@ class ReplicatedAccount(Protocol):
         return [f"N{number}" for number in range(1, self.replicas + 1)]
 
     def share(self, name: NodeId) -> int:
-        """Return a replica's part of the opening balance; those of the first ones may be greater by 1."""
+        """Return a replica's share of the opening balance. The first replicas get the remainder."""
         return len(range(self.names.index(name), self.opening, self.replicas))
 
     def replica(self, name: NodeId) -> Replica:
-        """Return a replica at the start."""
+        """Return a replica's initial state."""
         others = frozenset(self.names) - {name}
         return self.replica_class(others, self.share(name), self.opening, self.deposits)
 
@@ -186,7 +187,7 @@ class ReplicatedAccount(Protocol):
 
 
 class PayingReplica(Replica):
-    """Pays out what it believes to be there."""
+    """Allows a withdrawal if its local balance covers it."""
 
     @choice
     def withdraw(self) -> Steps:
@@ -205,7 +206,7 @@ class PayingReplica(Replica):
 
 @frozen
 class WithdrawLocally(ReplicatedAccount):
-    """Wrong: each replica pays out as long as it sees money, while another is paying out the same money."""
+    """Wrong: each replica allows withdrawals against its local balance, so two can pay out the same money."""
 
     variant: ClassVar[str] = "withdraw-locally"
     replica_class: ClassVar[type[Replica]] = PayingReplica
@@ -225,7 +226,7 @@ class EscrowReplica(PayingReplica):
 
 
 class Escrow(WithdrawLocally):
-    """Each replica pays out of a share of its own (O'Neil 1986): never overdrawn, available, but it may decline."""
+    """Escrow (O'Neil 1986): each replica pays from its own share. Safe and available, but it may decline."""
 
     variant = "escrow"
     replica_class = EscrowReplica
@@ -233,7 +234,7 @@ class Escrow(WithdrawLocally):
 
 @frozen
 class AskingReplica(PayingReplica):
-    """Has the first replica decide on withdrawals."""
+    """Asks the first replica to approve each withdrawal."""
 
     primary: NodeId = ""
 
@@ -269,7 +270,7 @@ class AskingReplica(PayingReplica):
 
 
 class AskFirst(WithdrawLocally):
-    """The first replica decides on withdrawals: never overdrawn, but who cannot reach it waits (see --heals 0)."""
+    """The first replica approves withdrawals: never overdrawn, but unavailable in a partition (see --heals 0)."""
 
     variant = "ask-first"
     replica_class = AskingReplica

@@ -1,11 +1,12 @@
-"""Election on a ring, by Chang and Roberts: whose number goes all the way round is the leader.
+"""Chang and Roberts' ring election: the process whose number travels around the whole ring is the leader.
 
-The processes stand in a ring, each with a number of its own, and send only to the next. One that wants a leader sends
-its number on. A process passes greater numbers on and swallows smaller ones, sending its own if it has not yet; who
-receives its own number has the greatest, and tells everybody.
+Each process has a unique number and sends only to its successor. A process starts an election by sending its
+number. A receiver forwards greater numbers and discards smaller ones, sending its own instead if it has not
+yet done so. A process that receives its own number has the greatest, and announces itself as leader.
 
-Chang & Roberts, "An improved algorithm for decentralized extrema-finding in circular configurations of processes"
-(1979). If all begin, 2n - 1 to n(n+1)/2 election messages are sent, on average n times the n-th harmonic number.
+Chang & Roberts, "An improved algorithm for decentralized extrema-finding in circular configurations of
+processes" (1979). If all begin, 2n - 1 to n(n+1)/2 election messages are sent, on average n times the n-th
+harmonic number.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ from everyway.language import (
 
 @frozen
 class Election(Message):
-    """Elect the process of this number, unless there is a greater."""
+    """Nominates the process with this number."""
 
     number: int
 
@@ -53,7 +54,7 @@ class Elected(Message):
 
 
 class State(Enum):
-    """What a process is."""
+    """The state of a process."""
 
     IDLE = "idle"
     TAKES_PART = "takes part"
@@ -73,13 +74,13 @@ class Process(Node):
 
     @choice
     def begin(self) -> Steps:
-        """Want a leader, and send the own number on."""
+        """Start an election by sending its own number."""
         if self.state is State.IDLE:
             return self.become(state=State.TAKES_PART).send(self.successor, Election(self.number))
 
     @on(Election)
     def compare(self, election: Election) -> Steps:
-        """Pass a greater number on, and swallow a smaller one; the own has been all the way round."""
+        """Forward a greater number, discard a smaller one, and become leader on receiving its own."""
         if election.number == self.number:
             elected = self.become(state=State.LEADER, leader=self.number)
             return elected.send(self.successor, Elected(self.number)).named("become leader")
@@ -88,7 +89,7 @@ class Process(Node):
         return self.swallow(election)
 
     def swallow(self, election: Election) -> Steps:
-        """Answer a smaller number with the own, if that is not under way yet."""
+        """Discard a smaller number, and send its own if it has not done so yet."""
         if self.state is State.IDLE:
             own = self.become(state=State.TAKES_PART)
             return own.send(self.successor, Election(self.number)).named("send own number")
@@ -99,7 +100,7 @@ class Process(Node):
             return self.become(state=State.FOLLOWER, leader=elected.number).send(self.successor, elected)
 
 
-# What is promised.
+# Properties.
 
 
 @always
@@ -121,7 +122,7 @@ def the_greatest_leads(world: World) -> Any:
 
 @every_step
 def a_leader_stays(before: World, action: Action, after: World) -> bool:
-    """Who is leader stays leader, and what was learned stays."""
+    """Once a process knows a leader, that leader never changes."""
     return all(
         was.leader in (0, now.leader)
         for was, now in zip(before.nodes(Process), after.nodes(Process), strict=True)
@@ -130,13 +131,13 @@ def a_leader_stays(before: World, action: Action, after: World) -> bool:
 
 @possible
 def all_know(world: World) -> bool:
-    """All can know the leader."""
+    """All processes can learn the leader."""
     return all(process.leader for process in world.nodes(Process))
 
 
 @eventually
 def all_know_at_last(world: World) -> Any:
-    """In the end everybody knows who leads."""
+    """Every process eventually learns the leader."""
     ignorant = [process for process in world.nodes(Process) if not process.leader]
     return not ignorant or broken(f"{ignorant[0].id} never learns who leads", ignorant)
 
@@ -162,9 +163,9 @@ def no_more_than_the_worst_case(world: World) -> Any:
 
 @frozen
 class RingElection(Protocol):
-    """Election on a ring of processes with distinct numbers, by Chang and Roberts: the greatest number wins.
+    """Chang and Roberts' election on a ring: the process with the greatest number wins.
 
-    Nobody may fail, and nothing be lost: a ring with a gap passes nothing on, and what is lost is not sent again.
+    It assumes no crashes and no message loss: a crash breaks the ring, and nothing is retransmitted.
     """
 
     name: ClassVar[str] = "ring-election"
@@ -178,16 +179,16 @@ class RingElection(Protocol):
     process_class: ClassVar[type[Process]] = Process
     assumes = (assume(losses=0, duplicates=0, crashes=0, partitions=0),)
 
-    processes: int = parameter(4, help="how many processes there are", at_least=1, no_more_than=9)
+    processes: int = parameter(4, help="number of processes", at_least=1, no_more_than=9)
     arrangement: str = parameter(
-        "", help="their numbers in the order of the ring, as in 4-3-2-1; by default growing"
+        "", help="the processes' numbers in ring order, as in 4-3-2-1; increasing by default"
     )
 
     @property
     def numbers(self) -> list[int]:
-        """The numbers in the order of the ring.
+        """The processes' numbers in ring order.
 
-        Raises ``UsageError`` if the arrangement is no list of numbers, or has another length.
+        Raises ``UsageError`` if ``arrangement`` does not list one positive number per process.
         """
         if not self.arrangement:
             return list(range(1, self.processes + 1))
@@ -220,11 +221,11 @@ class RingElection(Protocol):
 
 
 def arrangements(count: int) -> list[str]:
-    """Return every arrangement of the numbers from 1 on a ring, each once up to turning it."""
+    """Return every arrangement of the numbers 1 to ``count`` on a ring, up to rotation."""
     return ["-".join(map(str, (count, *rest))) for rest in permutations(range(1, count))]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Forwarding(Process):
@@ -235,7 +236,7 @@ class Forwarding(Process):
 
 
 class ForwardSmaller(RingElection):
-    """Wrong: smaller numbers are passed on as well, so that every number comes back, and everybody leads."""
+    """Wrong: smaller numbers are forwarded too, so every number returns and every process becomes leader."""
 
     variant = "forward-smaller"
     process_class = Forwarding
@@ -243,16 +244,16 @@ class ForwardSmaller(RingElection):
 
 @frozen
 class EqualNumbers(RingElection):
-    """Wrong: two processes have the same number; each takes the other's for its own."""
+    """Wrong: two processes have the same number, and each mistakes the other's message for its own."""
 
     variant = "equal-numbers"
 
-    processes: int = parameter(4, help="how many processes there are", at_least=1, no_more_than=9)
+    processes: int = parameter(4, help="number of processes", at_least=1, no_more_than=9)
     arrangement: str = parameter("1-4-2-4", help="their numbers in the order of the ring")
 
 
 class Silent(Process):
-    """Swallows smaller numbers, and does nothing more."""
+    """Discards smaller numbers without sending its own."""
 
     def swallow(self, election: Election) -> Steps:
         return None
@@ -264,7 +265,7 @@ class Silent(Process):
 
 
 class SwallowOnly(RingElection):
-    """Wrong: who swallows a number does not send its own; if only the smallest wants a leader, there is none."""
+    """Wrong: a process discards a number without sending its own, so an election by the smallest has no winner."""
 
     variant = "swallow-only"
     process_class = Silent

@@ -1,8 +1,8 @@
-"""A saga: a long transaction as a row of short ones, each with another that takes it back.
+"""A saga: a long transaction split into local steps, each with a compensating action.
 
-An orchestrator asks one service after the other to do its step. If one refuses, the steps that were done are taken back
-in reverse order by their compensations. So in the end all steps are done or none is, but in between everybody sees
-what was done so far: a saga is atomic at last, and not isolated.
+An orchestrator asks each service in turn to perform its step. If one refuses, the completed steps are
+compensated in reverse order. Eventually either all steps are done or none is, but intermediate results are
+visible: a saga is eventually atomic, and not isolated.
 
 Garcia-Molina & Salem, "Sagas" (1987), sections 2 and 5 (backward recovery; the log of the saga is on disk).
 """
@@ -36,27 +36,27 @@ from everyway.models.deprecated import WithRetryLimit, retry_limit
 
 
 class Do(Message):
-    """Do your step."""
+    """Asks a service to perform its step."""
 
 
 class Done(Message):
-    """My step is done."""
+    """The step is done."""
 
 
 class Refused(Message):
-    """I cannot do my step."""
+    """The service cannot perform its step."""
 
 
 class Undo(Message):
-    """Take your step back."""
+    """Asks a service to compensate its step."""
 
 
 class Undone(Message):
-    """My step is taken back."""
+    """The step is compensated."""
 
 
 class State(Enum):
-    """How far a service is."""
+    """The state of a service's step."""
 
     NOTHING = "nothing"
     DONE = "done"
@@ -66,11 +66,11 @@ class State(Enum):
 
 @frozen
 class Service(Node):
-    """Does one step, or refuses; asked again it answers as before."""
+    """Performs or refuses one step. A repeated request gets the same reply."""
 
     state: State = durable(State.NOTHING)
     times: int = durable(0)
-    """How often the step was done. Only the promises look at it."""
+    """How often the step was done. Only the properties read it."""
 
     @on(Do)
     def do(self, _: Do, orchestrator: NodeId) -> Steps:
@@ -88,12 +88,12 @@ class Service(Node):
 
     @on(Undo)
     def undo(self, _: Undo, orchestrator: NodeId) -> Steps:
-        """Take the step back; that must work, sooner or later."""
+        """Compensate the step. A compensation must eventually succeed."""
         return self.become(state=State.TAKEN_BACK).send(orchestrator, Undone())
 
 
 class Phase(Enum):
-    """How far the saga is."""
+    """The phase of the saga."""
 
     IDLE = "idle"
     FORWARD = "forward"
@@ -104,7 +104,7 @@ class Phase(Enum):
 
 @frozen
 class Orchestrator(Node):
-    """Goes through the steps, and back if one is refused; where it is stands on disk."""
+    """Runs the steps in order, and compensates them if one is refused. Its progress is on disk."""
 
     services: tuple[NodeId, ...]
     phase: Phase = durable(Phase.IDLE)
@@ -134,11 +134,11 @@ class Orchestrator(Node):
             return self.go_back(self.at)
 
     def go_back(self, done: int) -> Steps:
-        """Take back the last of the first so many steps."""
+        """Compensate the last of the first ``done`` steps, or give up if there is none."""
         return self.ask(Phase.BACKWARD, done - 1) if done else self.become(phase=Phase.GIVEN_UP)
 
     def ask(self, phase: Phase, at: int) -> Step:
-        """Return the step that asks a service to do its step, or to take it back."""
+        """Return the step that asks a service to perform or compensate its step."""
         asking = self.become(phase=phase, at=at)
         return asking.send(self.services[at], Do() if phase is Phase.FORWARD else Undo())
 
@@ -153,7 +153,7 @@ class Orchestrator(Node):
             return self.ask(self.phase, self.at)
 
 
-# What is promised.
+# Properties.
 
 
 def orchestrator(world: World) -> Orchestrator:
@@ -174,9 +174,9 @@ def all_or_none(world: World) -> Any:
 
 @always
 def in_reverse_order(world: World) -> Any:
-    """A step is done only while all before it are: they are taken back last."""
+    """The completed steps always form a prefix: compensation runs in reverse order."""
     states = [service.state is State.DONE for service in world.nodes(Service)]
-    return states == sorted(states, reverse=True) or "an earlier step was taken back before a later one"
+    return states == sorted(states, reverse=True) or "an earlier step was compensated before a later one"
 
 
 @always
@@ -188,11 +188,11 @@ def once(world: World) -> Any:
 
 @eventually_always
 def ends(world: World) -> Any:
-    """In the end all steps are done or none is, unless somebody stays down or cut off."""
+    """Eventually all steps are done or none is, unless a node stays down or the network stays partitioned."""
     if len(world.live()) < len(tuple(world)) or world.is_partitioned:
         return True
     done = [service for service in world.nodes(Service) if service.state is State.DONE]
-    return len(done) in (0, len(world.nodes(Service))) or broken("it stays half done", done)
+    return len(done) in (0, len(world.nodes(Service))) or broken("the saga stays half done", done)
 
 
 @possible
@@ -203,13 +203,13 @@ def it_is_completed(world: World) -> bool:
 
 @possible
 def what_was_seen_is_taken_back(world: World) -> bool:
-    """Somebody could have seen a step that is taken back: a saga is not isolated."""
+    """A step can be visible and later compensated: a saga is not isolated."""
     return any(service.state is State.TAKEN_BACK and service.times for service in world.nodes(Service))
 
 
 @frozen
 class Saga(WithRetryLimit):
-    """A saga: steps at several services, taken back if one is refused. Atomic at last, not isolated."""
+    """A saga: steps at several services, compensated if one is refused. Eventually atomic, but not isolated."""
 
     tones: ClassVar[dict[str, str]] = {
         "IDLE": "idle",
@@ -227,7 +227,7 @@ class Saga(WithRetryLimit):
     may_be_unused = ("timeouts",)
     _retry_limit = retry_limit("retries", 2)
 
-    steps: int = parameter(3, help="how many steps there are, each at a service of its own", at_least=1)
+    steps: int = parameter(3, help="number of steps, each at a service of its own", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
         names = tuple(f"S{k}" for k in range(1, self.steps + 1))
@@ -237,7 +237,7 @@ class Saga(WithRetryLimit):
         return [all_or_none, in_reverse_order, once, ends, it_is_completed, what_was_seen_is_taken_back]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Hasty(Orchestrator):
@@ -249,7 +249,7 @@ class Hasty(Orchestrator):
 
 
 class FireAndForget(Saga):
-    """Wrong: compensations are sent once and nobody waits for them; one that gets lost leaves a step done (1 loss)."""
+    """Wrong: compensations are sent once without acknowledgement, so a lost one leaves a step done (1 loss)."""
 
     variant = "fire-and-forget"
     orchestrator_class = Hasty
@@ -259,7 +259,7 @@ class FireAndForget(Saga):
 
 
 class Forwards(Orchestrator):
-    """Takes steps back in the order in which they were done."""
+    """Compensates the steps in their original order."""
 
     @on(Refused)
     def turn_back(self, _: Refused, service: NodeId) -> Steps:
@@ -274,7 +274,7 @@ class Forwards(Orchestrator):
 
 
 class ForwardCompensation(Saga):
-    """Wrong: steps are taken back in the order in which they were done, under the feet of later ones."""
+    """Wrong: steps are compensated in their original order, while later steps still depend on them."""
 
     variant = "forward-compensation"
     orchestrator_class = Forwards
@@ -282,7 +282,7 @@ class ForwardCompensation(Saga):
 
 @frozen
 class Forgetful(Orchestrator):
-    """Keeps where it is in memory; all that it knows after a crash is that it had begun."""
+    """Keeps its progress in memory. After a crash it knows only that the saga had started."""
 
     phase: Phase = volatile(Phase.IDLE)
     at: int = volatile(0)
@@ -297,7 +297,7 @@ class Forgetful(Orchestrator):
 
 
 class VolatileLog(Saga):
-    """Wrong: where the saga is stands in memory only; after a crash nobody goes on (1 crash and restart)."""
+    """Wrong: the saga's progress is not on disk, so it is never resumed after a crash (1 crash and restart)."""
 
     variant = "volatile-log"
     orchestrator_class = Forgetful
@@ -311,7 +311,7 @@ class Repeating(Service):
 
 
 class NotIdempotent(Saga):
-    """Wrong: a service that is asked again does its step again (1 loss)."""
+    """Wrong: a service performs its step again when the request is retried (1 loss)."""
 
     variant = "not-idempotent"
     service_class = Repeating

@@ -1,6 +1,6 @@
-"""Specifications: what a protocol is for, without a network, messages or failures.
+"""Abstract specifications, without a network, messages or failures.
 
-Plain transition systems, to be implemented by protocols (``everyway.invariants.refinement``).
+These are plain transition systems that protocols refine (``everyway.invariants.refinement``).
 """
 
 from __future__ import annotations
@@ -21,15 +21,16 @@ def _all(names: Iterable[str]) -> tuple[str, ...]:
 
 @frozen
 class TransactionCommit:
-    """All resource managers commit, or all abort (Gray & Lamport, "Consensus on transaction commit", 2006, section 2).
+    """All resource managers commit, or all abort (Gray & Lamport, "Consensus on transaction commit", 2006,
+    section 2).
 
-    A state is what each resource manager is: working, prepared, committed or aborted.
+    A state holds each resource manager's status: working, prepared, committed or aborted.
     """
 
     managers: tuple[NodeId, ...] = field(converter=_all)
 
     def initial(self) -> Iterator[Transaction]:
-        """Yield the one start: all are working."""
+        """Yield the initial state, in which all are working."""
         yield (WORKING,) * len(self.managers)
 
     def steps(self, state: Transaction) -> Iterator[tuple[str, Transaction]]:
@@ -45,7 +46,7 @@ class TransactionCommit:
                 yield f"abort {name}", _with(state, i, ABORTED)
 
     def describe(self, state: Transaction) -> str:
-        """Return a state in words."""
+        """Return a state as text."""
         return ", ".join(f"{name} {one}" for name, one in zip(self.managers, state, strict=True))
 
 
@@ -55,7 +56,7 @@ def _with(state: Transaction, position: int, value: str) -> Transaction:
 
 @frozen
 class Consensus:
-    """At most one of the proposed values is chosen, and once it is, for ever (Lamport, "Paxos made simple", 2001).
+    """At most one proposed value is chosen, and the choice is permanent (Lamport, "Paxos made simple", 2001).
 
     A state is the set of values that are chosen.
     """
@@ -63,15 +64,15 @@ class Consensus:
     values: tuple[str, ...] = field(converter=_all)
 
     def initial(self) -> Iterator[frozenset[str]]:
-        """Yield the one start: nothing is chosen."""
+        """Yield the initial state, in which nothing is chosen."""
         yield frozenset()
 
     def steps(self, state: frozenset[str]) -> Iterator[tuple[str, frozenset[str]]]:
-        """Yield that a value is chosen, if none is yet."""
+        """Yield a step that chooses each value, if none is chosen yet."""
         if not state:
             for value in self.values:
                 yield f"choose {value}", frozenset([value])
 
     def describe(self, state: frozenset[str]) -> str:
-        """Return a state in words."""
+        """Return a state as text."""
         return f"{' and '.join(sorted(state))} chosen" if state else "nothing chosen"

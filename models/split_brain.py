@@ -1,14 +1,13 @@
-"""Split brain: equal nodes elect a leader, and the network falls into pieces.
+"""Split brain: leader election among peers when the network is partitioned.
 
-Every node takes the lowest-numbered node that it can reach for the leader. When the network falls into pieces, each
-node notices that in a step of its own, and likewise when another node goes down or comes up again. A rule says in which
-pieces nodes go on: here, in one with a majority of all nodes. That leaves one leader at most, once everybody has
-noticed; in between there may still be two.
+Every node treats the lowest-numbered node that it can reach as the leader. Each node detects a partition,
+crash or restart in a separate step. Only a partition side with a majority of all nodes keeps serving. Once
+all nodes have detected a change there is at most one leader, but until then there may be two.
 
-Davidson, Garcia-Molina & Skeen, "Consistency in partitioned networks" (1985), section 3.1, for going on in a majority;
-Gifford, "Weighted voting for replicated data" (SOSP 1979), for why two majorities never act at once; Angluin, "Local
-and global properties in networks of processors" (STOC 1980), for elections among nodes without names; Fischer, Lynch &
-Paterson (JACM 1985) for elections that need not end.
+Davidson, Garcia-Molina & Skeen, "Consistency in partitioned networks" (1985), section 3.1, for the majority
+rule; Gifford, "Weighted voting for replicated data" (SOSP 1979), for quorum intersection; Angluin, "Local and
+global properties in networks of processors" (STOC 1980), for elections among anonymous nodes; Fischer, Lynch
+& Paterson (JACM 1985) for elections that never terminate.
 """
 
 from __future__ import annotations
@@ -46,21 +45,21 @@ from everyway.models import deprecated
 View = frozenset[NodeId]
 """Nodes that can reach each other."""
 Pieces = frozenset[View]
-"""The pieces into which the network has fallen."""
+"""The sides of a network partition."""
 
 
 def format_nodes(nodes: Iterable[NodeId]) -> str:
-    """Return nodes in words."""
+    """Return nodes as text."""
     return " ".join(sorted(nodes))
 
 
 def format_pieces(pieces: Pieces) -> str:
-    """Return pieces in words."""
+    """Return the sides of a partition as text."""
     return " | ".join(sorted(format_nodes(piece) for piece in pieces))
 
 
 def partitions(nodes: tuple[NodeId, ...]) -> Iterator[Pieces]:
-    """Yield every way in which nodes can fall into pieces, the whole included."""
+    """Yield every partition of the nodes, including the trivial one."""
     if not nodes:
         yield frozenset()
         return
@@ -73,7 +72,7 @@ def partitions(nodes: tuple[NodeId, ...]) -> Iterator[Pieces]:
 
 @frozen
 class Reachable(Message):
-    """What a node notices of the network: these are the nodes that it reaches, itself included."""
+    """Notifies a node of the nodes that it can reach, including itself."""
 
     nodes: View
 
@@ -82,12 +81,12 @@ class Reachable(Message):
 
 
 class Back(Message):
-    """I have come up again."""
+    """A node announces that it has restarted."""
 
 
 @frozen
 class Wiring(Node):
-    """The network itself, which falls into pieces and becomes whole again; who is touched by that notices later."""
+    """Models the network, which partitions and heals. The affected nodes are notified asynchronously."""
 
     can_fail: ClassVar[bool] = False
 
@@ -96,7 +95,7 @@ class Wiring(Node):
     cuts_left: int = durable(1)
     pieces: Pieces = durable(frozenset())
     gone: View = durable(frozenset())
-    """Who is known to be down."""
+    """The nodes known to be down."""
 
     @choice
     def cut(self) -> Steps:
@@ -113,13 +112,13 @@ class Wiring(Node):
 
     @suspect
     def lose(self, node: NodeId) -> Steps:
-        """Who is down is reached by nobody."""
+        """Make a crashed node unreachable."""
         if node not in self.gone:
             return self.rewired(gone=self.gone | {node})
 
     @on(Back)
     def find(self, _: Back, node: NodeId) -> Steps:
-        """Who is up again notices whom it reaches, and if it was missed, the others notice too."""
+        """Notify a restarted node of its view, and also its peers if they had detected the crash."""
         if node in self.gone:
             return self.rewired(gone=self.gone - {node})
         (view,) = [view for view in self.views if node in view]
@@ -131,7 +130,7 @@ class Wiring(Node):
         return frozenset(piece - self.gone for piece in self.pieces) - {frozenset()}
 
     def rewired(self, **changes: Any) -> Step:
-        """Return the step to another network; those who then reach other nodes than before will notice."""
+        """Return the step that changes the network and notifies the nodes whose view changes."""
         after = evolve(self, **changes)
         step = after.stay()
         for view in sorted(after.views - self.views, key=format_nodes):
@@ -143,7 +142,7 @@ class Wiring(Node):
 
 
 class Role(Enum):
-    """What a node takes itself for."""
+    """The role that a node believes it has."""
 
     LEADS = "leads"
     FOLLOWS = "follows"
@@ -153,7 +152,7 @@ class Role(Enum):
 
 @frozen
 class Member(Node):
-    """Follows the lowest-numbered node in view, or leads if that is itself; refuses to serve in too small a piece."""
+    """Follows the lowest-numbered reachable node, which may be itself. Refuses to serve without a majority."""
 
     everybody: View
     state: Role = volatile(Role.FOLLOWS)
@@ -167,21 +166,21 @@ class Member(Node):
 
     @restart
     def come_back(self) -> Steps:
-        """Refuse until it has noticed whom it reaches."""
+        """Refuse to serve until its view is known."""
         return self.become(state=Role.REFUSES, view=frozenset()).send("net", Back())
 
     def role_among(self, view: View) -> Role:
-        """Return the role in a piece of the network."""
+        """Return its role, given the nodes that it can reach."""
         if not self.is_enough(view):
             return Role.REFUSES
         return Role.LEADS if self.id == min(view) else Role.FOLLOWS
 
     def is_enough(self, view: View) -> bool:
-        """Return whether a piece may go on: if it has a majority of all nodes."""
+        """Return whether these nodes may keep serving, which requires a majority of all nodes."""
         return 2 * len(view) > len(self.everybody)
 
 
-# What is promised.
+# Properties.
 
 
 def leaders(world: World) -> list[Member]:
@@ -196,49 +195,49 @@ def wiring(world: World) -> Wiring:
 
 
 def has_settled(world: World) -> bool:
-    """Everybody who is up has noticed how the network is, and who is down."""
+    """All live nodes have detected every partition and crash."""
     down = {member.id for member in world.nodes(Member) if not world.is_up(member)}
     return down <= wiring(world).gone and not any(world.is_up(envelope.to) for envelope in world.in_flight())
 
 
 def one_at_most(world: World) -> Any:
-    """Return whether there is one leader at most, or who they are."""
+    """Return True if there is at most one leader, and otherwise the violation."""
     found = leaders(world)
     return len(found) <= 1 or broken(f"{' and '.join(one.id for one in found)} lead", found)
 
 
 @always(when=has_settled)
 def smaller_stops(world: World) -> Any:
-    """Once everybody has noticed, at most one node leads."""
+    """Once all nodes have detected the partition, at most one leads."""
     return one_at_most(world)
 
 
 @always
 def one_leader_at_every_instant(world: World) -> Any:
-    """At most one node leads, even while others have not noticed: not promised, and not true."""
+    """At most one node leads, even before all have detected the partition. The majority rule does not ensure this."""
     return one_at_most(world)
 
 
 def committers(world: World, needed: int) -> list[Member]:
-    """Return the leaders that can get a write acknowledged, as so many nodes are up in their piece of the network."""
+    """Return the leaders that can commit a write, because at least ``needed`` nodes are up on their side."""
     up = {member.id for member in world.live(Member) if member.state is not Role.EXITED}
     pieces = [piece for piece in wiring(world).pieces if len(piece & up) >= needed]
     return [leader for leader in leaders(world) if any(leader.id in piece for piece in pieces)]
 
 
 def one_committing_piece(needed: Callable[[int], int], *, name: str) -> Property:
-    """Return the promise that leaders in one piece of the network at most can get writes acknowledged.
+    """Return the property that at most one side of a partition can commit writes.
 
     Args:
-        needed: how many of so many nodes must acknowledge a write.
+        needed: maps the number of nodes to the number of acknowledgements that a write needs.
         name: the property's name.
     """
 
     def one_piece(world: World) -> Any:
-        """At most one piece of the network has a leader and as many nodes as must acknowledge a write."""
+        """At most one side of a partition has both a leader and a write quorum."""
         able = committers(world, needed(len(world.nodes(Member))))
         pieces = {piece for piece in wiring(world).pieces for leader in able if leader.id in piece}
-        return len(pieces) <= 1 or broken("leaders of two pieces of the network can commit", able)
+        return len(pieces) <= 1 or broken("leaders on two sides of the partition can commit", able)
 
     made: Property = always(one_piece, name=name)
     return made
@@ -249,31 +248,31 @@ one_committer: Property = one_committing_piece(lambda count: count // 2 + 1, nam
 
 @possible
 def two_leaders(world: World) -> bool:
-    """Two nodes lead at once, and everybody has noticed how the network is."""
+    """Two nodes can lead at once, even after all have detected the partition."""
     return has_settled(world) and len(leaders(world)) > 1
 
 
 @possible
 def two_leaders_for_a_while(world: World) -> bool:
-    """Two nodes lead at once, as some have not noticed that the network has changed."""
+    """Two nodes can lead at once, while some have not yet detected the partition."""
     return len(leaders(world)) > 1
 
 
 @possible
 def no_leader(world: World) -> bool:
-    """Nobody leads, although every node is up and everybody has noticed: the price of the rule."""
+    """There can be no leader even after all nodes have detected the partition: the cost of the majority rule."""
     return has_settled(world) and not leaders(world)
 
 
 @possible
 def a_leader_leads(world: World) -> bool:
-    """Somebody can lead, once everybody has noticed how the network is."""
+    """A node can lead after all have detected the state of the network."""
     return has_settled(world) and bool(leaders(world))
 
 
 @possible
 def a_piece_goes_on(world: World) -> bool:
-    """A piece of the network goes on with a leader, and the other nodes have stopped."""
+    """One side of a partition can keep serving with a leader while the other nodes stop."""
     roles = [member.state for member in world.nodes(Member)]
     return has_settled(world) and roles.count(Role.LEADS) == 1 and Role.REFUSES in roles
 
@@ -285,13 +284,13 @@ def a_majority_is_up(world: World) -> bool:
 
 @recoverable(when=a_majority_is_up)
 def heal_recovers(world: World) -> bool:
-    """As long as a majority is up, the network can heal, and once everybody has noticed, exactly one node leads."""
+    """As long as a majority is up, the network can heal and end up with exactly one leader."""
     return len(wiring(world).pieces) == 1 and has_settled(world) and len(leaders(world)) == 1
 
 
 @frozen
 class SplitBrain(Protocol):
-    """Equal nodes elect the lowest-numbered one they reach; only a piece with a majority of all nodes goes on."""
+    """Split brain: peers follow the lowest-numbered reachable node, and only a majority side keeps serving."""
 
     name: ClassVar[str] = "split-brain"
     network: ClassVar[Network] = Network.FIFO
@@ -306,9 +305,9 @@ class SplitBrain(Protocol):
     wiring_class: ClassVar[type[Wiring]] = Wiring
     may_be_unused = (Back,)
 
-    members: int = parameter(3, help="how many equal nodes there are", at_least=2, no_more_than=9)
-    cuts: int = parameter(1, help="how often the network falls into pieces", at_least=0)
-    heal: bool = parameter(True, help="whether the network becomes whole again", more="helps")
+    members: int = parameter(3, help="number of nodes", at_least=2, no_more_than=9)
+    cuts: int = parameter(1, help="how often the network is partitioned", at_least=0)
+    heal: bool = parameter(True, help="whether a partition can heal", more="helps")
 
     def nodes(self) -> dict[NodeId, Node]:
         names = tuple(f"N{k}" for k in range(1, self.members + 1))
@@ -326,11 +325,11 @@ class SplitBrain(Protocol):
         return [*promised, heal_recovers] if self.heal else promised
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class NotSmaller(Member):
-    """Goes on unless it is in the smaller part."""
+    """Keeps serving unless its side has fewer than half of the nodes."""
 
     def is_enough(self, view: View) -> bool:
         return 2 * len(view) >= len(self.everybody)
@@ -338,18 +337,18 @@ class NotSmaller(Member):
 
 @frozen
 class AsNoted(SplitBrain):
-    """The study notes' rule: the smaller side stops; of two halves neither is smaller, and both go on."""
+    """As commonly taught: the smaller side stops. In an even split neither side is smaller, so both continue."""
 
     variant: ClassVar[str] = "as-noted"
     member_class: ClassVar[type[Member]] = NotSmaller
 
-    members: int = parameter(4, help="how many equal nodes there are", at_least=2, no_more_than=9)
+    members: int = parameter(4, help="number of nodes", at_least=2, no_more_than=9)
     cuts: int = parameter(1, help="how often the network falls into pieces", at_least=0)
     heal: bool = parameter(True, help="whether the network becomes whole again", more="helps")
 
 
 class TieBreaking(Member):
-    """Goes on with a majority, or with that half of the nodes that has the lowest-numbered one of all."""
+    """Keeps serving with a majority, or with exactly half of the nodes if they include the first node."""
 
     def is_enough(self, view: View) -> bool:
         is_half = 2 * len(view) == len(self.everybody)
@@ -358,25 +357,25 @@ class TieBreaking(Member):
 
 @frozen
 class TieBreak(SplitBrain):
-    """Of two halves that with the first node goes on."""
+    """In an even split, the half that contains the first node keeps serving."""
 
     variant: ClassVar[str] = "tie-break"
     member_class: ClassVar[type[Member]] = TieBreaking
 
-    members: int = parameter(4, help="how many equal nodes there are", at_least=2, no_more_than=9)
+    members: int = parameter(4, help="number of nodes", at_least=2, no_more_than=9)
     cuts: int = parameter(1, help="how often the network falls into pieces", at_least=0)
     heal: bool = parameter(True, help="whether the network becomes whole again", more="helps")
 
 
 class Careless(Member):
-    """Goes on whatever it reaches."""
+    """Keeps serving however few nodes it can reach."""
 
     def is_enough(self, view: View) -> bool:
         return True
 
 
 class NoRule(SplitBrain):
-    """Wrong: every piece of the network goes on with a leader of its own."""
+    """Wrong: every side of a partition keeps serving with its own leader."""
 
     variant = "no-rule"
     member_class = Careless
@@ -387,11 +386,11 @@ class NoRule(SplitBrain):
 
 
 class Exit(Message):
-    """I am gone for good."""
+    """A node announces that it has exited permanently."""
 
 
 class WatchedWiring(Wiring):
-    """Lets the others notice that one of them has exited, as if it had crashed."""
+    """Reports a node that has exited to the others, as if it had crashed."""
 
     @on(Exit)
     def let_go(self, _: Exit, node: NodeId) -> Steps:
@@ -399,7 +398,7 @@ class WatchedWiring(Wiring):
 
 
 class Suicidal(Member):
-    """Exits for good where it may not go on."""
+    """Exits permanently if its side has no majority."""
 
     @on(Reachable)
     def notice(self, message: Reachable) -> Steps:
@@ -412,7 +411,7 @@ class Suicidal(Member):
 
 
 class Suicide(SplitBrain):
-    """Wrong: nodes in too small a piece exit, as the notes also offer; if all are too small, nobody comes back."""
+    """Wrong: nodes without a majority exit. If no side has one, no node is left when the network heals."""
 
     variant = "suicide"
     member_class = Suicidal
@@ -423,28 +422,28 @@ class Suicide(SplitBrain):
         return [*promised, heal_recovers] if self.heal else promised
 
 
-# Everybody is equal.
+# Symmetry of the nodes.
 
 
 Shape = tuple[Hashable, ...]
 
 
 def shape(world: World) -> Shape:
-    """Return what nodes know of each other and of the network, without who leads, which their numbers decide."""
+    """Return the partition, the views and the pending notifications, omitting the roles, which depend on names."""
     members = world.nodes(Member)
     coming = frozenset((one.to, one.message.nodes) for one in world.in_flight(Reachable))
     return wiring(world).pieces, frozenset((one.id, one.view) for one in members), coming
 
 
 def renamed(value: Any, names: Mapping[NodeId, NodeId]) -> Any:
-    """Return a value with other names in it."""
+    """Return a value with its node names substituted."""
     if isinstance(value, str):
         return names.get(value, value)
     return type(value)(renamed(part, names) for part in value)
 
 
 def moves(protocol: SplitBrain) -> set[tuple[Shape, Shape]]:
-    """Return every step that can be taken, as the shapes before and after it."""
+    """Return every reachable transition, as a pair of shapes."""
     system = System(protocol)
     waiting = list(system.initial())
     met, found = set(waiting), set()
@@ -459,7 +458,7 @@ def moves(protocol: SplitBrain) -> set[tuple[Shape, Shape]]:
 
 
 def is_symmetric(protocol: SplitBrain) -> bool:
-    """Return whether all nodes are equal: giving them each other's names maps the steps onto the steps."""
+    """Return whether every permutation of the node names maps the set of transitions onto itself."""
     steps = moves(protocol)
     names = [name for name in protocol.nodes() if name != "net"]
     return all(
@@ -468,24 +467,24 @@ def is_symmetric(protocol: SplitBrain) -> bool:
     )
 
 
-# Elections among equals.
+# Elections among peers.
 
 
 Rule = Callable[[int, tuple[int, ...]], int]
-"""What a node without a name becomes in a round: of its own state, and those of the others in no order."""
+"""Maps an anonymous node's state and the sorted states of the others to its next state."""
 LEADER = 1
-"""The state of a node without a name that leads."""
+"""The state of an anonymous node that is the leader."""
 
 
 @frozen
 class AnonymousElection:
-    """Nodes without names in lock step: each tells all others its state, and all apply one rule without chance."""
+    """Anonymous nodes in synchronous rounds: all exchange their states and apply the same deterministic rule."""
 
     rule: Rule
     nodes: int = 3
 
     def initial(self) -> Iterator[tuple[int, ...]]:
-        """Yield the start, in which all are alike."""
+        """Yield the initial state, in which all nodes are equal."""
         yield (0,) * self.nodes
 
     def steps(self, state: tuple[int, ...]) -> Iterator[tuple[str, tuple[int, ...]]]:
@@ -507,27 +506,27 @@ def anonymous_election(state: tuple[int, ...]) -> bool:
 
 
 class Ask(Message):
-    """Vote for me."""
+    """Requests a vote."""
 
 
 class Yes(Message):
-    """I vote for you; of three, that is a majority."""
+    """Grants the vote. Among three nodes, one vote gives the candidate a majority."""
 
 
 class No(Message):
-    """I stand myself, or have voted for another."""
+    """Refuses the vote, because the sender is a candidate or has already voted."""
 
 
 class Won(Message):
-    """I lead."""
+    """Announces the sender as leader."""
 
 
 class Out(Message):
-    """I was down, and have forgotten how I voted: do not count on me."""
+    """The sender has restarted and forgotten its vote, so it no longer takes part."""
 
 
 class Stand(Enum):
-    """How far a node has come in an election."""
+    """A node's state in an election."""
 
     IDLE = "idle"
     STANDS = "stands"
@@ -538,17 +537,18 @@ class Stand(Enum):
 
 @frozen
 class Voter(Node):
-    """Stands whenever it likes; who does not get a majority withdraws, and may stand again.
+    """May become a candidate at any time. Without a majority it withdraws, and may try again.
 
-    Its vote belongs to one node for as long as that node is up: enough among three, where one vote is a majority.
+    Its vote stays with one node for as long as that node is up. This suffices for three nodes, where one vote
+    gives a majority.
     """
 
     others: frozenset[NodeId]
     state: Stand = volatile(Stand.IDLE)
     voted_for: NodeId | None = volatile(None)
-    """Who has its vote: a candidate, or the leader."""
+    """The candidate or leader that has its vote."""
     down: frozenset[NodeId] = volatile(frozenset())
-    """The others that have been down; nothing that they say counts any more."""
+    """The peers that have crashed. Their messages are ignored."""
     yes: frozenset[NodeId] = volatile(frozenset())
     no: frozenset[NodeId] = volatile(frozenset())
 
@@ -581,7 +581,7 @@ class Voter(Node):
             return self.counted(self.yes, self.no | {voter})
 
     def counted(self, yes: frozenset[NodeId], no: frozenset[NodeId]) -> Step:
-        """Once everybody has answered, lead, or withdraw and follow who has won."""
+        """Once all peers have replied, become leader, or withdraw and follow the winner."""
         if yes | no != self.others:
             return self.become(yes=yes, no=no)
         over = evolve(self, yes=frozenset(), no=frozenset())
@@ -592,14 +592,14 @@ class Voter(Node):
 
     @on(Won)
     def follow(self, _: Won, winner: NodeId) -> Steps:
-        """Follow who leads; who stands itself does so once it has all answers."""
+        """Follow the winner. A candidate does so only after it has all replies."""
         if winner in self.down or self.state is Stand.LEADS or self.voted_for not in (None, winner):
             return None
         return self.become(voted_for=winner, state=Stand.FOLLOWS if self.state is Stand.IDLE else self.state)
 
     @suspect
     def lose(self, node: NodeId) -> Steps:
-        """Expect no answer of a node that is down, and take back the vote that it had."""
+        """Stop waiting for a crashed node, and take back a vote that was given to it."""
         if node in self.down:
             return None
         had_vote = node == self.voted_for
@@ -610,7 +610,7 @@ class Voter(Node):
 
     @restart
     def come_back(self) -> Steps:
-        """Take no part any more: who has forgotten its vote might vote twice."""
+        """Stop taking part, because a node that has forgotten its vote might vote twice."""
         return self.become(state=Stand.OUT, down=self.others).send(self.others, Out())
 
     @on(Out)
@@ -619,7 +619,7 @@ class Voter(Node):
 
 
 def a_majority_was_never_down(world: World) -> bool:
-    """More than half of all nodes are up, and have been so all the time."""
+    """More than half of the nodes have never crashed."""
     voters = world.nodes(Voter)
     return 2 * sum(world.is_up(one) and one.state is not Stand.OUT for one in voters) > len(voters)
 
@@ -644,11 +644,12 @@ election_terminates: Property = eventually(somebody_leads, name="election termin
 
 @frozen
 class Election(Protocol):
-    """Equal nodes stand for election whenever they like: at most one wins, and it may take for ever until one does.
+    """Leader election among peers: at most one candidate wins, but the election may never terminate.
 
-    If the leader goes down, the others elect another. That rests on messages that arrive and on suspicions that are
-    right: with ``--suspicions 1`` two may lead, and with ``--losses 1`` a candidate may wait for ever. Candidacies have
-    no numbers, so a repeated answer counts for the next one, and a candidate may withdraw although it has a vote.
+    If the leader crashes, the others elect another. This assumes reliable messages and accurate failure
+    detection: with ``--suspicions 1`` two nodes may lead, and with ``--losses 1`` a candidate may wait
+    forever. Candidacies are not numbered, so a duplicated reply counts for the next one, and a candidate may
+    withdraw although it has a vote.
     """
 
     name: ClassVar[str] = "election"
@@ -664,7 +665,7 @@ class Election(Protocol):
     assumes = (assume(losses=0, partitions=0, suspicions=0), assume("election possible", duplicates=0))
     may_be_unused = (Out,)
 
-    voters: int = parameter(3, help="how many equal nodes there are", at_least=2, no_more_than=3)
+    voters: int = parameter(3, help="number of nodes", at_least=2, no_more_than=3)
 
     def nodes(self) -> dict[NodeId, Node]:
         names = frozenset(self.names)
@@ -683,13 +684,13 @@ class Election(Protocol):
 
 
 class Forgetful(Voter):
-    """Begins afresh when it comes up again."""
+    """Rejoins the election after a restart."""
 
     come_back = REMOVED
 
 
 class ForgottenVotes(Election):
-    """Wrong: who comes up again has forgotten its vote, and votes once more; with ``--crashes 1 --restarts 1``."""
+    """Wrong: a restarted node has forgotten its vote and votes again (``--crashes 1 --restarts 1``)."""
 
     variant = "forgotten-votes"
     voter_class = Forgetful

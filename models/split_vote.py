@@ -1,12 +1,13 @@
-"""Split votes: how likely is it that a round of Raft's elections ends without a leader?
+"""Split votes: the probability that a round of a Raft election ends without a leader.
 
-In every round each live server draws one of so many slots for its timeout. Those with the earliest slot stand for
-election and vote for themselves; every other live server votes for one of them, each as likely as the other, depending
-on whose request comes first. A majority of all servers elects. If nobody has one, there is another round.
+In each round every live server draws a random timeout from ``slots`` values. Those with the earliest timeout
+become candidates and vote for themselves. Every other live server votes for a uniformly random candidate. A
+majority of all servers elects a leader; otherwise there is another round.
 
-Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (extended version, 2014), sections 5.2 and
-9.3, with time in slots and messages that arrive within one. ``everyway.probability`` says how likely what is; a
-check looks at every run, however unlikely, and finds votes that are split for ever.
+Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (extended version, 2014), sections
+5.2 and 9.3, with discrete time and messages that arrive within one slot. ``everyway.probability`` computes
+the probabilities. A check considers every run, however unlikely, including one in which the vote is split
+forever.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from everyway.language import (
 
 @frozen
 class Round(Node):
-    """One round of an election: who drew which slot, and how many votes each candidate has."""
+    """One election round: the timeouts drawn so far, and the votes of each candidate."""
 
     can_fail: ClassVar[bool] = False
 
@@ -41,11 +42,11 @@ class Round(Node):
     slots: int
     drawn: tuple[int, ...] = volatile(())
     votes: tuple[int, ...] = volatile(())
-    """The votes of each candidate, its own included; empty as long as slots are drawn."""
+    """The votes of each candidate, including its own. Empty while timeouts are being drawn."""
 
     @choice
     def draw(self) -> Steps:
-        """The next server draws a slot; after the last one candidates stand."""
+        """The next server draws a timeout. After the last draw, the earliest servers become candidates."""
         if not self.votes:
             for slot in range(self.slots):
                 drawn = (*self.drawn, slot)
@@ -58,7 +59,7 @@ class Round(Node):
 
     @choice
     def vote(self) -> Steps:
-        """The next server that does not stand itself votes for a candidate."""
+        """The next server that is not a candidate casts its vote."""
         if self.votes and not self.is_over:
             for k in range(len(self.votes)):
                 votes = (*self.votes[:k], self.votes[k] + 1, *self.votes[k + 1 :])
@@ -104,19 +105,19 @@ def a_leader_is_elected(world: World) -> bool:
 
 @eventually
 def somebody_wins(world: World) -> bool:
-    """At last a round elects a leader: not promised by Raft, only likely."""
+    """Some round eventually elects a leader. Raft makes this likely, but does not guarantee it."""
     return the_round(world).is_over and the_round(world).has_winner
 
 
 @frozen
 class SplitVote(Protocol):
-    """Rounds of an election in which timeouts are drawn by chance."""
+    """Split votes in Raft: election rounds with randomized timeouts."""
 
     name: ClassVar[str] = "split-vote"
 
-    servers: int = parameter(3, help="how many servers there are", at_least=1)
+    servers: int = parameter(3, help="number of servers", at_least=1)
     live: int = parameter(2, help="how many of them are up", at_least=1)
-    slots: int = parameter(5, help="how many timeouts there are to draw from", at_least=1, more="helps")
+    slots: int = parameter(5, help="number of distinct timeout values", at_least=1, more="helps")
 
     def __attrs_post_init__(self) -> None:
         if self.live > self.servers:

@@ -1,12 +1,13 @@
-"""Try, confirm, cancel: a transaction over services that each reserve first.
+"""Try-confirm-cancel (TCC): a distributed transaction in which each service first makes a reservation.
 
-A coordinator calls all services to try, that is to reserve. If all have, it confirms, else it cancels; both are
-repeated until answered. When it gives up a call, the request may still be on its way. So a cancellation may come where
-nothing was tried, and must then be answered all the same and take nothing back (the empty rollback). A try that comes
-after its cancellation must not reserve, as nobody would ever release that (the hanging try). And both may come twice.
+A coordinator asks all services to try, that is to reserve. It confirms if all succeed and cancels otherwise,
+retrying until each service replies. An abandoned request may still be in flight, which causes three special
+cases. A cancel may arrive without a try, and must succeed without releasing anything (the empty rollback). A
+try may arrive after its cancel, and must not reserve, because nothing would release it (the hanging try). And
+any request may arrive twice.
 
-Helland, "Life beyond distributed transactions" (2007), section on tentative operations; Pardon & Pautasso, "Atomic
-distributed transactions: a RESTful design" (2014).
+Helland, "Life beyond distributed transactions" (2007), section on tentative operations; Pardon & Pautasso,
+"Atomic distributed transactions: a RESTful design" (2014).
 """
 
 from __future__ import annotations
@@ -37,27 +38,27 @@ from everyway.models.deprecated import WithRetryLimit, retry_limit
 
 
 class Try(Message):
-    """Reserve one."""
+    """Asks a service to reserve one unit."""
 
 
 class Reserved(Message):
-    """I have."""
+    """The unit is reserved."""
 
 
 class Refused(Message):
-    """I have none left."""
+    """The service cannot reserve a unit."""
 
 
 class Confirm(Message):
-    """Take what was reserved."""
+    """Confirms the reservation."""
 
 
 class Cancel(Message):
-    """Release what was reserved."""
+    """Cancels the reservation."""
 
 
 class Ended(Message):
-    """Confirmed, or cancelled."""
+    """Acknowledges a confirm or a cancel."""
 
 
 class State(Enum):
@@ -70,16 +71,16 @@ class State(Enum):
 
 
 STOCK = 2
-"""How many each service has at the start."""
+"""The initial stock of each service."""
 
 
 @frozen
 class Service(Process):
-    """Reserves, and waits for what becomes of it; that it has cancelled stands on disk."""
+    """Reserves a unit and waits for the decision. A cancellation is recorded on disk."""
 
     state: State = durable(State.NOTHING)
     free: int = durable(STOCK)
-    """How many are neither reserved nor sold."""
+    """Number of units that are neither reserved nor sold."""
 
     @on(Try)
     def reserve(self) -> Steps:
@@ -113,7 +114,7 @@ class Service(Process):
 
 
 class Phase(Enum):
-    """How far the transaction is."""
+    """The phase of the transaction."""
 
     IDLE = "idle"
     TRYING = "trying"
@@ -125,7 +126,7 @@ class Phase(Enum):
 
 @frozen
 class Coordinator(Process):
-    """Has all services try, and then confirms or cancels at all of them; its decision is on disk."""
+    """Asks all services to reserve, then confirms or cancels at all of them. Its decision is on disk."""
 
     services: frozenset[NodeId]
     phase: Phase = durable(Phase.IDLE)
@@ -152,7 +153,7 @@ class Coordinator(Process):
 
     @timeout(awaiting="calls")
     def stop_waiting(self, service: NodeId) -> Steps:
-        """Cancel what was being tried; ask again for what was decided."""
+        """Cancel if a try times out; retry a confirm or a cancel."""
         return self.cancel() if self.phase is Phase.TRYING else self.call(service, WORD[self.phase])
 
     @restart
@@ -167,7 +168,7 @@ END = {Phase.CONFIRMING: Phase.SOLD, Phase.CANCELLING: Phase.CALLED_OFF}
 WORD = {Phase.CONFIRMING: Confirm(), Phase.CANCELLING: Cancel()}
 
 
-# What is promised.
+# Properties.
 
 
 @always
@@ -182,7 +183,7 @@ def all_or_none(world: World) -> Any:
 
 @always
 def nothing_from_nowhere(world: World) -> Any:
-    """What is free, reserved and sold is as much as there was."""
+    """Stock is conserved: free, reserved and sold units add up to the initial stock."""
     for service in world.nodes(Service):
         held = service.state in (State.RESERVED, State.CONFIRMED)
         if service.free + held != STOCK:
@@ -194,11 +195,11 @@ def nothing_from_nowhere(world: World) -> Any:
 
 @eventually_always
 def nothing_stays_reserved(world: World) -> Any:
-    """In the end nothing is reserved any more, unless somebody stays down or the network stays cut."""
+    """Every reservation eventually ends, unless a node stays down or the network stays partitioned."""
     if len(world.live()) < len(tuple(world)) or world.is_partitioned:
         return True
     held = [service for service in world.nodes(Service) if service.state is State.RESERVED]
-    return not held or broken(f"{held[0].id} keeps what nobody wants any more", held)
+    return not held or broken(f"{held[0].id} keeps its reservation forever", held)
 
 
 @possible
@@ -209,13 +210,13 @@ def it_is_sold(world: World) -> bool:
 
 @possible
 def it_is_called_off(world: World) -> bool:
-    """All services can cancel, and be done with it."""
+    """The transaction can be cancelled at all services."""
     return all(node.phase is Phase.CALLED_OFF for node in world.nodes(Coordinator))
 
 
 @frozen
 class Tcc(WithRetryLimit):
-    """Try, confirm, cancel: reservations at several services are all taken or all released."""
+    """Try-confirm-cancel: reservations at several services are either all confirmed or all cancelled."""
 
     name: ClassVar[str] = "tcc"
     timeouts: ClassVar[Timeouts] = Timeouts.EARLY
@@ -251,32 +252,32 @@ class Tcc(WithRetryLimit):
         return [all_or_none, nothing_from_nowhere, nothing_stays_reserved, it_is_sold, it_is_called_off]
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class Traceless(Service):
-    """Keeps no trace of a cancellation for which there was nothing to release."""
+    """Does not record an empty rollback."""
 
     def cancel_nothing(self) -> Steps:
         return self.answer(Ended()).named("empty rollback")
 
 
 class HangingTry(Tcc):
-    """Wrong: an empty rollback leaves no trace; a try that comes after it reserves what nobody will release."""
+    """Wrong: an empty rollback is not recorded, so a late try makes a reservation that is never released."""
 
     variant = "hanging-try"
     service_class = Traceless
 
 
 class Careless(Service):
-    """Releases without looking whether it had reserved."""
+    """Releases a unit without checking that it had reserved one."""
 
     def cancel_nothing(self) -> Steps:
         return self.become(state=State.CANCELLED, free=self.free + 1).answer(Ended()).named("release")
 
 
 class EmptyRollback(Tcc):
-    """Wrong: a cancellation without a try releases what was never reserved."""
+    """Wrong: a cancel without a try releases a unit that was never reserved."""
 
     variant = "empty-rollback"
     service_class = Careless
@@ -286,7 +287,7 @@ class Repeating(Service):
     """Releases again when it is asked again."""
 
     def cancel_again(self) -> Steps:
-        """Release one too many; that it may be ever more makes no difference."""
+        """Release one unit too many. Further repeats are not counted, which keeps the state space finite."""
         return self.become(free=STOCK + 1).answer(Ended()).named("release again")
 
 
@@ -298,7 +299,7 @@ class NotIdempotent(Tcc):
 
 
 class Impatient(Service):
-    """Releases a reservation of its own accord if nothing is heard."""
+    """Releases a reservation on its own after a timeout."""
 
     @timeout
     def expire(self) -> Steps:
@@ -307,7 +308,7 @@ class Impatient(Service):
 
 
 class Expiring(Tcc):
-    """Wrong: a service releases its reservation when it has waited too long, while others are told to confirm."""
+    """Wrong: a service lets its reservation expire while the others are asked to confirm."""
 
     variant = "expiring"
     service_class = Impatient

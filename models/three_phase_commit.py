@@ -1,15 +1,15 @@
-"""Three-phase commit: two-phase commit with a buffer state, so that no crash leaves the others waiting.
+"""Three-phase commit: two-phase commit with a buffer state, so that no crash blocks the other nodes.
 
-Between the votes and the decision everybody learns that everybody voted yes (PRECOMMITTED). While a node that is up
-is WAITING nobody has committed, and while one is PRECOMMITTED nobody has aborted; so when the coordinator dies, the
-survivors can finish by themselves, if they tell each other how far they have come: the termination protocol.
+Between the votes and the decision, every node learns that all voted yes (PRECOMMITTED). While a live node is
+WAITING no node has committed, and while one is PRECOMMITTED none has aborted. If the coordinator crashes, the
+survivors can therefore decide by exchanging their states: the termination protocol.
 
-It assumes that a timeout means a crash: no message is lost or late, and the network is never partitioned. Whoever
-crashes stays out of it: after a restart it asks what was decided, and waits to be told. If everybody was down there
-may be nobody left who knows.
+The protocol assumes that a timeout means a crash: no message is lost or late, and the network is never
+partitioned. A restarted node takes no further part, and only asks for the decision. After a total failure
+there may be no node left that knows it.
 
-Skeen, "Nonblocking commit protocols" (1981); Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery
-in Database Systems" (1987), section 7.5.
+Skeen, "Nonblocking commit protocols" (1981); Bernstein, Hadzilacos & Goodman, "Concurrency Control and
+Recovery in Database Systems" (1987), section 7.5.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ from everyway.language import (
 
 
 class Phase(Enum):
-    """How far a node has come; the last two are decisions. Skeen calls them q, w, p, c and a."""
+    """The phase of a node; the last two are decisions. Skeen calls them q, w, p, c and a."""
 
     INITIAL = "initial"
     WAITING = "waiting"
@@ -59,23 +59,23 @@ class Phase(Enum):
 
 
 class CanCommit(Message):
-    """The coordinator asks: can you commit?"""
+    """The coordinator requests a vote."""
 
 
 class Yes(Message):
-    """I can."""
+    """A vote to commit."""
 
 
 class No(Message):
-    """I cannot, and have aborted."""
+    """A vote to abort; the sender has aborted."""
 
 
 class PreCommit(Message):
-    """Everybody voted yes; be ready to commit."""
+    """All participants voted yes; prepare to commit."""
 
 
 class Ack(Message):
-    """I am ready."""
+    """Acknowledges a PreCommit."""
 
 
 class Commit(Message):
@@ -90,30 +90,30 @@ VERDICT: dict[Decision, Message] = {Decision.COMMIT: Commit(), Decision.ABORT: A
 
 
 class StateRequest(Message):
-    """A participant that takes over asks the others how far they have come."""
+    """A participant that takes over as coordinator asks for the others' states."""
 
 
 @frozen
 class StateReport(Message):
-    """The answer of one that has not decided."""
+    """The state of a participant that has not decided."""
 
     phase: Phase
 
 
 class Inquire(Message):
-    """A node that restarted asks what was decided; the answer comes once there is one."""
+    """A restarted node asks for the decision. The reply is deferred until there is one."""
 
 
 @frozen
 class Coordinator(Node):
-    """Collects the votes, makes everybody ready, and commits; a participant that stays silent has crashed."""
+    """Collects the votes, sends PreCommit, and commits. It treats a silent participant as crashed."""
 
     participants: frozenset[NodeId]
     phase: Phase = durable(Phase.INITIAL)
     answered: frozenset[NodeId] = volatile(frozenset())
-    """Who has voted yes, and later who is ready."""
+    """The participants that have voted yes, and later those that have acknowledged the PreCommit."""
     is_back: bool = volatile(False)
-    """Whether it crashed after everybody had voted yes, so that the others have gone on without it."""
+    """Whether it restarted while precommitted, so that the others may have decided without it."""
 
     @property
     def decision(self) -> Decision | None:
@@ -150,7 +150,9 @@ class Coordinator(Node):
         if self.phase is Phase.WAITING:
             return self.decide(Decision.ABORT)
         if self.phase is Phase.PRECOMMITTED and not self.is_back:
-            return self.decide(Decision.COMMIT)  # whoever is silent voted yes, and will learn it later
+            return self.decide(
+                Decision.COMMIT
+            )  # a silent participant voted yes, and learns the decision later
 
     def decide(self, decision: Decision) -> Steps:
         decided = self.become(phase=Phase(decision), answered=frozenset())
@@ -175,7 +177,7 @@ class Coordinator(Node):
 
 @frozen
 class Participant(Node):
-    """Votes, gets ready, and does what is decided."""
+    """Votes, precommits, and follows the decision."""
 
     coordinator: NodeId
     phase: Phase = durable(Phase.INITIAL)
@@ -213,7 +215,7 @@ class Participant(Node):
 
 
 class Duty(Enum):
-    """What a survivor of the coordinator does until there is a decision."""
+    """A participant's role in the termination protocol."""
 
     FOLLOW = "follow"
     ASK = "ask"
@@ -223,17 +225,17 @@ class Duty(Enum):
 
 @frozen
 class Survivor(Participant):
-    """A participant with the termination protocol: when its leader is silent, the next in line takes over."""
+    """A participant with the termination protocol: when its leader times out, the next in line takes over."""
 
     heirs: tuple[NodeId, ...] = ()
     """All participants, in the order in which they take over from the coordinator."""
     duty: Duty = volatile(Duty.FOLLOW)
     given_up: int = volatile(0)
-    """How many leaders, of the coordinator and its heirs, have fallen silent."""
+    """Number of leaders, starting with the coordinator, that have timed out."""
     awaited: frozenset[NodeId] = volatile(frozenset())
-    """As the leader: who has not answered."""
+    """As the leader: the participants that have not replied."""
     reported: frozenset[Phase] = volatile(frozenset())
-    """As the leader: how far others have come."""
+    """As the leader: the phases that the others have reported."""
 
     @property
     def succession(self) -> tuple[NodeId, ...]:
@@ -252,14 +254,14 @@ class Survivor(Participant):
         return self.duty in (Duty.ASK, Duty.MAKE_READY)
 
     def get_ready(self, message: PreCommit, leader: NodeId) -> Steps:
-        if leader == self.leader:  # one that was given up has no say any more
+        if leader == self.leader:  # ignore a leader that has been replaced
             return super().get_ready(message, leader)
 
     @timeout(awaiting="leader", since=("phase", "leader"))
     def give_up_leader(self) -> Steps:
         if self.decision or self.duty is not Duty.FOLLOW:
             return None
-        if self.phase is Phase.INITIAL:  # nothing was promised yet
+        if self.phase is Phase.INITIAL:  # it has not voted yet
             return self.conclude(Decision.ABORT).named("abort")
         heir = next(iter(self.succession[self.given_up + 1 :]), self.id)
         return self.take_over() if heir == self.id else self.become(given_up=self.given_up + 1)
@@ -295,7 +297,7 @@ class Survivor(Participant):
             return self.conclude(Decision.COMMIT)
 
     def judge(self, survivors: frozenset[NodeId], reported: frozenset[Phase]) -> Step:
-        """Decide by how far all have come; one that had decided would have answered with its decision."""
+        """Apply the termination rule to the reported phases. A decided node would have replied with its decision."""
         if Phase.PRECOMMITTED not in {self.phase, *reported}:
             return self.conclude(Decision.ABORT)
         ready = self.become(
@@ -310,7 +312,7 @@ class Survivor(Participant):
             return self.become(awaited=awaited) if awaited else self.conclude(Decision.COMMIT)
 
     def conclude(self, decision: Decision) -> Step:
-        """Decide, and as the leader tell everybody."""
+        """Decide, and broadcast the decision if it is the leader."""
         done = self.become(
             phase=Phase(decision), duty=Duty.FOLLOW, given_up=0, awaited=frozenset(), reported=frozenset()
         )
@@ -332,7 +334,7 @@ class Survivor(Participant):
 
 
 def is_back(node: Node) -> bool:
-    """Return whether a node has restarted, and waits to be told what was decided."""
+    """Return whether a node has restarted and is waiting for the decision."""
     match node:
         case Coordinator(is_back=True) | Survivor(duty=Duty.KEEP_OUT):
             return True
@@ -341,7 +343,7 @@ def is_back(node: Node) -> bool:
 
 @frozen
 class ThreePhaseCommit(Protocol):
-    """Skeen's three-phase commit with the termination protocol: no crash blocks the others, if timeouts are right."""
+    """Skeen's three-phase commit with the termination protocol: non-blocking if timeouts are accurate."""
 
     name: ClassVar[str] = "3pc"
     tones: ClassVar[dict[str, str]] = {
@@ -353,7 +355,7 @@ class ThreePhaseCommit(Protocol):
     coordinator_class: ClassVar[type[Coordinator]] = Coordinator
     assumes = (
         assume(losses=0, partitions=0, premature=0),
-        assume("non-blocking", crashes=2),  # after a total failure, those who restart wait for the others
+        assume("non-blocking", crashes=2),  # after a total failure, restarted nodes wait for the others
     )
     may_be_unused = (Inquire, StateRequest, StateReport, "learn_decision", "count_ack", "timeouts")
 
@@ -371,9 +373,10 @@ class ThreePhaseCommit(Protocol):
         return Survivor(coordinator="C", heirs=self.names)
 
     def state_constraint(self, world: World) -> bool:
-        """Everybody who came back and asks what was decided may still be answered.
+        """Every restarted node's request for the decision can still be answered.
 
-        It asks once, which bounds the search: if its questions or the answers are lost, it would ask again.
+        A node asks only once, to bound the search. A real node would ask again if the request or the reply
+        were lost.
         """
         back = {node.id for node in world.live() if is_back(node)}
         if not back:
@@ -389,7 +392,7 @@ class ThreePhaseCommit(Protocol):
 
 
 class CautiousCoordinator(Coordinator):
-    """Aborts whenever a participant refuses or stays silent, and does nothing when it comes back."""
+    """Aborts whenever a participant refuses or times out, and has no recovery."""
 
     recover = REMOVED
     learn_decision = REMOVED
@@ -405,13 +408,13 @@ class CautiousCoordinator(Coordinator):
 
 @frozen
 class LonelyParticipant(Participant):
-    """Decides alone when it has waited too long, each phase in its own way."""
+    """Decides unilaterally on a timeout, with a separate rule for each phase."""
 
     initial: Literal["wait", "abort"] = "wait"
     waiting: Literal["wait", "abort", "commit"] = "wait"
     precommitted: Literal["wait", "abort", "commit"] = "wait"
     may_refuse: bool = False
-    """Whether it may still say no when it is asked to get ready."""
+    """Whether it may still refuse a PreCommit after voting yes."""
 
     @on(PreCommit)
     def refuse(self, _: PreCommit, leader: NodeId) -> Steps:
@@ -429,7 +432,7 @@ class LonelyParticipant(Participant):
 
 
 class AsNoted(ThreePhaseCommit):
-    """The study notes' telling: a yes may be taken back, and whoever is ready and waits too long commits alone."""
+    """As commonly taught: a yes vote may be withdrawn, and a precommitted participant commits on a timeout."""
 
     variant = "as-noted"
     coordinator_class = CautiousCoordinator
@@ -442,7 +445,7 @@ class AsNoted(ThreePhaseCommit):
 
 
 class AsNotedAbort(AsNoted):
-    """The notes' other reading: whoever waits too long before it is ready aborts alone as well, so that none blocks."""
+    """Like as-noted, but a participant that times out before PreCommit aborts, so that none blocks."""
 
     variant = "as-noted-abort"
 
@@ -453,7 +456,7 @@ class AsNotedAbort(AsNoted):
 
 
 class Binding(AsNoted):
-    """As before, but a yes is binding; still wrong: a crash in the middle of a broadcast splits the participants."""
+    """Like as-noted-abort, but a yes vote is binding. A crash during a broadcast still splits the participants."""
 
     variant = "binding"
 
@@ -463,18 +466,18 @@ class Binding(AsNoted):
 
 @frozen
 class Policy(AsNoted):
-    """A binding yes, and your own timeouts: no choice of them is both safe and non-blocking (Skeen 1981)."""
+    """Binding votes and configurable timeout rules: no choice is both safe and non-blocking (Skeen 1981)."""
 
     variant = "policy"
 
     initial: Literal["wait", "abort"] = parameter(
-        "abort", help="what a participant does alone that was never asked"
+        "abort", help="what a participant does on a timeout before it has voted"
     )
     waiting: Literal["wait", "abort", "commit"] = parameter(
-        "abort", help="what one does alone that voted yes"
+        "abort", help="what a participant does on a timeout after voting yes"
     )
     precommitted: Literal["wait", "abort", "commit"] = parameter(
-        "commit", help="what one does alone that is ready"
+        "commit", help="what a participant does on a timeout after PreCommit"
     )
 
     def participant(self) -> Participant:

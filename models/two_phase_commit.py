@@ -37,7 +37,7 @@ from everyway.models.deprecated import WithRetryLimit, retry_limit
 
 
 class Phase(Enum):
-    """How far a node has come; the last two are decisions."""
+    """The phase of a node; the last two are decisions."""
 
     INITIAL = None
     WAITING = "waiting"
@@ -52,15 +52,15 @@ class Phase(Enum):
 
 
 class Prepare(Message):
-    """The coordinator asks: can you commit?"""
+    """The coordinator requests a vote."""
 
 
 class Yes(Message):
-    """I can, and promise to do what you decide."""
+    """A vote to commit; the sender will follow the coordinator's decision."""
 
 
 class No(Message):
-    """I cannot, and have aborted."""
+    """A vote to abort; the sender has aborted."""
 
 
 class Commit(Message):
@@ -77,7 +77,7 @@ class Inquire(Message):
 
 @frozen
 class Coordinator(Node):
-    """Collects the votes, decides, and tells everybody; the decision is on disk before it is sent."""
+    """Collects the votes, decides, and broadcasts the decision after writing it to disk."""
 
     participants: frozenset[NodeId]
     phase: Phase = durable(Phase.INITIAL)
@@ -160,7 +160,7 @@ class Participant(Node):
 
     @timeout(awaiting="coordinator", since="phase")
     def stop_waiting(self) -> Steps:
-        if self.phase is Phase.INITIAL:  # nothing was promised yet
+        if self.phase is Phase.INITIAL:  # it has not voted yet
             return self.become(phase=Phase.ABORTED)
         if self.phase is Phase.PREPARED:
             return self.ask_for_decision()
@@ -175,13 +175,13 @@ class Participant(Node):
 
     @property
     def asked(self) -> frozenset[NodeId]:
-        """Whom it asks for the decision."""
+        """The nodes that it asks for the decision."""
         return frozenset([self.coordinator])
 
 
 @frozen
 class TwoPhaseCommit(WithRetryLimit):
-    """Two-phase commit: all participants commit or all abort; they block if the coordinator dies at a bad time."""
+    """Two-phase commit: all participants commit or all abort, but they block if the coordinator crashes."""
 
     name: ClassVar[str] = "2pc"
     tones: ClassVar[dict[str, str]] = {
@@ -214,21 +214,21 @@ class TwoPhaseCommit(WithRetryLimit):
 
 
 def as_transaction_commit(world: World) -> tuple[str, ...]:
-    """Return the state of ``specifications.TransactionCommit`` that a state stands for."""
-    told = {
+    """Map a state to the corresponding state of ``specifications.TransactionCommit``."""
+    names = {
         Phase.INITIAL: "working",
         Phase.PREPARED: "prepared",
         Phase.COMMITTED: "committed",
         Phase.ABORTED: "aborted",
     }
-    return tuple(told[participant.phase] for participant in world.nodes(Participant))
+    return tuple(names[participant.phase] for participant in world.nodes(Participant))
 
 
-# Variants. Each is the protocol above with one deviation.
+# Variants. Each changes one thing in the protocol above.
 
 
 class SilentCoordinator(Coordinator):
-    """As the notes tell it: no timeout, and nothing is done when it comes back."""
+    """Has no timeout and no recovery."""
 
     stop_waiting = REMOVED
     answer = REMOVED
@@ -236,14 +236,14 @@ class SilentCoordinator(Coordinator):
 
 
 class SilentParticipant(Participant):
-    """As the notes tell it: no timeout, no question, and nothing is done when it comes back."""
+    """Has no timeout and no recovery, and never asks for the decision."""
 
     stop_waiting = REMOVED
     recover = REMOVED
 
 
 class AsNoted(TwoPhaseCommit):
-    """The study notes' telling: nobody ever times out, asks again or recovers, so one lost message is final."""
+    """As commonly taught: there are no timeouts, retries or recovery, so one lost message blocks forever."""
 
     variant = "as-noted"
     coordinator_class = SilentCoordinator
@@ -251,7 +251,7 @@ class AsNoted(TwoPhaseCommit):
 
 
 class NoRetryCoordinator(Coordinator):
-    """Says its decision once."""
+    """Sends its decision only once."""
 
     answer = REMOVED
     recover = REMOVED
@@ -265,7 +265,7 @@ class NoRetryParticipant(Participant):
 
 
 class NoRetry(TwoPhaseCommit):
-    """The decision is sent once and never asked for: a participant that misses it stays prepared for ever."""
+    """The decision is sent once and never asked for: a participant that misses it stays prepared forever."""
 
     variant = "no-retry"
     coordinator_class = NoRetryCoordinator
@@ -347,7 +347,7 @@ class ParticipantLogLost(TwoPhaseCommit):
 
 @frozen
 class PresumingCoordinator(Coordinator):
-    """Logs only commits; whatever it finds no record of after a crash was aborted."""
+    """Logs only commits. After a crash, a transaction without a record is presumed aborted."""
 
     phase: Phase = volatile(Phase.INITIAL)
     committed: bool = durable(False)
@@ -363,7 +363,7 @@ class PresumingCoordinator(Coordinator):
 
 
 class PresumedAbort(TwoPhaseCommit):
-    """Presumed abort (Mohan, Lindsay & Obermarck 1986): aborts are not logged, and not sent again; who asks is told."""
+    """Presumed abort (Mohan, Lindsay & Obermarck 1986): aborts are not logged, and are resent only on request."""
 
     variant = "presumed-abort"
     coordinator_class = PresumingCoordinator
@@ -383,7 +383,7 @@ class CooperativeParticipant(Participant):
     def answer(self, _: Inquire, peer: NodeId) -> Steps:
         if self.decision:
             return self.send(peer, VERDICT[self.decision])
-        if self.phase is Phase.INITIAL:  # nothing was promised yet, so it can still be refused
+        if self.phase is Phase.INITIAL:  # it has not voted yet, so it may still abort
             return self.become(phase=Phase.ABORTED).send(peer, Abort())
 
 

@@ -1,4 +1,4 @@
-"""Deprecated: the name that ``everyway.language`` had in release 0c5600c. Its modules are here, too."""
+"""Deprecated alias of ``everyway.language`` and its submodules, as they were named in release 0c5600c."""
 
 import importlib
 import sys
@@ -28,13 +28,13 @@ _MOVED = {
     "fairness": {"told_fairness": ("fairness", "describe_fairness")},
     "protocol": {"Parameter": ("model", "Parameter"), "parameter": ("model", "parameter")},
 }
-"""For each module the names that it has lost, each with the module and the name that it has today."""
+"""For each module, its former names, mapped to their current module and name."""
 
 __all__ = list(language.__all__)
 
 
 def _old_module(name: str) -> ModuleType:
-    """Return a module with the public names of one of ``everyway.language``, and those that it had."""
+    """Return a copy of a submodule of ``everyway.language`` that also has its former names."""
     current = importlib.import_module(f"{language.__name__}.{name}")
     module = ModuleType(f"{__name__}.{name}", f"Deprecated: use ``{current.__name__}``.")
     vars(module).update({key: value for key, value in vars(current).items() if not key.startswith("_")})
