@@ -37,7 +37,7 @@ from .watchable import Watchable
 
 _EMPTY = object()
 """The value of an unbound variable."""
-_HOLDERS = ("everyway.language.", "everyway.invariants.", "everyway.models.")
+_HOLDERS = ("everyway.language.", "everyway.invariants.", "everyway.models.", "everyway.claims.")
 """Packages whose objects may hold functions of the model, as a property holds its predicate."""
 _KEEP_IN_STATE = (
     "Whatever a handler, predicate or observer remembers must be part of the state: keep it in a field."
