@@ -43,7 +43,7 @@ def deciders(world: World, decision: Decision) -> list[Node]:
 
 @always
 def agreement(world: World) -> Any:
-    """No two nodes decide differently (AC1)."""
+    """No two nodes decide differently."""
     committed, aborted = deciders(world, Decision.COMMIT), deciders(world, Decision.ABORT)
     if not committed or not aborted:
         return True
@@ -53,7 +53,7 @@ def agreement(world: World) -> Any:
 
 @every_step
 def decision_stability(before: World, action: Action, after: World) -> Any:
-    """A participant that decided never decides otherwise (AC2)."""
+    """A participant that has decided never changes its decision."""
     for then, now in zip(participants(before), participants(after), strict=True):
         if then.decision is not None and now.decision is not then.decision:
             later = f"has {now.decision.value}" if now.decision else "forgot it"
@@ -63,7 +63,7 @@ def decision_stability(before: World, action: Action, after: World) -> Any:
 
 @always
 def commit_validity(world: World) -> Any:
-    """Nobody commits unless every participant voted yes (AC3)."""
+    """Nobody commits unless every participant voted yes."""
     committed = deciders(world, Decision.COMMIT)
     unwilling = [node for node in participants(world) if node.vote is not Vote.YES]
     if not committed or not unwilling:
@@ -76,7 +76,7 @@ def commit_validity(world: World) -> Any:
 
 
 def _live_participants_decided(world: World) -> Any:
-    """Every participant that is up can decide, even if nobody who is down or cut off comes back (AC5)."""
+    """Every participant that is up can decide, even if crashed or cut-off nodes never come back."""
     waiting = [node.id for node in participants(world) if world.is_up(node) and node.decision is None]
     if not waiting:
         return True
@@ -93,7 +93,7 @@ non_blocking: Property = recoverable(_live_participants_decided, name="non-block
 
 
 def _recovers(world: World) -> Any:
-    """Every participant that is up can decide, at the latest when the crashed nodes are back (AC5)."""
+    """Every participant that is up can decide, at the latest when the crashed nodes are back."""
     return _live_participants_decided(world)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from everyway.language import NodeId
+from everyway.language.naming import enumerated
 
 from .execution import Run
 from .program import History, Program
@@ -59,13 +60,22 @@ class Progress:
         return f"<{self}>"
 
     def __str__(self) -> str:
-        if len(self.lines) == 1:
-            [(name, line)] = self.lines
-            return f"{name} at line {line}" if line else f"{name} queued"
-        lines: dict[str, list[str]] = {}
+        lines: dict[tuple[str, bool], list[int]] = {}
         for name, line in self.lines:
-            lines.setdefault(name, []).append(f"{line or 'queued'}")
-        return ", ".join(f"{name} {' + '.join(some)}" for name, some in lines.items()) or "-"
+            lines.setdefault((name, bool(line)), []).append(line)
+        return ", ".join(_describe_tasks(name, some) for (name, _), some in lines.items()) or "-"
+
+
+def _describe_tasks(function: str, lines: list[int]) -> str:
+    """Describe the tasks that run one function, given the line at which each waits (0 if it has not started).
+
+    >>> _describe_tasks("webhook", [31, 31]), _describe_tasks("webhook", [31, 35])
+    ('webhook at line 31 (2 tasks)', 'webhook at lines 31 and 35')
+    """
+    if len(set(lines)) > 1:
+        return f"{function} at lines {enumerated([str(line) for line in lines])}"
+    position = f"at line {lines[0]}" if lines[0] else "queued"
+    return f"{function} {position}" + (f" ({len(lines)} tasks)" if len(lines) > 1 else "")
 
 
 def with_run(program: Program, id: NodeId, history: History, work: Callable[[Run, Sandbox], T]) -> T:
