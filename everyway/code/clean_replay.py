@@ -2,7 +2,7 @@
 
 State that survives a run leaks into other histories and other processes. So the interpreter is forked before a check
 runs any code. Afterwards a sample of the histories is replayed, each in a fresh copy of that fork, and must have the
-same effects as in the search. Without ``os.fork``, as on Windows, there is no such replay.
+same effects as in the search. A replay that cannot be done is reported as an assumption of the verdict.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import pickle
 import signal
 import warnings
 import weakref
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from multiprocessing import Pipe
 from typing import Any, NoReturn
@@ -30,6 +30,26 @@ MAX_REPLAYS = 6
 """The number of histories that are replayed for each node."""
 MAX_SECONDS = 30
 """A replay that takes longer is abandoned: the fork may have copied a lock that another thread held."""
+
+
+_DONE, _SKIPPED = "=", "?"
+"""First character of a reply from the fork. The rest is the difference that was found, or the reason for skipping."""
+
+
+def prepare_replay(runners: Sequence[tuple[NodeId, Runner]]) -> Callable[[], None] | None:
+    """Fork the interpreter, and return the function that replays histories after the search.
+
+    If the interpreter cannot be forked, record that as an assumption for each node and return None.
+    """
+    reason = "this platform has no os.fork"
+    if hasattr(os, "fork"):
+        try:
+            return CleanReplay(runners).verify
+        except OSError as error:
+            reason = f"the interpreter could not be forked ({error.strerror})"
+    for id, runner in runners:
+        runner.coverage[id].record_skipped_replay(reason)
+    return None
 
 
 class CleanReplay:
@@ -57,20 +77,28 @@ class CleanReplay:
             for number, (id, runner) in enumerate(self._runners):
                 for history in _sample(id, runner):
                     expected = [runner.effects.get((id, history[: end + 1])) for end in range(len(history))]
-                    if difference := self._ask((number, history, expected)):
+                    reply = self._request_replay((number, history, expected))
+                    status, text = reply[0], reply[1:]
+                    if status == _SKIPPED:
+                        runner.coverage[id].record_skipped_replay(text)
+                    elif text:
                         with at_node(id, runner):
-                            raise ModelError(_LEAK.format(difference), code="impure")
+                            raise ModelError(_LEAK.format(text), code="impure")
         finally:
             self._close()
 
-    def _ask(self, question: Any) -> str:
+    def _request_replay(self, request: Any) -> str:
+        """Send a history to the fork, and return its reply."""
         stream = io.BytesIO()
         try:
-            _Pickler(stream).dump(question)
+            _Pickler(stream).dump(request)
+        except Exception as error:  # a value's own __reduce__ may raise anything
+            return f"{_SKIPPED}its messages cannot be pickled ({type(error).__name__})"
+        try:
             self._connection.send_bytes(stream.getvalue())
-            return self._connection.recv_bytes().decode()
-        except (pickle.PicklingError, AttributeError, TypeError, EOFError, OSError):
-            return ""
+            return self._connection.recv_bytes().decode(errors="replace")
+        except (EOFError, OSError):
+            return f"{_SKIPPED}the forked interpreter has exited"
 
     # In the fork.
 
@@ -80,16 +108,30 @@ class CleanReplay:
             signal.signal(signal.SIGINT, signal.SIG_IGN)
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
             while True:
-                question = connection.recv_bytes()
+                request = connection.recv_bytes()
                 if not (child := os.fork()):
                     signal.signal(signal.SIGALRM, signal.SIG_DFL)
                     signal.alarm(MAX_SECONDS)
-                    connection.send_bytes(self._difference(*_Unpickler(io.BytesIO(question)).load()).encode())
+                    reply = self._replay(request)
+                    signal.alarm(0)  # a second reply would be taken for that of the next request
+                    connection.send_bytes(reply.encode(errors="replace"))
                     os._exit(0)
-                if os.waitpid(child, 0)[1]:
-                    connection.send_bytes(b"")
+                if exit_code := os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]):
+                    is_timeout = exit_code == -signal.SIGALRM
+                    reason = (
+                        f"the replay took more than {MAX_SECONDS} s" if is_timeout else "the replay crashed"
+                    )
+                    connection.send_bytes(f"{_SKIPPED}{reason}".encode())
         finally:
             os._exit(1)
+
+    def _replay(self, request: bytes) -> str:
+        """Replay one pickled history, and return the reply."""
+        try:
+            arguments = _Unpickler(io.BytesIO(request)).load()
+        except Exception as error:  # such as a class that was defined after the fork
+            return f"{_SKIPPED}its messages cannot be unpickled ({type(error).__name__})"
+        return _DONE + self._difference(*arguments)
 
     def _difference(self, number: int, history: History, expected: list[Effects | None]) -> str:
         """Return how a replay differs from the search; empty if it does not."""

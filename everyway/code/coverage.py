@@ -30,6 +30,8 @@ class Coverage:
         self._unmerged: dict[Any, History] = {}
         self._unknown_types: set[str] = set()
         self._has_long_timer_chain = False
+        self._skipped_replays: dict[str, None] = {}
+        """The reasons why histories could not be replayed in a fresh interpreter (``clean_replay.py``)."""
 
     def record_run(self, event: Event, run: Run) -> None:
         """Record how the functions and tasks of a run have ended."""
@@ -53,6 +55,10 @@ class Coverage:
             fired = sum(isinstance(turn.event, Fired) for turn in after.history)
             self._has_long_timer_chain |= fired >= MAX_OUTLIVED
 
+    def record_skipped_replay(self, reason: str) -> None:
+        """Record that a history could not be replayed in a fresh interpreter."""
+        self._skipped_replays[reason] = None
+
     def findings(self, id: NodeId, program: Program, *, runs_for_ever: bool) -> Iterator[Finding]:
         """Yield what the search has not covered; ``runs_for_ever`` says that functions need not end."""
         yield from program.memory.findings
@@ -73,6 +79,13 @@ class Coverage:
                 "states-not-merged",
                 f"{id} holds a {enumerated(sorted(self._unknown_types))} across an await; such values cannot be "
                 f"compared, so equal states were searched again",
+            )
+        if self._skipped_replays:
+            yield Finding(
+                "clean-replay-skipped",
+                f"{id} is assumed to keep no hidden state between runs, such as in a C extension; this was not "
+                f"tested in a fresh interpreter, because {enumerated(list(self._skipped_replays))}",
+                is_assumption=True,
             )
         if self._has_long_timer_chain:
             yield Finding(

@@ -31,7 +31,7 @@ from everyway.language.node import Server
 from everyway.language.step import Step
 from everyway.language.timers import ANY_TIME, TimerUpdate
 
-from .clean_replay import CleanReplay
+from .clean_replay import prepare_replay
 from .messages import Failure, Request, Result, exact, received
 from .program import Answered, Asked, Begun, Event, Fired, Other, Program, Resumed
 from .progress import Progress, progress_after
@@ -129,7 +129,7 @@ class Code(ReportsMistakes, Server):
     @staticmethod
     def _verifier(nodes: Mapping[NodeId, Node]) -> Callable[[], None] | None:
         runners = [(name, node.runner) for name, node in nodes.items() if isinstance(node, Code)]
-        return CleanReplay(runners).verify if hasattr(os, "fork") else None
+        return prepare_replay(runners)
 
     def _knows(self) -> Iterator[NodeId]:
         return (value.id for value in self.runner.program.given.values() if isinstance(value, Other))
