@@ -1,0 +1,8 @@
+"""Novelty search: finds safety violations that lie too deep for an exhaustive search. It proves nothing.
+
+- ``facts.py`` describes a state as a set of facts.
+- ``strategy.py`` says which steps a search skips.
+- ``search.py`` expands first the states with the rarest pair of facts.
+- ``bounds.py`` chooses the parameters and fault budgets to search under.
+- ``schedule.py`` divides the work among these bounds, in attempts that can run in any process.
+"""

@@ -1,0 +1,142 @@
+"""Facts: hashes of small statements about one node, observer, variable or message of a state.
+
+The names of symmetric nodes are hidden, so states that differ only in these names have the same facts. A hash is the
+same in every process, and does not depend on the order in which the tables were filled.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from typing import Any
+
+import attrs
+import numpy as np
+
+from everyway.explorer.renaming import Writer, digest, written
+from everyway.explorer.tables.kernel import Array, Numbers, Rows
+from everyway.explorer.tables.protocol import NodeValue, ProtocolTables
+from everyway.language.network import Link
+from everyway.language.shared import Shared, groups_of
+from everyway.language.system import System
+
+MAX_FACTS_PER_PART = 24
+"""Further facts of one value are ignored. This bounds the time per state if a set or a channel grows without limit."""
+
+
+def symmetric_groups(system: System | Shared) -> list[list[str]]:
+    """Return the groups of interchangeable nodes or processes.
+
+    Nodes that the protocol does not declare interchangeable form a group if their initial states differ only in names.
+    That is a guess, but a wrong one only affects the order of the search.
+    """
+    if not isinstance(system, System):
+        return [list(group) for group in groups_of(system)]
+    groups = [list(group) for group in system.interchangeable if group]
+    declared = {name for group in groups for name in group}
+    guessed: dict[bytes, list[str]] = defaultdict(list)
+    for name, node in system.start.items():
+        if name not in declared:
+            guessed[written(node, {**system.roles, name: "self"})].append(name)
+    return [group for group in (*groups, *guessed.values()) if len(group) > 1]
+
+
+class _PartFacts:
+    """The facts of each value of one part, computed when a state first has that value."""
+
+    def __init__(self, values: list[Any], describe: Callable[[Any], list[int]]) -> None:
+        self._values, self._describe = values, describe
+        self._facts = np.zeros((0, 1), np.int64)
+        self._is_known = np.zeros(0, np.bool_)
+
+    def of(self, numbers: Numbers) -> Array:
+        """Return a line of facts for each value, padded with 0."""
+        if len(self._facts) < (count := len(self._values)):
+            self._facts, self._is_known = (
+                np.pad(self._facts, ((0, count), (0, 0))),
+                np.pad(self._is_known, (0, count)),
+            )
+        for number in set(numbers[~self._is_known.take(numbers)].tolist()):
+            facts = sorted(self._describe(self._values[number]))[:MAX_FACTS_PER_PART]
+            if len(facts) > self._facts.shape[1]:
+                self._facts = np.pad(self._facts, ((0, 0), (0, len(facts) - self._facts.shape[1])))
+            self._facts[number, : len(facts)], self._is_known[number] = facts, True
+        return self._facts.take(numbers, 0)
+
+
+class Facts:
+    """Computes the facts of states.
+
+    There is a fact for each field of a node or observer that differs from the first initial state, for each variable,
+    and for each message in flight. A set or a mapping has one fact for each kind of member, with its count.
+
+    Args:
+        tables: the tables of a protocol, or of a model with shared variables.
+    """
+
+    def __init__(self, tables: ProtocolTables) -> None:
+        self._tables = tables
+        self._aliases = {name: min(group) for group in symmetric_groups(tables.system) for name in group}
+        self._writers: dict[str | None, Writer] = {}
+        self._parts: dict[int, _PartFacts] = {}
+
+    def of(self, rows: Rows) -> Array:
+        """Return a line of facts for each state, padded with 0."""
+        model, columns = self._tables.model, []
+        for part, describe in self._described_parts():
+            if part not in self._parts:
+                self._parts[part] = _PartFacts(model.parts[part].values, describe)
+            columns.append(self._parts[part].of(model.layout.column(rows, part)))
+        return np.hstack(columns)
+
+    def _described_parts(self) -> Iterator[tuple[int, Callable[[Any], list[int]]]]:
+        tables = self._tables
+        for part in tables.nodes:
+            yield part, partial(self._of_node, part)
+        for part in tables.observers:
+            yield part, partial(self._of_observer, part)
+        for part, cell in zip(tables.cells, tables.layout.cells, strict=True):
+            yield part, partial(self._of_variable, cell)
+        if isinstance(tables.system, System):
+            yield tables.partition, lambda side: self._of_field(b"partition", side, None) if side else []
+            yield tables.left, lambda left: self._of_field(b"faults left", left, None) if any(left) else []
+        for ends in sorted(tables.channels):
+            yield tables.channels[ends], self._of_link
+
+    def _of_node(self, part: int, value: NodeValue) -> list[int]:
+        name, first = value.state.id, self._tables.model.parts[part].values[0].state
+        owner = self._aliases.get(name, name).encode()
+        return self._of_fields(owner, value.state, first, name) + [digest(owner, b"down")] * (not value.is_up)
+
+    def _of_observer(self, part: int, value: Any) -> list[int]:
+        held = self._tables.model.parts[part]
+        return self._of_fields(held.name.encode(), value, held.values[0], None)
+
+    def _of_variable(self, cell: Any, value: Any) -> list[int]:
+        return self._of_field(self._write(cell, None), value, None)
+
+    def _of_link(self, link: Link) -> list[int]:
+        return list({digest(self._write(envelope, envelope.to)) for envelope in link.content()})
+
+    def _of_fields(self, owner: bytes, value: Any, first: Any, me: str | None) -> list[int]:
+        facts = []
+        for field in attrs.fields(type(value)):
+            held = getattr(value, field.name)
+            if field.eq and held != getattr(first, field.name, None):
+                facts += self._of_field(b"%s.%s" % (owner, field.name.encode()), held, me)
+        return facts
+
+    def _of_field(self, label: bytes, value: Any, me: str | None) -> list[int]:
+        members = (
+            value.items() if isinstance(value, Mapping) else value if isinstance(value, frozenset) else ()
+        )
+        counts = Counter(self._write(member, me) for member in members)
+        facts = [digest(label, member, b"%d" % count) for member, count in counts.items()]
+        return facts or [digest(label, self._write(value, me))]
+
+    def _write(self, value: Any, me: str | None) -> bytes:
+        """Serialise a value, in which a name shows only its group and whether it is that of the owner."""
+        if me not in self._writers:
+            self._writers[me] = Writer(self._aliases if me is None else {**self._aliases, me: "self"})
+        return self._writers[me](value)

@@ -1,0 +1,236 @@
+"""Novelty search: a best-first search that expands the states with the rarest pair of facts first.
+
+A state's rank is the logarithm of how often its rarest pair was seen before. Rank 0 is novelty of width 2 (Lipovetzky
+& Geffner, "Width and serialization of classical planning problems", 2012); the higher ranks keep the search going.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Any, Self
+
+import numpy as np
+from attrs import frozen
+
+from everyway.explorer.limits import Limits
+from everyway.explorer.searching import BoundedSearch
+from everyway.explorer.tables import kernel
+from everyway.explorer.tables.expansion import Steps
+from everyway.explorer.tables.kernel import Mask, Numbers
+from everyway.explorer.tables.model import OutgrownError
+from everyway.explorer.tables.promises import FOUND
+from everyway.explorer.tables.states import NONE, Growing
+from everyway.explorer.tables.worker import Worker
+from everyway.explorer.time_limit import ProgressCallback
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.shared import Shared
+from everyway.language.system import System
+
+from .facts import Facts
+from .strategy import StepFilter, Strategy
+
+SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
+"""The kinds of properties that a novelty search evaluates."""
+
+PAIR_COUNTERS = 1 << 22
+"""Size of the hash table that counts pairs of facts, in bytes."""
+MIN_BATCH, MAX_BATCH, BATCH_DIVISOR = 32, 1024, 50
+"""A batch has 1/50 of the states expanded so far, within these limits. Larger batches are faster, but less selective."""
+TIE_BREAKERS = 8
+"""States of one rank are divided at random among this many queues."""
+
+# Work is an estimate of CPU microseconds with empty tables. It depends neither on the clock nor on what is cached.
+WORK_PER_BATCH = 1_500
+WORK_PER_STATE = 2
+WORK_PER_STEP = 0.3
+WORK_PER_PAIR = 0.004
+WORK_PER_MOVE = 300
+"""For each distinct move, which stands for the calls of handlers and predicates."""
+
+
+@frozen
+class Sample:
+    """A run that violates a property, according to the tables."""
+
+    property: Property
+    start: int
+    """The position of its first state among the initial states."""
+    actions: tuple[Any, ...]
+
+
+class _BucketQueue:
+    """A priority queue of state numbers with small keys. Of equal keys, the batch that was added last comes first."""
+
+    def __init__(self) -> None:
+        self._buckets: dict[int, list[Numbers]] = defaultdict(list)
+        self._keys: list[int] = []
+
+    def add(self, keys: Numbers, numbers: Numbers) -> None:
+        for key in np.flatnonzero(np.bincount(keys)).tolist():
+            if not self._buckets[key]:
+                heapq.heappush(self._keys, key)
+            self._buckets[key].append(numbers[keys == key])
+
+    def take(self, count: int) -> Numbers:
+        taken = [np.zeros(0, np.int64)]
+        while count and self._keys:
+            bucket = self._buckets[self._keys[0]]
+            numbers = bucket.pop()
+            if len(numbers) > count:
+                bucket.append(numbers[count:])
+            elif not bucket:
+                heapq.heappop(self._keys)
+            taken.append(numbers[:count])
+            count -= len(taken[-1])
+        return np.concatenate(taken)
+
+
+class NoveltySearch(BoundedSearch):
+    """Searches for a violation of a safety property, in slices of work. Finding none proves nothing.
+
+    The order of the search depends only on the system, the strategy and the seed: not on what the tables hold already,
+    nor on how the work is sliced.
+
+    Args:
+        system: a protocol under its faults, or a model with shared variables.
+        properties: what to look for; only those of the kinds in ``SAFETY`` are evaluated.
+        strategy: which steps to skip.
+        seed: breaks ties.
+        starts: the initial states; by default those of the system.
+        known: the worker of another search of the same system, whose tables are shared.
+        limits: the limits on time and memory.
+        on_progress: called several times a second.
+    """
+
+    def __init__(
+        self,
+        system: System | Shared,
+        properties: Sequence[Property],
+        strategy: Strategy = Strategy(),  # noqa: B008  immutable
+        seed: int = 0,
+        *,
+        starts: Sequence[Any] | None = None,
+        known: Worker | None = None,
+        limits: Limits | None = None,
+        on_progress: ProgressCallback | None = None,
+    ) -> None:
+        super().__init__([prop for prop in properties if prop.kind in SAFETY], limits, on_progress)
+        self.worker = Worker(system, self.properties, self.time_limit, known=known)
+        self.sample: Sample | None = None
+        """The violation, once one is found."""
+        self.work = 0.0
+        """The work done so far."""
+        self.expanded = 0
+        """The number of states expanded so far."""
+        self._tables, self._model = self.worker.tables, self.worker.model
+        self._facts, self._filter = Facts(self._tables), StepFilter(self._tables, strategy)
+        self._random = np.random.default_rng(seed)
+        self._pair_counts = np.zeros(PAIR_COUNTERS, np.uint8)
+        self._was_offered = Growing(np.bool_)
+        """For each move, whether this search has seen it."""
+        self._budget = 0.0
+        numbers = [
+            self._tables.numbers_of(state) for state in (system.initial() if starts is None else starts)
+        ]
+        self._model.lay_out(self._model.wider())
+        self._seen, self._queue = self._model.row_set(), _BucketQueue()
+        _, first = self._seen.add(self._model.layout.packed(numbers))
+        self._origins = Growing(np.int64, 2)
+        """For each state its parent and the move from there; for an initial state ``NONE`` and its position."""
+        self._origins.add(np.stack([np.full(len(first), NONE), first], 1))
+        self._queue.add(np.zeros(len(first), np.int64), self._random.permutation(len(first)))
+
+    @property
+    def is_exhausted(self) -> bool:
+        """Whether every state that the strategy can reach has been expanded."""
+        return self.expanded == self._seen.count
+
+    @property
+    def is_restricted(self) -> bool:
+        """Whether the strategy has kept a node from taking a step."""
+        return self._filter.has_skipped
+
+    def advance(self, work: float) -> Self:
+        """Continue until a violation is found, no state is left, a limit is reached, or this much more work is done.
+
+        A search that a limit has stopped cannot continue. Raises ``ModelError`` if the model fails.
+        """
+        self._budget += work
+        self._tables.time_limit, self._model.memory = self.time_limit, self.memory
+        return self.run()
+
+    def _search(self) -> None:
+        while self.sample is None and self.work < self._budget and not self.is_exhausted:
+            if self._must_stop(self._seen.count - self.expanded):
+                return
+            batch = self._queue.take(min(MIN_BATCH + self.expanded // BATCH_DIVISOR, MAX_BATCH))
+            # Predicates are Python code, so only the states that are expanded are evaluated.
+            self.sample = self._evaluate_states(batch) or self._expand(batch)
+            self.statistics.states = self._seen.count
+
+    def _expand(self, batch: Numbers) -> Sample | None:
+        """Queue the successors of some states; return a violation of a step property, if one is found."""
+        while True:
+            try:
+                steps = self.worker.expander.steps(self._seen.rows[batch])
+                break
+            except OutgrownError:
+                self._model.lay_out(self._model.wider())
+        steps.at = batch.take(steps.at)
+        is_allowed, first_uses = self._filter.allowed(steps, self.expanded), self._first_uses(steps.moves)
+        self.expanded += len(batch)
+        self.work += WORK_PER_BATCH + WORK_PER_STATE * len(batch) + WORK_PER_STEP * len(steps)
+        self.work += WORK_PER_MOVE * len(first_uses)
+        # A step to a known state may violate a property too. Each move is evaluated once for that.
+        sample = self._evaluate_steps(steps.only(first_uses))
+        self._queue_successors(steps, is_allowed)
+        return sample
+
+    def _first_uses(self, moves: Numbers) -> Numbers:
+        """Return the position of the first occurrence of each move that this search has not seen before."""
+        self._was_offered.add(np.zeros(len(self._model.actions) - self._was_offered.count, np.bool_))
+        unseen = np.flatnonzero(~self._was_offered.read(moves))
+        self._was_offered.write(moves[unseen], True)
+        return np.sort(unseen[np.unique(moves[unseen], return_index=True)[1]])
+
+    def _queue_successors(self, steps: Steps, is_allowed: Mask) -> None:
+        steps = steps.only(self._random.permutation(np.flatnonzero(is_allowed)))
+        steps = steps.only(self._seen.add(steps.rows)[1])
+        if not len(steps):
+            return
+        self._origins.add(np.stack([steps.at, steps.moves], 1))
+        facts = self._facts.of(steps.rows)
+        self.work += WORK_PER_PAIR * int((np.count_nonzero(facts, 1) ** 2).sum() // 2)
+        ranks = np.frexp(1 + kernel.count_pairs(facts, self._pair_counts))[1]
+        keys = TIE_BREAKERS * ranks + self._random.integers(TIE_BREAKERS, size=len(steps))
+        self._queue.add(keys, np.arange(self._seen.count - len(steps), self._seen.count))
+
+    def _evaluate_states(self, batch: Numbers) -> Sample | None:
+        """Return a violation in one of some states, or in the step that first led to it."""
+        rows = self._seen.rows[batch]
+        for prop in self.properties:
+            if prop.kind is not PropertyKind.EVERY_STEP:
+                for number in batch[self.worker.promises.of_states(prop, rows) & FOUND > 0][:1]:
+                    return self._trace_back(prop, number)
+        parents, moves = self._origins.read(batch).T
+        return self._evaluate_steps(Steps(parents, rows, moves, moves).only(np.flatnonzero(parents != NONE)))
+
+    def _evaluate_steps(self, steps: Steps) -> Sample | None:
+        """Return a violation in one of some steps, whose ``at`` holds the numbers of the states before them."""
+        for prop in self.properties if len(steps) else ():
+            if prop.kind is PropertyKind.EVERY_STEP:
+                for at in np.flatnonzero(self.worker.promises.of_steps(prop, self._seen.rows, steps) & FOUND)[
+                    :1
+                ]:
+                    return self._trace_back(prop, steps.at[at], self._model.actions[steps.moves[at]])
+        return None
+
+    def _trace_back(self, prop: Property, number: int, *last: Any) -> Sample:
+        actions = list(last)
+        parent, move = self._origins.items[number].tolist()
+        while parent != NONE:
+            actions.append(self._model.actions[move])
+            parent, move = self._origins.items[parent].tolist()
+        return Sample(prop, move, tuple(reversed(actions)))

@@ -1,0 +1,134 @@
+"""Strategies: which steps a novelty search skips.
+
+Skipping a step can hide a violation, but never causes one. Attempts use different strategies, so that what one hides
+another can find (Groce et al., "Swarm testing", 2012).
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+from attrs import frozen
+
+from everyway.explorer.tables.expansion import Steps
+from everyway.explorer.tables.kernel import Mask, Numbers
+from everyway.explorer.tables.protocol import ProtocolTables
+from everyway.explorer.tables.states import Growing
+from everyway.language.action import Action, Kind
+from everyway.language.faults import Timeouts
+from everyway.language.handler import Occasion, handlers_for
+from everyway.language.system import System
+
+from .facts import symmetric_groups
+
+WARM_UP_STATES = 300
+"""A node counts as a listener if it has not acted or sent anything when this many states have been expanded."""
+
+_MOVE = np.dtype(
+    [
+        ("node", np.int32),  # -1 for steps of the network
+        ("is_unprompted", np.bool_),  # a choice or a timeout
+        ("is_active", np.bool_),  # unprompted, or it sends or writes something
+        ("only_removes", np.bool_),
+        ("is_restart", np.bool_),
+    ]
+)
+
+
+@frozen
+class Strategy:
+    """Which steps to skip. By default none is."""
+
+    skips_removals: bool = False
+    """Skip steps that only remove messages: ignored deliveries, losses, drops, and crashes that leave messages unsent.
+    On an unordered network a message need not be delivered anyway. It has no effect with late timeouts, which wait
+    for an empty network."""
+    restarts_at_once: bool = False
+    """Skip all other steps while a crashed node can restart. It has no effect if other nodes can notice a crash."""
+    max_initiators: int | None = None
+    """How many nodes of each symmetric group may make choices or time out; None for all."""
+    skips_listeners: bool = False
+    """Skip the steps of nodes that only receive messages, such as the learners of Paxos."""
+
+
+def has_handlers(system: System, occasion: Occasion) -> bool:
+    """Return whether any node has a handler for an occasion."""
+    return any(handlers_for(kind, occasion) for kind in system.node_classes)
+
+
+def has_late_timeouts(system: System) -> bool:
+    """Return whether any timeout waits until nothing else can happen."""
+    return system.timeouts is Timeouts.LATE and has_handlers(system, Occasion.TIMEOUT)
+
+
+class StepFilter:
+    """Applies a strategy to the steps of one search.
+
+    Args:
+        tables: the tables of a protocol, or of a model with shared variables, of which no step is skipped.
+        strategy: what to skip.
+    """
+
+    def __init__(self, tables: ProtocolTables, strategy: Strategy) -> None:
+        self._tables, self._strategy, self._moves = tables, strategy, Growing(_MOVE)
+        self.has_skipped = False
+        """Whether a step was skipped, other than one that only removes messages or delays a restart."""
+        # These have an additional last entry for the steps of the network.
+        self._is_passive, self._is_active = np.zeros((2, len(tables.nodes) + 1), np.bool_)
+        self._is_active[-1] = True
+        system = tables.system
+        if not isinstance(system, System):
+            return
+        is_asynchronous = not has_late_timeouts(system)
+        self._skips_removals = strategy.skips_removals and is_asynchronous
+        self._restarts_at_once = (
+            strategy.restarts_at_once and is_asynchronous and not has_handlers(system, Occasion.SUSPICION)
+        )
+        for group in symmetric_groups(system) if strategy.max_initiators is not None else ():
+            positions = sorted(system.roster.position[name] for name in group)
+            self._is_passive[positions[strategy.max_initiators :]] = True
+
+    def allowed(self, steps: Steps, expanded: int) -> Mask:
+        """Return which of some steps to take, given how many states the search has expanded before."""
+        is_allowed: Mask = steps.changed.copy()
+        if not isinstance(self._tables.system, System) or not len(steps):
+            return is_allowed
+        moves = self._describe(steps.moves)
+        if self._skips_removals:
+            is_allowed &= ~moves["only_removes"]
+        if self._restarts_at_once and moves["is_restart"].any():
+            is_allowed &= moves["is_restart"] | ~np.isin(steps.at, steps.at[moves["is_restart"]])
+        is_skipped = self._is_passive[moves["node"]] & moves["is_unprompted"]
+        if self._strategy.skips_listeners:
+            self._is_active[moves["node"][moves["is_active"]]] = True
+            if expanded >= WARM_UP_STATES:
+                is_skipped |= ~self._is_active[moves["node"]]
+        self.has_skipped |= bool((is_allowed & is_skipped).any())
+        return is_allowed & ~is_skipped
+
+    def _describe(self, moves: Numbers) -> Any:
+        actions = self._tables.model.actions[self._moves.count :]
+        self._moves.add(np.array([self._describe_action(action) for action in actions], _MOVE))
+        return self._moves.read(moves)
+
+    def _describe_action(self, action: Action | None) -> tuple[int, bool, bool, bool, bool]:
+        if action is None:
+            return -1, False, False, False, False
+        system, kind = self._tables.system, action.kind
+        is_ignored = kind is Kind.DELIVERY and not action.handler
+        removed = action.unsent
+        if action.envelope is not None and (is_ignored or kind in (Kind.DROP, Kind.LOSS)):
+            removed = (action.envelope,)
+        # Removing a message from a queue lets the next one through, and removing a call ends it.
+        only_removes = bool(removed) and all(
+            one.call is None and not system.network_between(*one.ends).is_ordered for one in removed
+        )
+        is_unprompted = kind in (Kind.CHOICE, Kind.TIMEOUT)
+        return (
+            -1 if action.node is None else system.roster.position[action.node],
+            is_unprompted,
+            is_unprompted or bool(action.sent or action.writes),
+            only_removes,
+            kind is Kind.RESTART,
+        )
