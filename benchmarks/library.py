@@ -14,7 +14,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
 from everyway.models.catalogue import PLACES
 
 BUDGET_FACTOR = 3
@@ -65,7 +65,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     )
     parser.add_argument(
         "--within",
-        default=f"{BUDGET_FACTOR * DEFAULT_CLIMB:g}s",
+        default=f"{BUDGET_FACTOR * DEFAULT_WITHIN_SECONDS:g}s",
         metavar="TIME",
         help="the time for each model (default: %(default)s)",
     )

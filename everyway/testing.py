@@ -24,7 +24,7 @@ from everyway.api.report import Report
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
 from everyway.explorer.check import Properties
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.invariants.property import PropertyKind
@@ -151,7 +151,7 @@ def assert_survives(
     subject: Any,
     properties: Properties = None,
     *,
-    within: Duration = DEFAULT_CLIMB,
+    within: Duration = DEFAULT_WITHIN_SECONDS,
     strict: bool = False,
     **faults: int | Budget,
 ) -> Frontier:

@@ -50,7 +50,7 @@ class _Graph(NamedTuple):
     is_expanded: Mask
 
 
-class Dangers:
+class ViolationDistances:
     """How near the states of one search are to breaking its promises.
 
     Args:

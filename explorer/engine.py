@@ -19,7 +19,7 @@ from everyway.language.system import System
 
 from .check import Check
 from .growth import Growth
-from .memory import seldom_collected
+from .memory import reduced_gc
 from .reference import Exploration
 from .statistics import Statistics
 from .time_limit import ProgressCallback, TimeLimit
@@ -57,7 +57,7 @@ class Explored(Protocol):
         ...
 
 
-@seldom_collected()
+@reduced_gc()
 def explore(
     check: Check,
     *,

@@ -13,7 +13,7 @@ from everyway.language.quantity import Count, Duration, Size, parse_count, parse
 DEFAULT_MAX_STATES = 20_000_000
 """Default state limit: stops an unbounded model before it exhausts memory."""
 
-DEFAULT_CLIMB = 60.0
+DEFAULT_WITHIN_SECONDS = 60.0
 """Seconds in which a check that chooses its bounds itself ends."""
 
 

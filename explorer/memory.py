@@ -15,9 +15,9 @@ from typing import Any
 
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
-TRIFLE = 16 << 20
+UNCHECKED_ALLOCATION_BYTES = 16 << 20
 """Unless a limit is given, so many bytes may be taken between two looks at what is in use; small checks never look."""
-RESERVE = 8 << 20
+RESERVE_BYTES = 8 << 20
 """Bytes of a limit that a search leaves for what it does not claim: the model's own objects, traces and the report."""
 GC_THRESHOLD = 100_000
 """Threshold of the youngest garbage collection generation during a search."""
@@ -29,7 +29,7 @@ _CONTROL_GROUPS = {
 ``memory.stat`` begin that count subgroups too. Above ``memory.high`` the kernel throttles the process."""
 
 
-def free(root: Path = Path("/")) -> int:
+def available_memory(root: Path = Path("/")) -> int:
     """Return the memory available without swapping, in bytes; in a container or a job, at most what that has left.
 
     Args:
@@ -81,13 +81,13 @@ def peak() -> int:
     return most if sys.platform == "darwin" else most << 10
 
 
-def give_back() -> None:
+def release_freed_memory() -> None:
     """Return memory that was freed to the system; glibc would keep much of it, and it would count as used."""
     if sys.platform == "linux" and hasattr(library := ctypes.CDLL(None), "malloc_trim"):
         library.malloc_trim(0)
 
 
-class Allowance:
+class MemoryBudget:
     """How much memory this process may take during a search.
 
     Args:
@@ -101,17 +101,21 @@ class Allowance:
     @cached_property
     def limit(self) -> int:
         """The limit, in bytes."""
-        return in_use() + int(DEFAULT_SHARE * free() / self._among) if self._wanted is None else self._wanted
+        return (
+            in_use() + int(DEFAULT_SHARE * available_memory() / self._among)
+            if self._wanted is None
+            else self._wanted
+        )
 
     @property
     def left(self) -> int:
         """What is left of it beside the reserve, in bytes; it may be below 0."""
-        return self.limit - RESERVE - in_use()
+        return self.limit - RESERVE_BYTES - in_use()
 
     def allows(self, more: int) -> bool:
         """Return whether the process may take so many bytes more."""
         self._claimed += more
-        if self._wanted is None and self._claimed < TRIFLE:
+        if self._wanted is None and self._claimed < UNCHECKED_ALLOCATION_BYTES:
             return True
         self._claimed = 0
         return more <= self.left
@@ -127,7 +131,7 @@ class DiskFullError(MemoryError):
 
 
 @contextmanager
-def seldom_collected() -> Iterator[None]:
+def reduced_gc() -> Iterator[None]:
     """Run Python's cyclic garbage collector less often.
 
     Nearly all objects of a search stay alive, and scanning them repeatedly would take a sixth of the time spent in the

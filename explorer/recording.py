@@ -32,7 +32,7 @@ Reads = dict[Read, None]
 _put = object.__setattr__
 """Sets a field of a frozen copy."""
 _HASH = "_attrs_cached_hash"
-MOST_COPIES = 50_000
+MAX_COPIES = 50_000
 """Number of copies that a recorder keeps from one question to the next."""
 
 
@@ -77,7 +77,7 @@ class Recorder:
             worlds: the parts of the worlds to call it with.
             action: passed after the worlds, if given.
         """
-        if len(self._copies) > MOST_COPIES:
+        if len(self._copies) > MAX_COPIES:
             self._copies.clear()
             self._nodes.clear()
         copies = map(self._world, range(len(worlds)), worlds)

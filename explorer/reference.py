@@ -22,10 +22,10 @@ from .check import Search
 from .growth import Growth, fastest_growing
 from .limits import Limits
 from .recoverability import Edge, trapped_states
-from .searching import BoundedSearch, explain
+from .searching import BoundedSearch, add_schedule_to_error
 from .statistics import judge_unreached
 from .stop_reason import StopReason
-from .time_limit import UNDECIDED, Ended, ProgressCallback, TimeLimit
+from .time_limit import UNDECIDED, ProgressCallback, SearchAborted, TimeLimit
 from .verdict import Outcome, Path, Verdict, Visit
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ class TransitionSystem(Protocol):
 
 
 _STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
-MOST_UNCOUNTED = 10_000
+COUNT_BATCH_SIZE = 10_000
 """Number of steps after which they are counted."""
 
 
@@ -138,7 +138,7 @@ class Exploration(BoundedSearch):
         try:
             steps = self._steps(state)
         except ModelError as error:
-            explain(error, self.system, self.path_to(number))
+            add_schedule_to_error(error, self.system, self.path_to(number))
             raise
         is_last = self.limits.max_depth is not None and depth >= self.limits.max_depth
         if is_last and any(self._known(after) is None for _, after in steps):
@@ -250,7 +250,7 @@ class Exploration(BoundedSearch):
     def _count(self, steps: Sequence[tuple[Any, Any]]) -> None:
         self.statistics.transitions += len(steps)
         self._taken_last += [action for action, _ in steps]
-        if len(self._taken_last) > MOST_UNCOUNTED:
+        if len(self._taken_last) > COUNT_BATCH_SIZE:
             self._count_last()
 
     def _count_last(self) -> None:
@@ -309,7 +309,7 @@ class Exploration(BoundedSearch):
             try:
                 with self.time_limit:
                     return decide[prop.kind](prop)
-            except Ended:
+            except SearchAborted:
                 return Verdict(prop, Outcome.UNKNOWN, why=self.limit_description or UNDECIDED)
         is_shortest = self.search == "bfs"
         if position in self.found:

@@ -18,19 +18,19 @@ import attrs
 
 from everyway.language.equality import difference_of
 
-MOST_WRITTEN = 10_000
+MAX_CACHED_VALUES = 10_000
 """Number of serialised values that are remembered."""
 _ATOMS = (bool, int, float, type(None), bytes)
 _ADDRESS = re.compile(" at 0x[0-9a-fA-F]+")
 
 
-def renamed(value: Any, names: Mapping[str, str], part: Callable[[Any], Any] | None = None) -> Any:
+def rename_nodes(value: Any, names: Mapping[str, str], part: Callable[[Any], Any] | None = None) -> Any:
     """Return a value with names replaced; ``part`` does so with what it is made of."""
     if isinstance(value, str):
         return value if isinstance(value, Enum) else names.get(value, value)
     if isinstance(value, (*_ATOMS, Enum)):
         return value
-    part = part or partial(renamed, names=names)
+    part = part or partial(rename_nodes, names=names)
     if isinstance(value, tuple):
         items = list(map(part, value))
         if not any(map(is_not, items, value)):
@@ -49,11 +49,11 @@ def renamed(value: Any, names: Mapping[str, str], part: Callable[[Any], Any] | N
     return value
 
 
-SAME: Mapping[str, str] = {}
+IDENTITY: Mapping[str, str] = {}
 """The names that nodes have."""
 
 
-class Aliases:
+class RenamingCache:
     """Values under other names. Equal ones are given back as one object, so they compare quickly; and what a value is
     made of is renamed once, also if others are made of it.
 
@@ -72,7 +72,7 @@ class Aliases:
     def __len__(self) -> int:
         return len(self._known) + len(self._renamed)
 
-    def of(self, value: Any, names: Mapping[str, str] = SAME, owner: str = "") -> Any:
+    def of(self, value: Any, names: Mapping[str, str] = IDENTITY, owner: str = "") -> Any:
         """Return a value under other names; ``owner`` keeps values apart that are equal but behave differently."""
         if id(value) not in self._ids:
             given, variant = value, 0
@@ -81,7 +81,7 @@ class Aliases:
                 variant += 1
                 value = self._known.setdefault(((owner, variant), given), given)
             self._ids.add(id(value))
-        if names is SAME:
+        if names is IDENTITY:
             return value
         found = self._whole.get((id(value), id(names)))
         if found is None:
@@ -97,13 +97,13 @@ class Aliases:
             return value
         found = self._renamed.get((id(value), id(names)))
         if found is None:
-            after = renamed(value, names, partial(self.under, names))
+            after = rename_nodes(value, names, partial(self.under, names))
             found = self._renamed[id(value), id(names)] = after, value, names
         return found[0]
 
 
-class Writer:
-    """Does what ``written`` does under some names, but only once for an object that many values are made of."""
+class CachingSerializer:
+    """Does what ``serialize`` does under some names, but only once for an object that many values are made of."""
 
     def __init__(self, names: Mapping[str, str]) -> None:
         self.names = names
@@ -114,13 +114,13 @@ class Writer:
         """Serialise a value."""
         found = self._known.get(id(value))
         if found is None:
-            if len(self._known) > MOST_WRITTEN:
+            if len(self._known) > MAX_CACHED_VALUES:
                 self._known.clear()
-            found = self._known[id(value)] = written(value, self.names, self), value
+            found = self._known[id(value)] = serialize(value, self.names, self), value
         return found[0]
 
 
-def written(value: Any, names: Mapping[str, str], part: Callable[[Any], bytes] | None = None) -> bytes:
+def serialize(value: Any, names: Mapping[str, str], part: Callable[[Any], bytes] | None = None) -> bytes:
     """Serialise a value with names replaced; equal values give equal bytes in every process.
 
     So may functions of the same name, and others that only their address tells apart. That is no mistake: some states
@@ -136,7 +136,7 @@ def written(value: Any, names: Mapping[str, str], part: Callable[[Any], bytes] |
         return f"i{int(value)};".encode() if is_whole else f"f{value!r};".encode()
     if value is None or isinstance(value, bytes):
         return f"a{value!r};".encode()
-    part = part or partial(written, names=names)
+    part = part or partial(serialize, names=names)
     if isinstance(value, tuple):
         return b"(" + b"".join(map(part, value)) + b")"
     if isinstance(value, frozenset):

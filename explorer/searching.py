@@ -11,13 +11,13 @@ from everyway.language.errors import ModelError
 
 from .implicit import is_implicit
 from .limits import Limits
-from .memory import Allowance
+from .memory import MemoryBudget
 from .statistics import Statistics, describe_limit
 from .stop_reason import StopReason
-from .time_limit import Ended, ProgressCallback, TimeLimit
+from .time_limit import ProgressCallback, SearchAborted, TimeLimit
 from .verdict import Path
 
-RAN_OUT = (
+RESUMABLE_REASONS = (
     StopReason.MAX_STATES,
     StopReason.MAX_SECONDS,
     StopReason.MAX_MEMORY,
@@ -25,11 +25,11 @@ RAN_OUT = (
     StopReason.INTERRUPT,
 )
 """What stops a search that could go on with more room or time."""
-MEMORY_CHECKED_EVERY = 0.2
+MEMORY_CHECK_SECONDS = 0.2
 """Seconds between two looks at how much memory the process uses."""
 
 
-def explain(error: ModelError, system: Any, path: Path) -> bool:
+def add_schedule_to_error(error: ModelError, system: Any, path: Path) -> bool:
     """Add to an error of a handler the schedule that leads to it; return whether it arises in the path's last state."""
     try:
         for _ in system.steps(path[-1].state):
@@ -76,17 +76,17 @@ class BoundedSearch:
         self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered
         """The properties, with their positions, that must be decided before the search may stop early."""
         self.started = self._memory_checked = time.monotonic()
-        self.memory = Allowance(self.limits.max_memory)
+        self.memory = MemoryBudget(self.limits.max_memory)
 
     def run(self) -> Self:
         """Run the search. Ctrl-C stops it and keeps the results so far."""
         self.time_limit.seconds_before = time.monotonic() - self.started
-        with self.time_limit.begun():
+        with self.time_limit.running():
             try:
                 self._search()
             except KeyboardInterrupt:
                 self.stopped_by = StopReason.INTERRUPT
-            except Ended:
+            except SearchAborted:
                 self.stopped_by = self.time_limit.reason
             except MemoryError:
                 self.stopped_by = StopReason.MAX_MEMORY
@@ -112,7 +112,7 @@ class BoundedSearch:
             self.time_limit.stop_for_reserve(self._has_counterexample)
         self.stopped_by = self.stopped_by or self.time_limit.reason_to_stop(frontier)
         now = time.monotonic()
-        if not self.stopped_by and now - self._memory_checked > MEMORY_CHECKED_EVERY:
+        if not self.stopped_by and now - self._memory_checked > MEMORY_CHECK_SECONDS:
             self._memory_checked = now
             self.stopped_by = StopReason.MAX_MEMORY if self.memory.left < 0 else ""
         return bool(self.stopped_by)

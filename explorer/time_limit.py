@@ -2,7 +2,7 @@
 
 A search checks the clock itself wherever its data are consistent. But a call into the model may take arbitrarily long.
 So models are called inside ``with time_limit:``, and only there a second thread may interrupt the search by raising
-``Ended`` in the middle of the model's code.
+``SearchAborted`` in the middle of the model's code.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ T = TypeVar("T")
 ProgressCallback = Callable[[Statistics, int], None]
 """Called with the statistics and the number of states still to expand, possibly from another thread."""
 
-GRACE = 0.3
+GRACE_SECONDS = 0.3
 """Seconds that a search may take to stop by itself after its time is up, before it is interrupted."""
 OVERTIME_SHARE = 0.05
-"""All work after a search ends when the limit is exceeded by this share of it, plus twice ``GRACE``."""
-TICK = 0.1
+"""All work after a search ends when the limit is exceeded by this share of it, plus twice ``GRACE_SECONDS``."""
+TICK_SECONDS = 0.1
 """Interval of clock checks and progress callbacks, in seconds."""
 
 UNDECIDED = "there was no time left to decide it"
@@ -48,7 +48,7 @@ def reserving(seconds: float) -> Iterator[None]:
         _reserved_seconds.reset(token)
 
 
-class Ended(Interruption):
+class SearchAborted(Interruption):
     """Raised to interrupt a search."""
 
 
@@ -90,21 +90,21 @@ class TimeLimit:
         self._busy: dict[int, int] = {}
         """The threads that may be interrupted, with the nesting depth of their ``with`` blocks."""
         self._interrupted: set[int] = set()
-        """The threads in which ``Ended`` was raised, or is about to be."""
+        """The threads in which ``SearchAborted`` was raised, or is about to be."""
         self._ending = threading.Lock()
 
     @contextmanager
-    def begun(self) -> Iterator[None]:
+    def running(self) -> Iterator[None]:
         """Start the clock, and enforce the limit until the context ends."""
         self._begun = time.monotonic()
         self._until = self._begun + self._seconds - self.spent
-        self._cutoff = self._until + OVERTIME_SHARE * self._seconds + GRACE
+        self._cutoff = self._until + OVERTIME_SHARE * self._seconds + GRACE_SECONDS
         with self._supervised():
             yield
 
     @contextmanager
     def extended(self) -> Iterator[None]:
-        """Enforce the limit on work after the search: the time left, or only ``GRACE`` if the search was stopped.
+        """Enforce the limit on work after the search: the time left, or only ``GRACE_SECONDS`` if the search was stopped.
 
         However many stages of such work there are, they share the overtime.
         """
@@ -113,7 +113,7 @@ class TimeLimit:
         with self._supervised():
             yield
 
-    def tried(self, work: Callable[[], T]) -> T | None:
+    def try_call(self, work: Callable[[], T]) -> T | None:
         """Do some work after the search; return its result, or None if time ran out."""
         if self.stuck_call:
             return None  # the work may make the same call
@@ -121,12 +121,12 @@ class TimeLimit:
             try:
                 with self:
                     return work()
-            except (Ended, KeyboardInterrupt):
+            except (SearchAborted, KeyboardInterrupt):
                 return None
 
-    def allows(self, work: Callable[[], object]) -> bool:
+    def completes(self, work: Callable[[], object]) -> bool:
         """Do some work after the search; return whether there was time for it."""
-        return self.tried(lambda: (work(),)) is not None
+        return self.try_call(lambda: (work(),)) is not None
 
     @contextmanager
     def _supervised(self) -> Iterator[None]:
@@ -136,7 +136,9 @@ class TimeLimit:
             return
         raise_deferred()
         thread, sampler = threading.get_ident(), CallSampler()
-        watchdog: Watchdog = Watchdog("time_limit", TICK, lambda: self._supervise(watchdog, sampler, thread))
+        watchdog: Watchdog = Watchdog(
+            "time_limit", TICK_SECONDS, lambda: self._supervise(watchdog, sampler, thread)
+        )
         try:
             watchdog.start()
             yield
@@ -156,7 +158,7 @@ class TimeLimit:
         if now > self._until:
             self.reason = self.reason or StopReason.MAX_SECONDS
         self._frontier = frontier
-        if not self.reason and now - self._reported > TICK:
+        if not self.reason and now - self._reported > TICK_SECONDS:
             self._report(now)
         return self.reason
 
@@ -195,9 +197,9 @@ class TimeLimit:
                 self._busy[thread] = depth
 
     def check(self) -> None:
-        """Raise ``Ended`` if time is up."""
+        """Raise ``SearchAborted`` if time is up."""
         if self._is_over:
-            raise Ended
+            raise SearchAborted
 
     def _report(self, now: float) -> None:
         """Call the progress callback; record if it stops the search."""
@@ -213,13 +215,13 @@ class TimeLimit:
         """Interrupt the search if time is up or the callback stops it; return whether to keep supervising."""
         now = time.monotonic()
         stuck_call = sampler.sample(watchdog.frames(thread) if thread in self._busy else (), now)
-        if now > self._until + GRACE:
+        if now > self._until + GRACE_SECONDS:
             if not self.reason:
                 self.reason, self.stuck_call = StopReason.MAX_SECONDS, stuck_call
             self._end(watchdog)
         elif self._is_over:
             self._end(watchdog)  # the interruption may have been deferred
-        elif now > self._reported + GRACE:
+        elif now > self._reported + GRACE_SECONDS:
             try:
                 self._report(now)
             except Exception:
@@ -234,18 +236,18 @@ class TimeLimit:
             lost = self._interrupted & lost_interruptions
             for thread in set(self._busy) - (self._interrupted - lost):
                 lost_interruptions.discard(thread)
-                if raise_in(thread, Ended, watchdog):
+                if raise_in(thread, SearchAborted, watchdog):
                     self._interrupted.add(thread)
                 elif thread in lost:
                     lost_interruptions.add(thread)
 
     def __enter__(self) -> None:
-        """Enter a block that may be interrupted at any point by ``Ended``, or at once if time is up."""
+        """Enter a block that may be interrupted at any point by ``SearchAborted``, or at once if time is up."""
         thread = threading.get_ident()
         self._busy[thread] = self._busy.get(thread, 0) + 1
         if self._is_over:
-            self.__exit__(Ended)
-            raise Ended
+            self.__exit__(SearchAborted)
+            raise SearchAborted
 
     def __exit__(self, raised: type[BaseException] | None, *_: object) -> None:
         thread = threading.get_ident()
@@ -261,4 +263,4 @@ class TimeLimit:
             finally:
                 self._interrupted.discard(thread)
             if was_interrupted and (raised is None or issubclass(raised, Exception)):
-                raise Ended  # the model may have caught it, and then neither its answer nor its error counts
+                raise SearchAborted  # the model may have caught it, and then neither its answer nor its error counts

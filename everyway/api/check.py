@@ -24,7 +24,7 @@ from everyway.explorer.check import Properties, SystemOptions, as_system
 from everyway.explorer.implicit import is_implicit, reported
 from everyway.explorer.memory import peak
 from everyway.explorer.purity import UNCONFIRMED, Purity
-from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.errors import forbid_exit
@@ -74,9 +74,13 @@ def check(
     """
     on_progress = progress_callback(on_progress, watcher, threads)
     asked = Check.of(subject, properties, **options)
-    with interruptible() as heeding:
+    with interruptible() as stop_on_signal:
         return run(
-            asked, on_progress=heeding(on_progress), checkpoints=checkpoints, resumes=resumes, request=request
+            asked,
+            on_progress=stop_on_signal(on_progress),
+            checkpoints=checkpoints,
+            resumes=resumes,
+            request=request,
         )
 
 
@@ -102,8 +106,8 @@ def run(
         ranks=ranks,
     )
     verdicts = exploration.verdicts()
-    ran_out = exploration.stopped_by in RAN_OUT
-    growth = exploration.time_limit.tried(exploration.growth) if ran_out else None
+    ran_out = exploration.stopped_by in RESUMABLE_REASONS
+    growth = exploration.time_limit.try_call(exploration.growth) if ran_out else None
     statistics = exploration.statistics
     found = findings(
         check,
@@ -148,7 +152,7 @@ def findings(
 ) -> tuple[Finding, ...]:
     """Return the findings of a search that found ``states`` states, and confirm that the model is pure."""
     found = vacuity(check.system, statistics, check.properties, is_complete=is_complete) + purity.findings()
-    if not time_limit.allows(partial(purity.confirm, check.limits, states)):
+    if not time_limit.completes(partial(purity.confirm, check.limits, states)):
         found += (UNCONFIRMED,)
     statistics.peak = peak()
     return found

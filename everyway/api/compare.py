@@ -13,7 +13,7 @@ from attrs import evolve, fields, frozen, has
 
 from everyway.explorer import Limits, Outcome, Path
 from everyway.explorer.check import Check, Properties
-from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, UsageError
 from everyway.language.quantity import parse_duration
@@ -26,12 +26,12 @@ if TYPE_CHECKING:
     from everyway.explorer.frontier.climb import Climb
     from everyway.explorer.frontier.frontier import Break, Combination, Frontier
 
-CLIMBING = 0.3
+SEARCH_TIME_SHARE = 0.3
 """The share of the time that each of the two climbs has."""
 
 
 @frozen
-class Parting:
+class Divergence:
     """Where a run of one protocol leaves what the other does."""
 
     step: int
@@ -50,7 +50,7 @@ class Difference:
     """Which of the two breaks it: 0 the first, 1 the second."""
     states: int
     """In how many states the other keeps it, which are all it has."""
-    parting: Parting | None
+    parting: Divergence | None
     """Where the counterexample leaves what the other does; None if they are not variants of one protocol."""
 
     @property
@@ -96,7 +96,7 @@ def compare(
     second: Any,
     properties: Properties = None,
     *,
-    within: float | str = DEFAULT_CLIMB,
+    within: float | str = DEFAULT_WITHIN_SECONDS,
     workers: Place = None,
     on_progress: Callable[[Climb], None] | None = None,
     **options: Unpack[ClimbOptions],
@@ -124,7 +124,7 @@ def compare(
     """
     _refuse_strangers(first, second, properties)
     until = time.monotonic() + parse_duration(within, "within")
-    share = CLIMBING * parse_duration(within, "within")
+    share = SEARCH_TIME_SHARE * parse_duration(within, "within")
     common: Any = {"workers": workers, "on_progress": on_progress, **options}
     one = climb(first, properties, within=share, **common)
     another = climb(second, properties, within=0 if one.is_interrupted else share, **common)
@@ -214,7 +214,7 @@ def _under(system: Any, found: Break) -> Any:
     )
 
 
-def _parting(path: Path | None, other: Any) -> Parting | None:
+def _parting(path: Path | None, other: Any) -> Divergence | None:
     """Return the first step of a run that another system does not take in the same way."""
     from everyway.counterexamples.story import told
 
@@ -228,7 +228,7 @@ def _parting(path: Path | None, other: Any) -> Parting | None:
             after for action, after in steps if _effect(action, after) == _effect(visit.action, visit.state)
         ]
         if not same:
-            return Parting(number, told(steps[0][0]) if steps else "")
+            return Divergence(number, told(steps[0][0]) if steps else "")
         here = same[0]
     return None
 

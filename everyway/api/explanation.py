@@ -21,7 +21,7 @@ from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict, explore
 from everyway.explorer.deadline import try_until
-from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, Dangers
+from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, ViolationDistances
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol, System, Timeouts
@@ -47,7 +47,9 @@ _ONE_MORE = ("losses", "crashes", "duplicates", "partitions")
 """The faults of which one more is tried on promises that hold."""
 
 
-def explain(check: Check, verdict: Verdict, trace: Trace, dangers: Dangers, seconds: float) -> Explanation:
+def explain(
+    check: Check, verdict: Verdict, trace: Trace, dangers: ViolationDistances, seconds: float
+) -> Explanation:
     """Return why a run broke its promise.
 
     Args:
@@ -98,7 +100,7 @@ def _mistake(model: Any) -> tuple[str, bool]:
 
 
 def _ways_out(
-    check: Check, verdict: Verdict, trace: Trace, dangers: Dangers, seconds: float
+    check: Check, verdict: Verdict, trace: Trace, dangers: ViolationDistances, seconds: float
 ) -> tuple[tuple[str, ...], ...] | None:
     """Return the other steps that would have saved the run, before each of its steps."""
     if trace.loop is not None or UNKNOWN in dangers.of(verdict, trace.states):

@@ -14,7 +14,7 @@ import attrs
 from everyway.explorer import Statistics
 from everyway.explorer.check import Properties, as_system
 from everyway.explorer.deadline import try_until
-from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
 from everyway.language import Fairness, Faults, Model, Network, Timeouts, UsageError
 from everyway.language.errors import forbid_exit
 from everyway.language.quantity import Duration, Size, parse_count, parse_duration, parse_size
@@ -46,7 +46,7 @@ def climb(
     subject: Any,
     properties: Properties = None,
     *,
-    within: Duration = DEFAULT_CLIMB,
+    within: Duration = DEFAULT_WITHIN_SECONDS,
     workers: Place = None,
     on_progress: Callable[[Climb], None] | None = None,
     checkpoints: Path | str | None = None,
@@ -101,7 +101,7 @@ def strength(
     subject: Any,
     properties: Properties = None,
     *,
-    within: Duration = DEFAULT_CLIMB,
+    within: Duration = DEFAULT_WITHIN_SECONDS,
     workers: Place = None,
     on_progress: Callable[[MutationRun], None] | None = None,
     frontier: Frontier | None = None,
@@ -226,8 +226,8 @@ def _begun(
 @contextmanager
 def _watched(on_progress: Callable[[Any], None] | None) -> Iterator[Callable[[Any], None]]:
     """Yield a progress callback that also ends what it reports on, once Ctrl-C was pressed."""
-    with interruptible() as heeding:
-        heed = heeding(None)
+    with interruptible() as stop_on_signal:
+        heed = stop_on_signal(None)
 
         def watch(climb: Any) -> None:
             if on_progress is not None:

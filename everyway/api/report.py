@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.theme import ThemeName
     from everyway.counterexamples.trace import Trace
-    from everyway.explorer.distance import Dangers
+    from everyway.explorer.distance import ViolationDistances
 
 MIN_STAGE_SHARE, MIN_STAGE_SECONDS = 0.015, 0.15
 """After a time limit is used up, each stage of an explanation still gets this share of it plus these seconds."""
@@ -160,9 +160,9 @@ class Report(OldReportAttributes):
         return framed(self)
 
     @cached_property
-    def dangers(self) -> Dangers:
+    def dangers(self) -> ViolationDistances:
         """How near the states that were searched are to breaking each promise."""
-        from everyway.explorer.distance import Dangers
+        from everyway.explorer.distance import ViolationDistances
 
         search = self.search
         if (
@@ -172,7 +172,7 @@ class Report(OldReportAttributes):
             search = explore(
                 evolve(self.check.with_implicit_promises(), limits=limits, stop_when_decided=False)
             )
-        return Dangers(search, self.patience)
+        return ViolationDistances(search, self.patience)
 
     @property
     def patience(self) -> float:

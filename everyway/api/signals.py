@@ -16,15 +16,15 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from everyway.explorer import ProgressCallback, Statistics
 
-ECHO = 0.2
+SIGNAL_DEBOUNCE_SECONDS = 0.2
 """Two signals within so many seconds are one: `timeout` sends SIGTERM to the program and to all of its group."""
-LAST_RESORT = 10
+FORCED_EXIT_SECONDS = 10
 """Seconds after a signal at which the program is ended; a model that never begins hears of none."""
-WAITED_FOR = ("everyway.explorer.tables.", "everyway.explorer.large.")
+UNINTERRUPTIBLE_MODULES = ("everyway.explorer.tables.", "everyway.explorer.large.")
 """Modules that are not interrupted then: to look up and save a billion states takes minutes."""
 HELPERS = ("numpy.", "psutil.", "everyway.explorer.", *(f"{name}." for name in sys.stdlib_module_names))
 """Nor are these, while one of those has called them."""
-_last = -ECHO
+_last = -SIGNAL_DEBOUNCE_SECONDS
 """When the last signal came."""
 
 
@@ -38,15 +38,15 @@ def _last_resort(number: int, frame: FrameType | None) -> None:
     """Raise ``KeyboardInterrupt``, unless the engine is busy ending its search."""
     modules = (f"{caller.f_globals.get('__name__')}." for caller, _ in traceback.walk_stack(frame))
     busy = takewhile(lambda name: name.startswith(HELPERS), modules)
-    if not any(name.startswith(WAITED_FOR) for name in busy):
+    if not any(name.startswith(UNINTERRUPTIBLE_MODULES) for name in busy):
         raise KeyboardInterrupt
-    signal.alarm(LAST_RESORT)
+    signal.alarm(FORCED_EXIT_SECONDS)
 
 
 def _is_echo() -> bool:
     global _last
     before, _last = _last, time.monotonic()
-    return _last - before < ECHO
+    return _last - before < SIGNAL_DEBOUNCE_SECONDS
 
 
 @contextmanager
@@ -75,9 +75,9 @@ def interruptible() -> Iterator[Callable[[ProgressCallback | None], ProgressCall
         is_asked = True
         if hasattr(signal, "alarm"):  # not on Windows
             usual.setdefault(signal.SIGALRM, signal.signal(signal.SIGALRM, _last_resort))
-            signal.alarm(LAST_RESORT)
+            signal.alarm(FORCED_EXIT_SECONDS)
 
-    def heeding(on_progress: ProgressCallback | None) -> ProgressCallback:
+    def stop_on_signal(on_progress: ProgressCallback | None) -> ProgressCallback:
         def watch(statistics: Statistics, frontier: int) -> None:
             if is_asked:
                 raise KeyboardInterrupt
@@ -89,7 +89,7 @@ def interruptible() -> Iterator[Callable[[ProgressCallback | None], ProgressCall
     for one in usual:
         signal.signal(one, note)
     try:
-        yield heeding
+        yield stop_on_signal
     finally:
         if is_asked and hasattr(signal, "alarm"):
             signal.alarm(0)

@@ -113,7 +113,7 @@ def simulate(
     check = Check.of(subject, properties, **options)
     properties = check.with_implicit_promises().properties
     purity = Purity(check.system, properties)
-    with interruptible() as heeding:
+    with interruptible() as stop_on_signal:
         walked = walk(
             check.system,
             properties,
@@ -123,7 +123,7 @@ def simulate(
             seed=parse_count(seed, "seed"),
             fault_rate=fault_rate,
             max_seconds=max_seconds,
-            on_progress=heeding(on_progress),
+            on_progress=stop_on_signal(on_progress),
         )
     return Simulation(
         check,

@@ -20,9 +20,9 @@ from typing import Any
 
 def main() -> None:
     """Run the command line; the entry point of the program ``everyway``."""
-    from everyway.explorer.memory import seldom_collected
+    from everyway.explorer.memory import reduced_gc
 
-    with seldom_collected():  # also while modules are loaded, which makes many objects that stay
+    with reduced_gc():  # also while modules are loaded, which makes many objects that stay
         try:
             _run()
         finally:

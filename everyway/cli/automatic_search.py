@@ -15,7 +15,7 @@ from attrs import evolve, frozen
 
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.deadline import overtime
-from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.stop_reason import StopReason
 from everyway.language import Protocol, UsageError
 from everyway.language.quantity import parse_duration
@@ -38,7 +38,7 @@ _PANEL = "Without bounds"
 WithinOption = Annotated[
     str,
     typer.Option(
-        help=f"How long to climb, e.g. 10s (default {DEFAULT_CLIMB:g}s).",
+        help=f"How long to climb, e.g. 10s (default {DEFAULT_WITHIN_SECONDS:g}s).",
         metavar="TIME",
         show_default=False,
         rich_help_panel=_PANEL,
@@ -147,7 +147,7 @@ def run_automatic_search(
 
     from .frontier_summary import print_frontier, timing_condition
 
-    begun, limit = time.monotonic(), parse_duration(climbing.within or DEFAULT_CLIMB, "--within")
+    begun, limit = time.monotonic(), parse_duration(climbing.within or DEFAULT_WITHIN_SECONDS, "--within")
     deadline = begun + limit
     options["max_memory"] = memory_of(context.params.get("memory") or "")
     base = _base_check(subject, options, BASE_CHECK * limit) if report.json and not report.brief else {}

@@ -17,9 +17,9 @@ from everyway.language.errors import forbid_exit, place_in_model
 from everyway.language.printable import printable_lines
 from everyway.reports.exit_codes import USAGE_ERROR
 
-from .options import normalize_choices, refuse_nonsense
+from .options import normalize_choices, validate_options
 from .quantities import as_quantity
-from .terminal import discard_output, print_json, results_kept_apart
+from .terminal import discard_output, model_output_to_stderr, print_json
 
 _DEBUG = Annotated[bool, typer.Option("--debug", help="Show tracebacks.")]
 
@@ -113,9 +113,9 @@ def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., No
     @functools.wraps(function)
     def run(*, debug: bool, **options: Any) -> None:
         try:
-            with forbid_exit(), results_kept_apart(), _recording_if_stored(options):
+            with forbid_exit(), model_output_to_stderr(), _recording_if_stored(options):
                 options = {name: parsers[name](value) for name, value in normalize_choices(options).items()}
-                refuse_nonsense(options)
+                validate_options(options)
                 code = function(**options)
         except (typer.Exit, typer.Abort):
             raise

@@ -85,7 +85,7 @@ class Exercise:
 
 
 @frozen
-class Judgement:
+class Grade:
     """What the judge says of a solution."""
 
     exercise: Exercise
@@ -129,7 +129,7 @@ def exercise(name: str) -> Exercise:
     return Exercise(wanted)
 
 
-def judge(asked: Exercise, path: Path) -> Judgement:
+def judge(asked: Exercise, path: Path) -> Grade:
     """Return what is to be said of the solution in a file.
 
     Raises ``UsageError`` if the file cannot be run, or if more than the gap was changed.
@@ -144,7 +144,7 @@ def judge(asked: Exercise, path: Path) -> Judgement:
             f"'{GAP}', and what you add. Move the file away, and `everyway exercises {asked.name}` gives it anew."
         )
     kind: Any = find_target(str(path))
-    return Judgement(
+    return Grade(
         asked, run(Check.of(kind(), faults=faults(dict(asked.faults)), limits=LIMITS, stop_when_decided=True))
     )
 

@@ -30,7 +30,7 @@ from everyway.reports.wording import subject
 
 from .options import ReportOptions
 from .summary import ASCII_MARKS, MARKS, STYLES, print_section
-from .terminal import can_show_all, console, print_json, say
+from .terminal import console, print_json, say, supports_unicode
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -70,7 +70,7 @@ def print_frontier(
         print_json(values, ascii_only=options.ascii)
         return
     out = console()
-    ascii_only = options.ascii or not can_show_all(out)
+    ascii_only = options.ascii or not supports_unicode(out)
     system = frontier.check.system
     say(out, subject(system), "bold", ascii_only=ascii_only)
     if isinstance(system, System):

@@ -351,7 +351,7 @@ def normalize_choices(options: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def refuse_nonsense(options: Mapping[str, Any]) -> None:
+def validate_options(options: Mapping[str, Any]) -> None:
     """Complain of values that make no sense, and of pictures that could not be saved in the end.
 
     Raises ``UsageError``.

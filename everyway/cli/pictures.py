@@ -32,7 +32,7 @@ def drawing_seconds(max_seconds: float | None) -> float:
     return min(MIN_DRAWING_SECONDS + DRAWING_SHARE * max_seconds, MAX_DRAWING_SHARE * max_seconds)
 
 
-def refuse_unsavable(options: PictureOptions) -> None:
+def validate_picture_paths(options: PictureOptions) -> None:
     """Complain before a long search, rather than after it, of pictures that cannot be saved.
 
     Raises ``UsageError`` for an unknown format, or one whose program is missing.
@@ -46,7 +46,7 @@ def refuse_unsavable(options: PictureOptions) -> None:
             require_pdf()
 
 
-def refuse_other_pages(page: Path | None) -> None:
+def validate_page_path(page: Path | None) -> None:
     """Complain before a long search of a page that is none by its name."""
     if page is not None and page.suffix.lower() not in (".html", ".htm"):
         raise UsageError(

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from everyway.explorer.large.ranks import Ranks
 
 """Those of a check that ended by itself."""
-SEVERAL = "mpi:"
+MPI_PREFIX = "mpi:"
 """What ``--on`` begins with if so many processes are to be started for one search."""
-SIZES = ("PMI_SIZE", "OMPI_COMM_WORLD_SIZE")
+SIZE_VARIABLES = ("PMI_SIZE", "OMPI_COMM_WORLD_SIZE")
 """Where MPICH and its kin, Slurm, and Open MPI tell their processes how many they are. PMIx does not."""
 
 
@@ -33,17 +33,17 @@ def is_started_by_mpi() -> bool:
 
 
 def _are_several() -> bool:
-    return any(os.environ.get(name, "1") != "1" for name in SIZES)
+    return any(os.environ.get(name, "1") != "1" for name in SIZE_VARIABLES)
 
 
-def run_on_several(on: str) -> None:
+def relaunch_under_mpi(on: str) -> None:
     """If ``--on mpi:N`` asks for processes, start them with the same command, and exit as they do.
 
     Raises ``UsageError`` if that cannot be.
     """
-    if not on.startswith(SEVERAL) or is_started_by_mpi():
+    if not on.startswith(MPI_PREFIX) or is_started_by_mpi():
         return
-    count = on.removeprefix(SEVERAL)
+    count = on.removeprefix(MPI_PREFIX)
     if not count.isdecimal() or not int(count):
         raise UsageError(f"--on {on} needs a number of processes, as in --on mpi:4.")
     if int(count) == 1:

@@ -32,7 +32,7 @@ Answer = tuple[str, str] | None
 """A content type and a body; None if nothing is at the requested path."""
 
 
-class Walker:
+class PageBackend:
     """Answers the requests of one page.
 
     Args:
@@ -97,7 +97,7 @@ class _Server(ThreadingHTTPServer):
     allow_reuse_address = sys.platform != "win32"  # there it would allow binding a port that is in use
     request_queue_size = 64
 
-    def __init__(self, walker: Walker, port: int) -> None:
+    def __init__(self, walker: PageBackend, port: int) -> None:
         self.walker = walker
         self._requests: queue.SimpleQueue[tuple[str, dict[str, str], Future[Answer]]] = queue.SimpleQueue()
         super().__init__((HOST, port), _Handler)
@@ -177,7 +177,7 @@ class _Handler(BaseHTTPRequestHandler):
         """Do not log requests."""
 
 
-def server_of(walker: Walker, port: int = 0) -> HTTPServer:
+def create_server(walker: PageBackend, port: int = 0) -> HTTPServer:
     """Return a server for a page, bound to loopback; port 0 takes a free one."""
     try:
         return _Server(walker, port)
@@ -187,6 +187,6 @@ def server_of(walker: Walker, port: int = 0) -> HTTPServer:
         ) from None
 
 
-def address_of(walker: Walker, server: HTTPServer) -> str:
+def page_url(walker: PageBackend, server: HTTPServer) -> str:
     """Return where a page is served, with its token."""
     return f"http://{HOST}:{server.server_port}/?token={walker.token}"

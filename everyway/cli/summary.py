@@ -25,7 +25,7 @@ from everyway.reports.wording import (
 )
 
 from .options import ReportOptions
-from .terminal import PLAIN, can_show_all, console, print_json, say
+from .terminal import TO_ASCII, console, print_json, say, supports_unicode
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -59,7 +59,7 @@ def print_report(
         print_json(as_json(report), ascii_only=options.ascii)
         return
     out = console()
-    ascii_only = options.ascii or not can_show_all(out)
+    ascii_only = options.ascii or not supports_unicode(out)
     say(out, subject(report.system), "bold", ascii_only=ascii_only)
     if isinstance(report.system, System):
         say(out, report.system.bounds, "dim", ascii_only=ascii_only)
@@ -122,7 +122,7 @@ def _print_verdicts(report: Report, console: Console, ascii_only: bool) -> None:
         if len(name) > width:
             name = f"{name[: width - 1]}…"
         if ascii_only:
-            words, name = words.translate(PLAIN), name.translate(PLAIN)
+            words, name = words.translate(TO_ASCII), name.translate(TO_ASCII)
         lines = textwrap.wrap(words, room, break_on_hyphens=False)
         for number, line in enumerate(lines):
             text = Text(no_wrap=True, overflow="ellipsis")
@@ -133,7 +133,7 @@ def _print_verdicts(report: Report, console: Console, ascii_only: bool) -> None:
                 text.append(" " * (width + 5))
             text.append(line, style=style)
             if bounds and verdict.outcome is Outcome.HOLDS and verdict.path is None:
-                text.append(bounds.translate(PLAIN) if ascii_only else bounds, style="dim")
+                text.append(bounds.translate(TO_ASCII) if ascii_only else bounds, style="dim")
             console.print(text)
 
 
@@ -163,7 +163,7 @@ def _print_action_counts(report: Report, console: Console, ascii_only: bool) -> 
     ):
         words = printable(describe_action(action))
         if ascii_only:
-            words = words.translate(PLAIN)
+            words = words.translate(TO_ASCII)
         table.add_row(f"{times:,}", Text(printable(action.node or "")), Text(words))
     console.print()
     say(console, "how often each kind of step was taken, over all transitions", "dim")
@@ -186,7 +186,7 @@ def _print_values(report: Report, console: Console, ascii_only: bool) -> None:
     table.add_column("values", justify="right")
     table.add_column("part of the state")
     for name, count in sorted(values.items(), key=lambda item: -item[1]):
-        table.add_row(f"{count:,}", Text(printable(name.translate(PLAIN) if ascii_only else name)))
+        table.add_row(f"{count:,}", Text(printable(name.translate(TO_ASCII) if ascii_only else name)))
     console.print()
     say(console, "how many distinct values each part of the state took", "dim")
     console.print(table)

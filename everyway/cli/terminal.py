@@ -19,11 +19,11 @@ if TYPE_CHECKING:
 
 BROKEN_PIPE = 141
 """What a shell reports of a program that SIGPIPE ended."""
-WIDEST = 120
+MAX_WIDTH = 120
 """Columns that are used of a terminal that has more."""
 _NARROWEST = 24
 
-PLAIN: dict[int, str] = {
+TO_ASCII: dict[int, str] = {
     ord(fine): plain for fine, plain in zip("≤≥·→…×–—’“”", ("<=", ">=", *'->~x--\'""'), strict=True)
 }
 """For ``str.translate``: what stands for the typographic characters where only ASCII can be shown."""
@@ -32,7 +32,7 @@ _results: TextIO | None = None
 
 
 @contextmanager
-def results_kept_apart() -> Iterator[None]:
+def model_output_to_stderr() -> Iterator[None]:
     """Let ``print`` in a model write to stderr, so that stdout has the results of the command alone."""
     global _results
     if _results is not None:  # one command runs another, as `everyway resume` does
@@ -73,7 +73,7 @@ def console(out: TextIO | None = None) -> Console:
             raise BrokenPipeError
 
     terminal = Terminal(file=out or results(), highlight=False, safe_box=True, emoji=False)
-    terminal.width = min(terminal.width, WIDEST)
+    terminal.width = min(terminal.width, MAX_WIDTH)
     return terminal
 
 
@@ -91,7 +91,7 @@ def _escaped(line: str) -> str:
     return "".join(one if is_printable(one) else json.dumps(one)[1:-1] for one in line)
 
 
-def can_show_all(console: Console) -> bool:
+def supports_unicode(console: Console) -> bool:
     """Return whether a console's encoding has the characters with which reports are written."""
     try:
         "✓✗≤·─│▶→…×’".encode(console.encoding)
@@ -117,8 +117,8 @@ def say(
     from rich.text import Text
 
     lead, words = printable(lead), printable_lines(words)
-    if ascii_only or not can_show_all(console):
-        lead, words = (text.translate(PLAIN).encode("ascii", "replace").decode() for text in (lead, words))
+    if ascii_only or not supports_unicode(console):
+        lead, words = (text.translate(TO_ASCII).encode("ascii", "replace").decode() for text in (lead, words))
     if lead and (not words or len(lead) >= column):
         console.print(Text(lead, style=lead_style, no_wrap=True, overflow="ellipsis"))
         if not words:

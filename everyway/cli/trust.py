@@ -44,7 +44,7 @@ class Resumption:
             return self.given or named
         model = self.located(named)
         where = "" if _is_file(named) else f", from {self.place}"
-        if not somebody_is_there():
+        if not is_interactive():
             raise UsageError(
                 f"{self.kept} holds a check of {model}{where}, which is code that would be run. If you trust it, name "
                 f"it:\n{resume_command(self.kept, model)}"
@@ -70,6 +70,6 @@ def resume_command(folder: Path, model: str) -> str:
     return shlex.join(["everyway", "resume", str(folder), *([] if model.lower() in PLACES else [model])])
 
 
-def somebody_is_there() -> bool:
+def is_interactive() -> bool:
     """Return whether a question would be seen and answered."""
     return sys.stdin.isatty() and sys.stderr.isatty()

@@ -10,7 +10,7 @@ from typing import Any
 from everyway.api.report import Report
 from everyway.explorer import CountedAction, Outcome, Path, Verdict
 from everyway.explorer.memory import format_size
-from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import PropertyKind
 from everyway.language import Kind, System
@@ -128,7 +128,7 @@ def describe_coverage(report: Report) -> Iterator[str]:
         yield f"not the whole space: {report.stopped}"
         if report.growth:
             yield str(report.growth)
-        if report.stopped_by in RAN_OUT and _has_constraint_that_does_not_prune(report.system):
+        if report.stopped_by in RESUMABLE_REASONS and _has_constraint_that_does_not_prune(report.system):
             yield "state_constraint does not prune the search; define within_boundary for that"
         raised: dict[str, str] = {
             StopReason.MAX_STATES: "--max-states",

@@ -13,7 +13,7 @@ from typing import Any, Generic, TypeVar
 from attrs import frozen
 
 from everyway.explorer.deadline import AbortedError
-from everyway.explorer.memory import DEFAULT_SHARE, free, in_use
+from everyway.explorer.memory import DEFAULT_SHARE, available_memory, in_use
 from everyway.language import UsageError
 
 from .cluster import RemoteExecutor, connect, has_killed_workers
@@ -45,7 +45,7 @@ def plan_workers(place: Place, max_memory: int | None) -> tuple[Place, int | Non
         return place, max_memory
     number = cores() if place is None else max(1, place)
     if max_memory is None:
-        return number, in_use() + int(DEFAULT_SHARE * free() / number)
+        return number, in_use() + int(DEFAULT_SHARE * available_memory() / number)
     number = max(1, min(number, (max_memory - in_use()) // MIN_WORKER_BYTES))
     return number, max_memory if number == 1 else (max_memory - in_use()) // number
 

@@ -15,13 +15,13 @@ from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import seldom_collected
+from everyway.explorer.memory import reduced_gc
 from everyway.explorer.purity import Purity
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.tables.deciding import over_time, trapped
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
-from everyway.explorer.time_limit import Ended, ProgressCallback
+from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
@@ -110,7 +110,7 @@ class CachedChecker:
         self._is_sampled = False
         """Whether the predicates were tested for purity. Handlers are tested after every check."""
 
-    @seldom_collected()
+    @reduced_gc()
     def run(
         self,
         faults: Faults,
@@ -149,14 +149,14 @@ class CachedChecker:
         self._known = search.worker
         broken: dict[str, Violation] = {}
         held: set[str] = set()
-        with search.time_limit.extended(), suppress(Ended, MemoryError):
+        with search.time_limit.extended(), suppress(SearchAborted, MemoryError):
             for prop in asked:
                 found = _decide(search, prop)
                 if isinstance(found, Violation):
                     broken[prop.name] = found
                 elif found is Outcome.HOLDS:
                     held.add(prop.name)
-        is_pure = purity is None or search.time_limit.allows(lambda: self._confirm(purity, search))
+        is_pure = purity is None or search.time_limit.completes(lambda: self._confirm(purity, search))
         stopped_by = search.stopped_by
         needed = {prop.name for prop in asked if prop.kind is not PropertyKind.POSSIBLE}
         if not is_pure or (search.is_complete and not needed <= {*held, *broken}):

@@ -14,7 +14,7 @@ from everyway.explorer.deadline import AbortedError, run_until
 from everyway.explorer.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
 from everyway.explorer.inputs import recording_inputs
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import give_back
+from everyway.explorer.memory import release_freed_memory
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.language import EverywayError, Faults
@@ -104,7 +104,7 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Fai
         )
     if isinstance(result, Result) and result.stopped_by == StopReason.MAX_MEMORY:
         clear_cache()
-        give_back()
+        release_freed_memory()
     return result
 
 

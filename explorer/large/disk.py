@@ -17,7 +17,7 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.memory import Allowance, DiskFullError
+from everyway.explorer.memory import DiskFullError, MemoryBudget
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.model import Rewriting
 from everyway.explorer.tables.states import NONE, Growing, RowSet, stretches
@@ -118,7 +118,7 @@ class Filed(Growing):
         if self._map is not None and hasattr(self._map, "madvise"):
             self._map.madvise(mmap.MADV_DONTNEED)
 
-    def _resize(self, size: int, memory: Allowance | None) -> None:
+    def _resize(self, size: int, memory: MemoryBudget | None) -> None:
         self._disk.reserve(self._file.fileno(), size * self._room.itemsize)
         self._map = mmap.mmap(self._file.fileno(), size * self._room.itemsize)
         self._room = np.frombuffer(self._map, self._room.dtype)
@@ -135,7 +135,7 @@ class FiledRows:
         """The memory that they take, in bytes."""
         return self._gathered.nbytes
 
-    def make_room(self, more: int, memory: Allowance, words: int = 0) -> None:
+    def make_room(self, more: int, memory: MemoryBudget, words: int = 0) -> None:
         """See that there is room for this many rows more, and for all to get wider, even if all are new."""
         self._gathered.make_room(more, memory, words)
         self.column.make_room(self._gathered.count + more, width=words)

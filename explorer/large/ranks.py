@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 import numpy as np
 
 from everyway.explorer.tables.model import OutgrownError
-from everyway.explorer.time_limit import Ended
+from everyway.explorer.time_limit import SearchAborted
 from everyway.language.errors import EverywayError, UsageError
 
 T = TypeVar("T")
@@ -87,7 +87,7 @@ class Ranks:
             try:
                 parcels: list[Any] = [work(), *[None] * (self.count - 1)]
                 return self.exchange(parcels)
-            except (Exception, Ended) as error:
+            except (Exception, SearchAborted) as error:
                 self.call(_sendable(error))
                 raise
         except _Failed as failed:

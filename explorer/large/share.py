@@ -13,7 +13,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from everyway.explorer.memory import Allowance
+from everyway.explorer.memory import MemoryBudget
 from everyway.explorer.tables import kernel
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.model import Layout, Rewriting
@@ -40,7 +40,7 @@ class Share(LargeStore):
     """
 
     def __init__(
-        self, ranks: Ranks, layout: Layout, memory: Allowance, *, has_onward: bool, disk: Disk | None
+        self, ranks: Ranks, layout: Layout, memory: MemoryBudget, *, has_onward: bool, disk: Disk | None
     ) -> None:
         super().__init__(layout.words, memory, has_onward=has_onward, disk=disk)
         self._ranks, self.layout, self._hashes = ranks, layout, _hashes(layout)

@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.memory import Allowance, give_back
+from everyway.explorer.memory import MemoryBudget, release_freed_memory
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.model import Rewriting
 from everyway.explorer.tables.states import NONE, Column, Growing, RowSet, Successors, stretches
@@ -74,7 +74,7 @@ class Ascending:
 class LargeStore:
     """The states of a breadth-first search, on a disk if one is given. The rest is as for ``MemoryStore``."""
 
-    def __init__(self, words: int, memory: Allowance, *, has_onward: bool, disk: Disk | None) -> None:
+    def __init__(self, words: int, memory: MemoryBudget, *, has_onward: bool, disk: Disk | None) -> None:
         self._memory, self._has_onward = memory, has_onward
         self._column: Callable[[Any], Growing] = partial(Filed, disk) if disk else Growing
         self._rows = FiledRows(disk, words) if disk else RowSet(words)
@@ -144,7 +144,7 @@ class LargeStore:
         self._file()
         self._gathered, self._ways, self.gathered, self._waiting_bytes = [], [], 0, 0
         if is_large:
-            give_back()
+            release_freed_memory()
 
     def _keep_new(self, numbers: Numbers) -> None:
         """Strike the states that were known from those gathered, given the numbers of all."""

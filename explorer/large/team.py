@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from everyway.explorer.check import Check
-from everyway.explorer.memory import Allowance
+from everyway.explorer.memory import MemoryBudget
 from everyway.explorer.sources import sources
 from everyway.explorer.tables.kernel import Array, Mask, Numbers, Rows
 from everyway.explorer.tables.model import Layout, Question, Rewriting
@@ -28,7 +28,7 @@ from everyway.explorer.tables.promises import FOUND, Cases
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.states import Column, Successors
 from everyway.explorer.tables.worker import Edges, Gathering, Tally, Worker
-from everyway.explorer.time_limit import Ended, TimeLimit
+from everyway.explorer.time_limit import SearchAborted, TimeLimit
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.invariants.state_constraint import boundary_atom
@@ -74,7 +74,7 @@ class Member:
 
     def __init__(self, ranks: Ranks, check: Check) -> None:
         self.ranks, self._check, ranks.on_calls = ranks, check, self._attend
-        self.memory = Allowance(check.limits.max_memory, ranks.here)
+        self.memory = MemoryBudget(check.limits.max_memory, ranks.here)
         boundary = boundary_atom(check.system)
         self.asked = properties_to_evaluate([*check.properties, *([] if boundary is None else [boundary])])
         """The properties that ranks can ask together; they name them by their positions here."""
@@ -94,7 +94,7 @@ class Member:
                 self.ranks.run(lambda: self._obey([None] * self.ranks.count))
             except LeftError:
                 return
-            except (Exception, Ended):
+            except (Exception, SearchAborted):
                 continue  # the first rank has the same error, and decides how to go on
 
     def _obey(self, orders: Sequence[Any]) -> Any:
@@ -194,7 +194,7 @@ class Member:
     def _caught_up(self, briefing: Briefing) -> Iterator[None]:
         worker, model = self.worker, self.worker.model
         worker.tables.time_limit = TimeLimit(briefing.seconds)
-        with worker.tables.time_limit.begun():
+        with worker.tables.time_limit.running():
             with suppress(LookupError):  # a question about a value that did not come up here
                 model.replay(briefing.journal)
             if model.layout is not self.share.layout:
@@ -399,7 +399,7 @@ class TeamSearch(TableSearch):
         )
         try:
             return self.store.all(method, briefing, *arguments)
-        except Ended:  # the ranks may have been interrupted in different questions
+        except SearchAborted:  # the ranks may have been interrupted in different questions
             self._has_strayed = True
             raise
         finally:

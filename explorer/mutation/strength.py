@@ -30,7 +30,7 @@ from everyway.explorer.frontier.frontier import Break, Combination, Frontier, fr
 from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import give_back
+from everyway.explorer.memory import release_freed_memory
 from everyway.explorer.stop_reason import StopReason
 from everyway.language import Budget, EverywayError, Faults, Model, System
 from everyway.language.naming import enumerated, shown
@@ -254,7 +254,7 @@ def attempt(
     except AbortedError:
         pass
     clear_cache()
-    give_back()
+    release_freed_memory()
     return AbortedError()
 
 

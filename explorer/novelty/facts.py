@@ -14,7 +14,7 @@ from typing import Any
 import attrs
 import numpy as np
 
-from everyway.explorer.renaming import Writer, digest, written
+from everyway.explorer.renaming import CachingSerializer, digest, serialize
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.protocol import NodeValue, ProtocolTables
 from everyway.language.network import Link
@@ -38,7 +38,7 @@ def symmetric_groups(system: System | Shared) -> list[list[str]]:
     guessed: dict[bytes, list[str]] = defaultdict(list)
     for name, node in system.start.items():
         if name not in declared:
-            guessed[written(node, {**system.roles, name: "self"})].append(name)
+            guessed[serialize(node, {**system.roles, name: "self"})].append(name)
     return [group for group in (*groups, *guessed.values()) if len(group) > 1]
 
 
@@ -78,7 +78,7 @@ class Facts:
     def __init__(self, tables: ProtocolTables) -> None:
         self._tables = tables
         self._aliases = {name: min(group) for group in symmetric_groups(tables.system) for name in group}
-        self._writers: dict[str | None, Writer] = {}
+        self._writers: dict[str | None, CachingSerializer] = {}
         self._parts: dict[int, _PartFacts] = {}
 
     def of(self, rows: Rows) -> Array:
@@ -138,5 +138,7 @@ class Facts:
     def _write(self, value: Any, me: str | None) -> bytes:
         """Serialise a value, in which a name shows only its group and whether it is that of the owner."""
         if me not in self._writers:
-            self._writers[me] = Writer(self._aliases if me is None else {**self._aliases, me: "self"})
+            self._writers[me] = CachingSerializer(
+                self._aliases if me is None else {**self._aliases, me: "self"}
+            )
         return self._writers[me](value)

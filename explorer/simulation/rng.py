@@ -34,7 +34,7 @@ _STRIDE, _FIRST, _SECOND = 0x9E3779B97F4A7C15, 0xBF58476D1CE4E5B9, 0x94D049BB133
 _BITS = (1 << 64) - 1
 
 
-def keys(seed: int) -> Callable[[int], Any]:
+def key_stream(seed: int) -> Callable[[int], Any]:
     """Return what gives the keys of the next so many walks, in the order of their numbers.
 
     They are the raw output of a bit generator, whose stream NumPy keeps from release to release; what
@@ -44,7 +44,7 @@ def keys(seed: int) -> Callable[[int], Any]:
     return lambda count: stream.random_raw(count)
 
 
-def chosen(key: int, at: int, count: int) -> int:
+def random_index(key: int, at: int, count: int) -> int:
     """Return a number below a count, all of them alike likely, from a walk's key and which of its draws it is.
 
     The key is the state of a SplitMix64 generator (Steele, Lea & Flood, "Fast splittable pseudorandom number
@@ -58,7 +58,7 @@ def chosen(key: int, at: int, count: int) -> int:
     return (mixed >> 16) * count >> 48
 
 
-def all_chosen(walks: Any, at: Any, counts: Any) -> Any:
+def random_indices(walks: Any, at: Any, counts: Any) -> Any:
     """Return the same for arrays of keys, of draws and of counts."""
     first, second, stride = np.uint64(_FIRST), np.uint64(_SECOND), np.uint64(_STRIDE)
     mixed = walks + (at.astype(np.uint64) + np.uint64(1)) * stride
@@ -68,7 +68,7 @@ def all_chosen(walks: Any, at: Any, counts: Any) -> Any:
     return ((mixed >> np.uint64(16)) * counts.astype(np.uint64) >> np.uint64(48)).astype(np.int64)
 
 
-def kind_of(action: Any) -> int:
+def step_kind(action: Any) -> int:
     """Return the number of a step's kind: all that are no fault are of one kind."""
     if not getattr(action, "is_fault", False):
         return ORDINARY
@@ -77,7 +77,7 @@ def kind_of(action: Any) -> int:
     return _FAULTS[Kind.CRASH if action.crashed else action.kind]
 
 
-def step_taken(key: int, step: int, kinds: Sequence[int], fault_rate: float) -> int:
+def choose_step(key: int, step: int, kinds: Sequence[int], fault_rate: float) -> int:
     """Return which step a walk takes, by its position.
 
     Args:
@@ -88,13 +88,13 @@ def step_taken(key: int, step: int, kinds: Sequence[int], fault_rate: float) -> 
     """
     faults = sorted({kind for kind in kinds if kind != ORDINARY})
     kind = ORDINARY
-    if faults and chosen(key, _DRAWS * step, _WHOLE) < round(fault_rate * _WHOLE):
-        kind = faults[chosen(key, _DRAWS * step + 1, len(faults))]
+    if faults and random_index(key, _DRAWS * step, _WHOLE) < round(fault_rate * _WHOLE):
+        kind = faults[random_index(key, _DRAWS * step + 1, len(faults))]
     places = [place for place, one in enumerate(kinds) if one == kind]
-    return places[chosen(key, _DRAWS * step + 2, len(places))]
+    return places[random_index(key, _DRAWS * step + 2, len(places))]
 
 
-def steps_taken(walks: Any, steps: Any, kinds: Any, begins: Any, ends: Any, fault_rate: float) -> Any:
+def choose_steps(walks: Any, steps: Any, kinds: Any, begins: Any, ends: Any, fault_rate: float) -> Any:
     """Return the same for many walks at once.
 
     Args:
@@ -106,7 +106,7 @@ def steps_taken(walks: Any, steps: Any, kinds: Any, begins: Any, ends: Any, faul
         fault_rate: how likely it is a fault, where there is one.
     """
     if not kinds.any():
-        return begins + all_chosen(walks, _DRAWS * steps + 2, ends - begins)
+        return begins + random_indices(walks, _DRAWS * steps + 2, ends - begins)
     owners = np.full(len(kinds), -1)
     sizes = ends - begins
     inside = np.repeat(begins - np.concatenate([[0], np.cumsum(sizes)[:-1]]), sizes) + np.arange(sizes.sum())
@@ -118,8 +118,8 @@ def steps_taken(walks: Any, steps: Any, kinds: Any, begins: Any, ends: Any, faul
     is_there = counts.reshape(-1, KINDS)[:, 1:] > 0
     there = is_there.sum(axis=1)
     draws = np.full(len(walks), _WHOLE)
-    is_fault = (there > 0) & (all_chosen(walks, _DRAWS * steps, draws) < round(fault_rate * _WHOLE))
-    which = all_chosen(walks, _DRAWS * steps + 1, np.maximum(there, 1))
+    is_fault = (there > 0) & (random_indices(walks, _DRAWS * steps, draws) < round(fault_rate * _WHOLE))
+    which = random_indices(walks, _DRAWS * steps + 1, np.maximum(there, 1))
     kind = np.argmax(np.cumsum(is_there, axis=1) == which[:, None] + 1, axis=1) + 1
     group = np.arange(len(walks)) * KINDS + np.where(is_fault, kind, ORDINARY)
-    return in_groups[firsts[group] + all_chosen(walks, _DRAWS * steps + 2, counts[group])]
+    return in_groups[firsts[group] + random_indices(walks, _DRAWS * steps + 2, counts[group])]

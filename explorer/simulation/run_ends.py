@@ -17,24 +17,24 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.state_constraint import unless_at_a_bound
 from everyway.language.fairness import fairness_classes
 
-OF_RUNS = (PropertyKind.NO_DEADLOCK, PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
+WHOLE_RUN_KINDS = (PropertyKind.NO_DEADLOCK, PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
 """The kinds of promises about whole runs."""
 
 
 @frozen(eq=False)
-class Ends:
+class EndCondition:
     """Where runs end as far as some promises are concerned, and what is asked of them there."""
 
-    must_go_on: Callable[[Any], bool]
+    forces_progress: Callable[[Any], bool]
     """Tells of an action whether no run ends where it can be taken."""
     of_states: tuple[Property, ...] = ()
     """What is asked of a run's last state, each under the name of its promise."""
-    over_time: tuple[Followed, ...] = ()
+    over_time: tuple[MonitoredProperty, ...] = ()
     """What is asked of the whole run."""
 
 
 @frozen(eq=False)
-class Followed:
+class MonitoredProperty:
     """A promise over time that is followed along walks."""
 
     name: str
@@ -42,7 +42,7 @@ class Followed:
     progression: Progression = field(repr=False)
 
 
-def ends_for(properties: Sequence[Property], system: Any) -> list[Ends]:
+def end_conditions(properties: Sequence[Property], system: Any) -> list[EndCondition]:
     """Return where walks through a system are to be judged as runs that end."""
     class_of = fairness_classes(system)
 
@@ -67,25 +67,25 @@ def ends_for(properties: Sequence[Property], system: Any) -> list[Ends]:
         if prop.kind is PropertyKind.TEMPORAL:
             formula = unless_at_a_bound(prop.formula, system)
             atoms = tuple(dict.fromkeys(formula.atoms()))
-            followed.append(Followed(prop.name, atoms, Progression(formula)))
+            followed.append(MonitoredProperty(prop.name, atoms, Progression(formula)))
     ends = [
-        Ends(does_something, tuple(prop for prop in last if prop.repairs)),
-        Ends(does_more_than_repair, tuple(prop for prop in last if not prop.repairs)),
-        Ends(is_urgent, over_time=tuple(followed)),
+        EndCondition(does_something, tuple(prop for prop in last if prop.repairs)),
+        EndCondition(does_more_than_repair, tuple(prop for prop in last if not prop.repairs)),
+        EndCondition(is_urgent, over_time=tuple(followed)),
     ]
     return [one for one in ends if one.of_states or one.over_time]
 
 
-def asked_on_the_way(properties: Sequence[Property], ends: Sequence[Ends]) -> list[Property]:
+def per_state_properties(properties: Sequence[Property], ends: Sequence[EndCondition]) -> list[Property]:
     """Return what is asked of every state and step that a walk comes by.
 
     Of a promise about whole runs that is what it is made of, and how often its premise is true.
     """
-    asked = [prop for prop in properties if prop.kind not in OF_RUNS]
+    asked = [prop for prop in properties if prop.kind not in WHOLE_RUN_KINDS]
     asked += [
         evolve(prop, kind=PropertyKind.ALWAYS, predicate=_is_fine, formula=None)
         for prop in properties
-        if prop.kind in OF_RUNS and prop.when is not None
+        if prop.kind in WHOLE_RUN_KINDS and prop.when is not None
     ]
     asked += [atom for one in ends for followed in one.over_time for atom in followed.atoms]
     return list(dict.fromkeys(asked))

@@ -28,15 +28,15 @@ from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
 from everyway.language.system import System
 
-from .rng import chosen, keys, kind_of, step_taken
-from .run_ends import Followed, asked_on_the_way, ends_for
+from .rng import choose_step, key_stream, random_index, step_kind
+from .run_ends import MonitoredProperty, end_conditions, per_state_properties
 
-MOST_DISTINCT = 4_000_000
+MAX_DISTINCT_STATES = 4_000_000
 """States are told from each other up to about so many; beyond that the set costs more memory than it tells."""
 
 
 @frozen(order=True)
-class Sighting:
+class WalkPosition:
     """Where a property was seen violated, or witnessed; the least one is kept."""
 
     length: int
@@ -88,14 +88,14 @@ class Walks(BoundedSearch):
         """How many have ended, or are as long as a walk may be."""
         self.taken = 0
         """How many steps all walks took together."""
-        self.found: dict[str, Sighting] = {}
+        self.found: dict[str, WalkPosition] = {}
         """By the names of the properties."""
         self.starts: list[Any] = []
         self._wrong_starts: dict[str, list[bool]] = {}
         """For each property that says something of the start, which of the starts break it."""
-        self._ends = ends_for(self.properties, system)
-        self._asked = asked_on_the_way(self.properties, self._ends)
-        self._keys = keys(seed)
+        self._ends = end_conditions(self.properties, system)
+        self._asked = per_state_properties(self.properties, self._ends)
+        self._keys = key_stream(seed)
         self._counts_distinct = True
 
     def _begin_at(self, starts: Iterable[Any]) -> None:
@@ -117,7 +117,7 @@ class Walks(BoundedSearch):
         """How many distinct states were visited; None if they were too many to tell."""
         return self.statistics.states if self._counts_distinct else None
 
-    def _note(self, name: str, sighting: Sighting) -> None:
+    def _note(self, name: str, sighting: WalkPosition) -> None:
         if name not in self.found or sighting < self.found[name]:
             self.found[name] = sighting
 
@@ -180,12 +180,12 @@ class Walks(BoundedSearch):
 
     def _taken(self, key: int, step: int, actions: Sequence[Any]) -> int:
         """Return which of the steps that change something a walk takes."""
-        return step_taken(key, step, [kind_of(action) for action in actions], self.fault_rate)
+        return choose_step(key, step, [step_kind(action) for action in actions], self.fault_rate)
 
-    def path_to(self, sighting: Sighting) -> Path:
+    def path_to(self, sighting: WalkPosition) -> Path:
         """Return the way that a walk took, walked again under the plain semantics."""
         key = sighting.key
-        state = self.starts[chosen(key, 0, len(self.starts))]
+        state = self.starts[random_index(key, 0, len(self.starts))]
         path = [Visit(None, state)]
         for at in range(1, sighting.length + 1):
             steps = list(self.system.steps(state))
@@ -206,7 +206,7 @@ class ReferenceWalks(Walks):
         self._seen: set[Any] = set()
         self._spent: Callable[[Any], Iterable[str]] = getattr(system, "spent", lambda _: ())
         self._by_kind = {kind: [p for p in self._asked if p.kind is kind] for kind in PropertyKind}
-        self._left: dict[Followed, int] = {}
+        self._left: dict[MonitoredProperty, int] = {}
         """What is left of each promise over time on the walk."""
         self._steps = Exploration(system)._steps
         """The steps of a state, and complaints if they are none."""
@@ -216,17 +216,17 @@ class ReferenceWalks(Walks):
         while self.starts and self.begun < self.walks:
             key = int(self._keys(1)[0])
             self.begun += 1
-            start, length = chosen(key, 0, len(self.starts)), 0
+            start, length = random_index(key, 0, len(self.starts)), 0
             state = self.starts[start]
             for name, wrong in self._wrong_starts.items():
                 if wrong[start]:
-                    self._note(name, Sighting(0, self.begun - 1, key))
+                    self._note(name, WalkPosition(0, self.begun - 1, key))
             self._left = {promise: 0 for ends in self._ends for promise in ends.over_time}
             while True:
                 if self._must_stop(self.walks - self.done):
                     return
                 with self.time_limit:
-                    moving = self._visit(state, Sighting(length, self.begun - 1, key))
+                    moving = self._visit(state, WalkPosition(length, self.begun - 1, key))
                 if not moving:
                     break
                 length += 1
@@ -235,7 +235,7 @@ class ReferenceWalks(Walks):
             self.done += 1
             self.statistics.depth = max(self.statistics.depth, length)
 
-    def _visit(self, state: Any, here: Sighting) -> list[tuple[Any, Any]]:
+    def _visit(self, state: Any, here: WalkPosition) -> list[tuple[Any, Any]]:
         """Look at where a walk is; return the steps by which it may go on."""
         self._judge(state, here)
         true = frozenset(atom for atom in self._by_kind[PropertyKind.ATOM] if atom.judge(state) is None)
@@ -254,12 +254,12 @@ class ReferenceWalks(Walks):
                 if prop.is_premise_met(state, action, after):
                     self.statistics.premises[prop.name] += 1
                     if prop.judge(state, action, after) is not None:
-                        self._note(prop.name, Sighting(here.length + 1, here.walk, here.key, ordinal))
+                        self._note(prop.name, WalkPosition(here.length + 1, here.walk, here.key, ordinal))
             if after != state:
                 moving.append((action, after))
                 is_end = is_end and getattr(action, "is_fault", False)
         for ends in self._ends:
-            if not any(ends.must_go_on(action) for action, _ in moving):
+            if not any(ends.forces_progress(action) for action, _ in moving):
                 for prop in ends.of_states:
                     if prop.is_premise_met(state) and prop.judge(state) is not None:
                         self._note(prop.name, here)
@@ -269,9 +269,9 @@ class ReferenceWalks(Walks):
         self.statistics.ends += is_end
         return [] if is_end else moving
 
-    def _judge(self, state: Any, here: Sighting) -> None:
+    def _judge(self, state: Any, here: WalkPosition) -> None:
         if self._counts_distinct and state not in self._seen:
-            self._counts_distinct = len(self._seen) < MOST_DISTINCT
+            self._counts_distinct = len(self._seen) < MAX_DISTINCT_STATES
             self._seen.add(state)
             self.statistics.states = len(self._seen)
             self.statistics.spent.update(self._spent(state))

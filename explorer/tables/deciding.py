@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from everyway.explorer.memory import format_size, give_back
+from everyway.explorer.memory import format_size, release_freed_memory
 from everyway.explorer.statistics import judge_unreached
-from everyway.explorer.time_limit import UNDECIDED, Ended
+from everyway.explorer.time_limit import UNDECIDED, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.fair_runs import ClassOf, premises_of
 from everyway.invariants.property import Broken, Property, PropertyKind
@@ -57,7 +57,7 @@ def _on_the_graph(search: TableSearch, prop: Property, graph: list[StateGraph]) 
         if prop.kind is PropertyKind.RECOVERABLE:
             return _recoverability(search, prop)
         return over_time(search, prop, graph)
-    except Ended:
+    except SearchAborted:
         return Verdict(prop, Outcome.UNKNOWN, why=search.limit_description or UNDECIDED)
     except MemoryError:
         return Verdict(
@@ -201,7 +201,7 @@ def _lasting_violation(search: TableSearch, prop: Property, trapped: Any) -> Bro
     """
     least = prop.judge(trapped)
     seen, waiting = {trapped}, deque([trapped])
-    with suppress(Ended), search.time_limit:  # that it is trapped is certain already
+    with suppress(SearchAborted), search.time_limit:  # that it is trapped is certain already
         while waiting and least is not None and len(seen) < FORWARD_LIMIT:
             for action, after in search.system.steps(waiting.popleft()):
                 if after in seen or action.is_fault or (action.is_repair and not prop.repairs):
@@ -262,7 +262,7 @@ def _claim(search: TableSearch, more: int) -> None:
     memory = search.memory
     if memory.allows(more):
         return
-    give_back()
+    release_freed_memory()
     if more > memory.left:
         raise _NoRoomError(
             f"to decide it, {format_size(memory.limit - memory.left + more)} of memory or more would be needed for "

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from everyway.explorer.memory import Allowance
+from everyway.explorer.memory import MemoryBudget
 from everyway.language.equality import refuse_difference
 
 from .kernel import Numbers, Rows
@@ -219,7 +219,7 @@ class Model:
         self.meet: Callable[[], object] = lambda: None
         """Where several processes search: waits until all have come as far, and answers their questions meanwhile.
         Otherwise these would wait for the end of the block. All must call this equally often."""
-        self.memory = Allowance()
+        self.memory = MemoryBudget()
         self.fan_out = 4
         """For so many steps out of each state there is room from the start, as nothing is done twice then."""
         self.made = [Move()]

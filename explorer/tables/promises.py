@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from everyway.explorer.reads import Parts, Read
-from everyway.explorer.renaming import SAME
+from everyway.explorer.renaming import IDENTITY
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.state_constraint import boundary_atom
 from everyway.language.errors import ModelError
@@ -274,7 +274,7 @@ class Promises:
             and not self._check_orbits(question, about, symmetry)
         ):
             return
-        turns = [(SAME, False, np.arange(len(about)))]
+        turns = [(IDENTITY, False, np.arange(len(about)))]
         is_proven = symmetry.is_large and not question.is_sampled
         for names, asked in () if is_proven else symmetry.turns(len(about)):
             # An action's messages are once in the order in which they were sent, and once in that of the new names.
@@ -291,7 +291,7 @@ class Promises:
 
         def renamed(number: int, at: int) -> About:
             (names, in_order, _), (worlds, action, _) = turns[number], about[at]
-            if names is SAME:
+            if names is IDENTITY:
                 return about[at]
             action = None if action is None else symmetry.action_renamed(action, names, in_order=in_order)
             return [symmetry.parts_renamed(world, names) for world in worlds], action, True
@@ -372,7 +372,7 @@ class Promises:
     def _shown_under(self, question: _Question, names: Mapping[str, str], in_order: bool) -> Sights:
         """Return what a question's reads are of, after nodes have swapped names, in terms of the parts before."""
         symmetry, model = self._tables.symmetry, self._tables.model
-        if symmetry is None or names is SAME:
+        if symmetry is None or names is IDENTITY:
             return question.shown
         if (id(names), in_order) not in question.elsewhere:
             found = question.elsewhere[id(names), in_order] = []

@@ -19,10 +19,10 @@ import numpy as np
 
 from everyway.explorer.growth import Growth, growing_part
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import Allowance, DiskFullError, give_back
-from everyway.explorer.searching import BoundedSearch, explain
+from everyway.explorer.memory import DiskFullError, MemoryBudget, release_freed_memory
+from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.stop_reason import StopReason
-from everyway.explorer.time_limit import Ended, ProgressCallback
+from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import EverywayError, ModelError
@@ -131,7 +131,7 @@ class TableSearch(BoundedSearch):
                     self._round(numbers)
                 if self.stopped_by or not self._finds_rounds():
                     return
-            except (Ended, MemoryError) as error:  # the round is dropped
+            except (SearchAborted, MemoryError) as error:  # the round is dropped
                 self._stop_for(error)
                 self._must_stop()
                 return
@@ -189,7 +189,7 @@ class TableSearch(BoundedSearch):
                 raise
             self._fits = len(numbers) // 4
             self._take_over()
-            give_back()
+            release_freed_memory()
             return
         if not has_room:
             self._take_over()
@@ -226,7 +226,7 @@ class TableSearch(BoundedSearch):
             for some in stretches(self.store.count, self._judged_at_once, self.judged):
                 self.tally.add(self._judge(some))
                 self.judged = some.stop
-        except Ended as error:
+        except SearchAborted as error:
             self._stop_for(error)
 
     def _judge(self, some: slice) -> Tally:
@@ -246,8 +246,8 @@ class TableSearch(BoundedSearch):
                 pass
             except ModelError as error:
                 for number in numbers:
-                    if explain(error, self.system, (Visit(None, self.world(number)),)):
-                        explain(error, self.system, self.path_to(number))
+                    if add_schedule_to_error(error, self.system, (Visit(None, self.world(number)),)):
+                        add_schedule_to_error(error, self.system, self.path_to(number))
                         break
                 raise
             self.lay_out(self.model.wider())
@@ -316,8 +316,8 @@ class TableSearch(BoundedSearch):
             if self._must_stop():
                 return
 
-    def _stop_for(self, error: Ended | MemoryError) -> None:
-        if isinstance(error, Ended):
+    def _stop_for(self, error: SearchAborted | MemoryError) -> None:
+        if isinstance(error, SearchAborted):
             self.stopped_by = self.stopped_by or self.time_limit.reason or StopReason.MAX_SECONDS
         else:
             self.stopped_by = (
@@ -400,7 +400,7 @@ class TableSearch(BoundedSearch):
         from .deciding import violated_so_far
 
         self._looked_from = self.store.count * LOOPS_EVERY
-        with suppress(Ended, MemoryError):  # the search stops, and is kept, where it always does
+        with suppress(SearchAborted, MemoryError):  # the search stops, and is kept, where it always does
             for prop in left:
                 verdict = violated_so_far(self, prop)
                 if verdict is not None:
@@ -515,7 +515,7 @@ class TableSearch(BoundedSearch):
 
     def _are_alike(self, world: Any, others: Sequence[Any]) -> Mask:
         """Return which worlds differ from one only in names. The store keeps its layout, as memory may be used up."""
-        layout, self.model.memory = self.model.layout, Allowance()
+        layout, self.model.memory = self.model.layout, MemoryBudget()
         try:
             while True:
                 with suppress(OutgrownError):

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol
 
 import numpy as np
 
-from everyway.explorer.memory import Allowance, give_back
+from everyway.explorer.memory import MemoryBudget, release_freed_memory
 
 from . import kernel
 from .kernel import Array, Mask, Numbers, Rows
@@ -82,7 +82,7 @@ class Growing:
         self.count += len(items)
         self.write(slice(self.count - len(items), None), items)
 
-    def make_room(self, more: int, memory: Allowance | None = None, width: int = 0) -> None:
+    def make_room(self, more: int, memory: MemoryBudget | None = None, width: int = 0) -> None:
         """See that there is room for this many items more, and for all to get wider.
 
         Raises ``MemoryError`` if that is not allowed.
@@ -91,7 +91,7 @@ class Growing:
         if needed > size:
             self._resize(max(needed, size + max(size >> 5, min(size, AT_ONCE))), memory)
 
-    def _resize(self, size: int, memory: Allowance | None) -> None:
+    def _resize(self, size: int, memory: MemoryBudget | None) -> None:
         if memory is not None:
             memory.claim(size * self._room.itemsize - (self.nbytes if self.nbytes > COPIED_UP_TO else 0))
         try:
@@ -160,7 +160,7 @@ class RowSet:
         self.column.rewrite(rewritten)
         self._fill_slots(len(self.slots))
 
-    def make_room(self, more: int, memory: Allowance | None = None, words: int = 0) -> None:
+    def make_room(self, more: int, memory: MemoryBudget | None = None, words: int = 0) -> None:
         """See that there is room for this many rows more, and for all to get wider; else raise ``MemoryError``."""
         count, size = self.count + more, len(self.slots)
         if count > MOST_ROWS:
@@ -176,7 +176,7 @@ class RowSet:
     def _fill_slots(self, size: int) -> None:
         self.slots = np.zeros(size, np.uint32)  # the old ones are freed before these are touched
         if size > 16 * AT_ONCE:
-            give_back()
+            release_freed_memory()
         kernel.fill(self)
 
 
@@ -251,7 +251,7 @@ class MemoryStore:
 
     gathered = batch = 0
 
-    def __init__(self, words: int, memory: Allowance, *, has_onward: bool) -> None:
+    def __init__(self, words: int, memory: MemoryBudget, *, has_onward: bool) -> None:
         self._rows, self._memory = RowSet(words), memory
         self._columns = {
             "rows": self._rows.column,

@@ -19,7 +19,14 @@ import numpy as np
 from attrs import evolve
 
 from everyway.explorer.reads import Parts, Read
-from everyway.explorer.renaming import SAME, Aliases, Writer, digest, renamed, written
+from everyway.explorer.renaming import (
+    IDENTITY,
+    CachingSerializer,
+    RenamingCache,
+    digest,
+    rename_nodes,
+    serialize,
+)
 from everyway.language.action import Action
 from everyway.language.behaviour import Answer, NeedsCell
 from everyway.language.handler_outcome import HandlerOutcome
@@ -96,7 +103,7 @@ class Symmetry:
         """What becomes of each part when a node and the next one swap names; see ``kernel.sort``."""
         self._cover = self._model.journaled(lambda _: self._look_at_parts())
         others = {names[i]: f"other {self._group_of[k]}" for k, i in enumerate(self._columns)}
-        self._hidden = [Writer(others | {names[i]: "self"}) for i in self._columns]
+        self._hidden = [CachingSerializer(others | {names[i]: "self"}) for i in self._columns]
         """For each node what writes values with the names of the others hidden."""
         self._exact: dict[tuple[int, ...], tuple[int, ...]] = {}
         self._order = math.prod(math.factorial(len(group)) for group in self.groups)
@@ -138,9 +145,9 @@ class Symmetry:
 
     # Names.
 
-    def _new_aliases(self) -> Aliases:
+    def _new_aliases(self) -> RenamingCache:
         # In a protocol, equal values that differ have been refused already.
-        return Aliases(is_exact=isinstance(self._tables.system, Shared))
+        return RenamingCache(is_exact=isinstance(self._tables.system, Shared))
 
     def _swap(self, column: int) -> dict[str, str]:
         """Return the names after two neighbours have swapped theirs."""
@@ -189,7 +196,7 @@ class Symmetry:
 
         Which ones depends on the question alone: after a resume, questions come in another order.
         """
-        first = digest(written(question, {}))
+        first = digest(serialize(question, {}))
         for k in range(OTHER_NAMES):
             yield self._orders[(first + k) % len(self._orders)]
 
@@ -309,20 +316,20 @@ class Symmetry:
         if len(self._aliases) > REMEMBERED:
             self._aliases, self._asked = self._new_aliases(), set()
         aliases = self._aliases
-        first = tuple([aliases.of(value, SAME, owner) for value in question])
+        first = tuple([aliases.of(value, IDENTITY, owner) for value in question])
         if (kind, *map(id, first)) in self._asked or (self._closed and (kind, first) in self._closed):
             return False
         (questions, swaps), is_whole = self._orbit_of(first, owner)
         answers = dict(zip(questions, ask(list(questions.values())), strict=True))
         for key, answer in answers.items():
             if isinstance(answer, NeedsCell):
-                orders: dict[Hashable, Mapping[str, str]] = {_identities(first): SAME}
+                orders: dict[Hashable, Mapping[str, str]] = {_identities(first): IDENTITY}
                 for before, names, there in swaps:
                     if there not in orders:
                         orders[there] = self._then(orders[before], names)
                 back = {new: old for old, new in orders[key].items()}
                 raise _MoreToReadError(self._cell_under(answer.place, back))
-        summaries = {key: summary(answer, SAME) for key, answer in answers.items()}
+        summaries = {key: summary(answer, IDENTITY) for key, answer in answers.items()}
         for key, names, there in swaps:
             if summaries[there] != summary(answers[key], names):
                 raise NotSymmetricError(complaint(enumerated(list(names))))
@@ -368,7 +375,7 @@ class Symmetry:
         """
         layout = self._tables.layout
         variable, key = layout.cells[place]
-        cells, after = layout.places[variable], renamed(key, names)
+        cells, after = layout.places[variable], rename_nodes(key, names)
         if isinstance(cells, int):
             return cells
         if after not in cells:
@@ -632,7 +639,7 @@ class Symmetry:
         mask, shift = (OWN_MASK, OWN_SHIFT) if is_own else (OTHERS_MASK, 0)
         return [(digest(role, self._written(part, value, hidden)) & mask) << shift for value in values]
 
-    def _written(self, part: int, held: Any, write: Writer) -> bytes:
+    def _written(self, part: int, held: Any, write: CachingSerializer) -> bytes:
         if part == self._tables.partition and held is not None:
             # Neither side comes first once names are hidden.
             return b"".join(sorted(map(write, (held, frozenset(self._tables.names) - held))))
@@ -643,13 +650,13 @@ class Symmetry:
         names = self._tables.names
         if ends is not None:
             sender, to = (names[i] for i in ends)
-            return written(("channel", hidden.get(sender, f"={sender}"), hidden.get(to, f"={to}")), {})
+            return serialize(("channel", hidden.get(sender, f"={sender}"), hidden.get(to, f"={to}")), {})
         if part < len(self._tables.nodes):
-            return written(("node", hidden.get(names[part], f"={names[part]}")), {})
+            return serialize(("node", hidden.get(names[part], f"={names[part]}")), {})
         if part in self._tables.cells:
             variable, key = self._tables.layout.cells[self._tables.cells.index(part)]
-            return written(("variable", variable), {}) + written(key, hidden)
-        return written(("part", part), {})
+            return serialize(("variable", variable), {}) + serialize(key, hidden)
+        return serialize(("part", part), {})
 
     # Ties.
 
@@ -662,7 +669,7 @@ class Symmetry:
     def _as_bytes(self, values: tuple[int, ...]) -> bytes:
         """Return a row as bytes, to choose between rows in the same way whenever and wherever it is done."""
         return b"".join(
-            written(part.values[value], {}) for part, value in zip(self._model.parts, values, strict=True)
+            serialize(part.values[value], {}) for part, value in zip(self._model.parts, values, strict=True)
         )
 
     def _leaves(self, values: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
@@ -703,7 +710,8 @@ class Symmetry:
             for column in colours:
                 hidden = {**base, names[self._columns[column]]: "self"}
                 views = sorted(
-                    self._role(k, ends.get(k), hidden) + self._written(k, part.values[value], Writer(hidden))
+                    self._role(k, ends.get(k), hidden)
+                    + self._written(k, part.values[value], CachingSerializer(hidden))
                     for k, (part, value) in enumerate(zip(self._model.parts, values, strict=True))
                     if value
                     or k not in ends  # a channel that is found later must not change the order of colours
@@ -717,7 +725,7 @@ class Symmetry:
 
 
 def _identities(question: Question) -> Hashable:
-    """Return the key of a question whose arguments come from ``Aliases``."""
+    """Return the key of a question whose arguments come from ``RenamingCache``."""
     return tuple(map(id, question))
 
 

@@ -10,9 +10,9 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.simulation.rng import all_chosen, kind_of, steps_taken
-from everyway.explorer.simulation.run_ends import Ends, Followed
-from everyway.explorer.simulation.walks import MOST_DISTINCT, Sighting, Walks
+from everyway.explorer.simulation.rng import choose_steps, random_indices, step_kind
+from everyway.explorer.simulation.run_ends import EndCondition, MonitoredProperty
+from everyway.explorer.simulation.walks import MAX_DISTINCT_STATES, WalkPosition, Walks
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.system import System
 
@@ -49,8 +49,8 @@ class TableWalks(Walks):
         self._model = self._tables.model
         self._expander = Expander(self._tables, looks_ahead=True)
         self._promises = Promises(self._tables)
-        self._kinds = _OfMoves(kind_of)
-        self._going_on = [_OfMoves(ends.must_go_on) for ends in self._ends]
+        self._kinds = _OfMoves(step_kind)
+        self._going_on = [_OfMoves(ends.forces_progress) for ends in self._ends]
         self._tally = Tally()
         """How often each move could be made."""
         self._seen = self._model.row_set()
@@ -80,11 +80,11 @@ class TableWalks(Walks):
     def _set_out(self, count: int) -> None:
         """Add new walkers, each at a start."""
         walkers = self._keys(max(0, count))
-        places = all_chosen(walkers, np.zeros(len(walkers)), np.full(len(walkers), len(self.starts)))
+        places = random_indices(walkers, np.zeros(len(walkers)), np.full(len(walkers), len(self.starts)))
         numbers = np.arange(self.begun, self.begun + len(walkers))
         for name, wrong in self._wrong_starts.items():
             for at in np.flatnonzero(np.array(wrong)[places])[:1]:
-                self._note(name, Sighting(0, int(numbers[at]), int(walkers[at])))
+                self._note(name, WalkPosition(0, int(numbers[at]), int(walkers[at])))
         self._rows = np.concatenate([self._rows, self._start_rows[places]])
         self._numbers = np.concatenate([self._numbers, numbers])
         self._walkers = np.concatenate([self._walkers, walkers])
@@ -136,7 +136,9 @@ class TableWalks(Walks):
     def _visit(self) -> None:
         """Look up what the properties say of the states where walkers are, and count those that are new."""
         # Decided here, where it depends on nothing but the walks.
-        self._counts_distinct = self._counts_distinct and len(self._rows) <= MOST_DISTINCT - self._seen.count
+        self._counts_distinct = (
+            self._counts_distinct and len(self._rows) <= MAX_DISTINCT_STATES - self._seen.count
+        )
         if self._counts_distinct:
             self._seen.add(self._rows)
             self.statistics.states = self._model.now = self._seen.count
@@ -158,7 +160,7 @@ class TableWalks(Walks):
                 ordinals = broken - np.searchsorted(steps.at, steps.at[broken])
                 self._note_first(prop.name, steps.at[broken], ordinals)
 
-    def _follow(self, promise: Followed) -> Any:
+    def _follow(self, promise: MonitoredProperty) -> Any:
         """Follow a promise over time into the states where the walkers are; return whether to end there would break
         it."""
         letters = np.zeros(len(self._numbers), np.int64)
@@ -172,7 +174,7 @@ class TableWalks(Walks):
         self._left[promise] = np.array([left for left, _ in steps], np.int64)[pair]
         return np.array([not is_kept for _, is_kept in steps], np.bool_)[pair]
 
-    def _judge_ends(self, ends: Ends, at: Any, broken: dict[Followed, Any]) -> None:
+    def _judge_ends(self, ends: EndCondition, at: Any, broken: dict[MonitoredProperty, Any]) -> None:
         """Judge those walks that are whole runs."""
         for prop in ends.of_states:
             said = self._promises.of_states(prop, self._rows[at])
@@ -186,11 +188,11 @@ class TableWalks(Walks):
             first = np.lexsort((self._numbers[at], self._lengths[at]))[0]
             one, ordinal = at[first], -1 if ordinals is None else int(ordinals[first])
             length = int(self._lengths[one]) + (ordinal >= 0)
-            self._note(name, Sighting(length, int(self._numbers[one]), int(self._walkers[one]), ordinal))
+            self._note(name, WalkPosition(length, int(self._numbers[one]), int(self._walkers[one]), ordinal))
 
     def _picked(self, moving: Steps, moved: Any) -> Any:
         """Return where those walkers go that go on: for each one of the steps out of where it is."""
-        places = steps_taken(
+        places = choose_steps(
             self._walkers[moved],
             self._lengths[moved] + 1,
             self._kinds.of(self._model.actions)[moving.moves],

@@ -5,7 +5,7 @@ from __future__ import annotations
 from attrs import frozen
 
 from everyway import Message, Node, NodeId, Protocol, Steps, World, always, choice, compare, durable, on
-from everyway.api.compare import Parting
+from everyway.api.compare import Divergence
 from everyway.reports.frontier_json import comparison_as_json
 
 
@@ -70,7 +70,7 @@ def test_a_variant_breaks_where_its_original_does_not() -> None:
     assert (first.promise, first.breaker) == ("no money from nowhere", 1)
     assert str(first.broken.combination) == "1 duplicate"
     assert first.states > 0
-    assert first.parting == Parting(4, "bob receives deposit from ann and ignores it")
+    assert first.parting == Divergence(4, "bob receives deposit from ann and ignores it")
     assert found.alike == found.undecided == ()
     (told,) = [one for one in comparison_as_json(found)["differences"] if one["broken_by"]["length"] == 4]
     assert told["broken_in"] == "transfer (trusting)"

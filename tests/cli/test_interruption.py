@@ -54,14 +54,14 @@ def _usual_handlers():
 
 @pytest.fixture
 def _no_echo(monkeypatch):
-    monkeypatch.setattr(interruption, "ECHO", 0)
+    monkeypatch.setattr(interruption, "SIGNAL_DEBOUNCE_SECONDS", 0)
 
 
 # `timeout` sends SIGTERM twice at once.
 @pytest.mark.parametrize("signals", [[signal.SIGINT], [signal.SIGTERM], [signal.SIGTERM, signal.SIGTERM]])
 def test_the_first_ends_the_search_with_what_is_known(signals):
-    with interruptible() as heeding:
-        report = check(Endless(*signals), fine, on_progress=heeding(None))
+    with interruptible() as stop_on_signal:
+        report = check(Endless(*signals), fine, on_progress=stop_on_signal(None))
     assert report.stopped_by == "interrupt"
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.UNKNOWN]
 
@@ -75,8 +75,8 @@ def test_without_the_command_line_too_no_step_is_interrupted(ask):
 
 def test_progress_is_still_shown():
     shown = []
-    with interruptible() as heeding:
-        on_progress = heeding(lambda statistics, frontier: shown.append(frontier))
+    with interruptible() as stop_on_signal:
+        on_progress = stop_on_signal(lambda statistics, frontier: shown.append(frontier))
         assert on_progress is not None
         on_progress(Statistics(), 7)
     assert shown == [7]
@@ -116,7 +116,7 @@ def test_the_engine_is_waited_for_while_it_makes_room_for_states(monkeypatch):
     states = Growing(int)
     with interruptible(), suppress(KeyboardInterrupt):
         signal.raise_signal(signal.SIGTERM)
-        states.make_room(10_000, memory.Allowance(1 << 30))
+        states.make_room(10_000, memory.MemoryBudget(1 << 30))
     assert states.nbytes >= 10_000
 
 
@@ -134,8 +134,8 @@ def test_only_the_main_thread_has_signals():
     found = []
 
     def run():
-        with interruptible() as heeding:
-            found.append(heeding(None))
+        with interruptible() as stop_on_signal:
+            found.append(stop_on_signal(None))
 
     thread = threading.Thread(target=run)
     thread.start()

@@ -81,7 +81,7 @@ def test_without_a_terminal_the_model_must_be_named(everyway, mine, kept):
 
 
 def test_on_a_terminal_it_asks_first(everyway, mine, kept, monkeypatch):
-    monkeypatch.setattr(trust, "somebody_is_there", lambda: True)
+    monkeypatch.setattr(trust, "is_interactive", lambda: True)
     for answer, code, ran in (("", 2, False), ("n\n", 2, False), ("y\n", 3, True)):
         result = everyway("resume", kept, STATES, 60, typed=answer)
         assert result.exit_code == code, result.stderr

@@ -13,17 +13,17 @@ import pytest
 from browser import PROGRAM, Browser
 
 from everyway import ModelError, UsageError, check
-from everyway.cli.server import HOST, Walker, address_of, server_of
+from everyway.cli.server import HOST, PageBackend, create_server, page_url
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.reports import run_page
 from everyway.testing import CounterexampleFound
 
 
 @pytest.fixture
-def served(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Walker, int]]:
+def served(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[PageBackend, int]]:
     monkeypatch.setattr(run_page, "MOST_EXPANDED", 1)
-    walker = Walker(check(ThreePhaseCommit(), "agreement", partitions=1))
-    server = server_of(walker)
+    walker = PageBackend(check(ThreePhaseCommit(), "agreement", partitions=1))
+    server = create_server(walker)
     thread = threading.Thread(target=server.serve_forever)
     thread.start()
     yield walker, server.server_port
@@ -46,7 +46,9 @@ def wait_for(browser: Browser, condition: str) -> None:
     pytest.fail(f"never true: {condition}")
 
 
-def test_only_who_knows_the_token_and_asks_for_this_machine_is_answered(served: tuple[Walker, int]) -> None:
+def test_only_who_knows_the_token_and_asks_for_this_machine_is_answered(
+    served: tuple[PageBackend, int],
+) -> None:
     walker, port = served
     assert status(port, f"/?token={walker.token}") == 200
     assert status(port, "/") == 403
@@ -56,7 +58,7 @@ def test_only_who_knows_the_token_and_asks_for_this_machine_is_answered(served: 
     assert status(port, f"/test?start=0&way=999&token={walker.token}") == 404
 
 
-def test_idle_and_unfinished_connections_do_not_block_others(served: tuple[Walker, int]) -> None:
+def test_idle_and_unfinished_connections_do_not_block_others(served: tuple[PageBackend, int]) -> None:
     walker, port = served
     with socket.create_connection((HOST, port)), socket.create_connection((HOST, port)) as unfinished:
         unfinished.sendall(b"GET / HTTP/1.1\r\n")
@@ -67,7 +69,7 @@ def test_the_model_runs_in_the_thread_that_serves(served, monkeypatch):
     walker, _ = served
     threads = []
     monkeypatch.setattr(walker, "answer", lambda *_: threads.append(threading.current_thread()))
-    with server_of(walker) as server:
+    with create_server(walker) as server:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         statuses = [status(server.server_port, f"/?token={walker.token}") for _ in range(2)]
@@ -90,12 +92,12 @@ def test_a_model_error_is_reported_without_a_traceback(served, monkeypatch, caps
 def test_a_port_in_use_is_a_usage_error(served):
     walker, port = served
     with pytest.raises(UsageError, match=f"port {port} cannot be used"):
-        server_of(walker, port)
+        create_server(walker, port)
 
 
 @pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
 def test_one_walks_beyond_what_the_page_holds_and_takes_the_walk_home_as_a_test(
-    served: tuple[Walker, int],
+    served: tuple[PageBackend, int],
 ) -> None:
     walker, port = served
     with Browser() as browser:
@@ -120,8 +122,8 @@ def test_one_walks_beyond_what_the_page_holds_and_takes_the_walk_home_as_a_test(
         test()
 
 
-def test_the_address_has_the_token(served: tuple[Walker, int]) -> None:
+def test_the_address_has_the_token(served: tuple[PageBackend, int]) -> None:
     walker, _ = served
-    server = server_of(walker)
-    assert address_of(walker, server) == f"http://127.0.0.1:{server.server_port}/?token={walker.token}"
+    server = create_server(walker)
+    assert page_url(walker, server) == f"http://127.0.0.1:{server.server_port}/?token={walker.token}"
     server.server_close()

@@ -12,7 +12,7 @@ import pytest
 
 from everyway.explorer import deadline
 from everyway.explorer.deadline import AbortedError, overtime, run_until, try_until
-from everyway.explorer.time_limit import Ended, TimeLimit
+from everyway.explorer.time_limit import SearchAborted, TimeLimit
 
 
 def spin():
@@ -63,22 +63,22 @@ def test_a_time_limit_that_hits_a_finalizer_is_neither_printed_nor_lost():
         spin()
 
     limit = TimeLimit(0)
-    with limit.begun(), pytest.raises(Ended), limit:
+    with limit.running(), pytest.raises(SearchAborted), limit:
         think()
 
 
 def test_an_answer_is_discarded_if_the_model_caught_the_time_limit():
     limit = TimeLimit(0)
-    with limit.begun(), pytest.raises(Ended), limit, contextlib.suppress(BaseException):
+    with limit.running(), pytest.raises(SearchAborted), limit, contextlib.suppress(BaseException):
         spin()
 
 
 TRACED_AFTER_THE_LIMIT = """
 import contextlib, sys
-from everyway.explorer.time_limit import Ended, TimeLimit
+from everyway.explorer.time_limit import SearchAborted, TimeLimit
 
 limit = TimeLimit(0)
-with limit.begun(), contextlib.suppress(Ended), limit:
+with limit.running(), contextlib.suppress(SearchAborted), limit:
     while True:
         pass
 sys.settrace(lambda *_: None)

@@ -11,7 +11,7 @@ from attrs import frozen
 
 from everyway import check
 from everyway.explorer import Exploration
-from everyway.explorer.distance import NEVER, UNKNOWN, Dangers
+from everyway.explorer.distance import NEVER, UNKNOWN, ViolationDistances
 from everyway.explorer.limits import Limits
 from everyway.models.catalogue import model
 
@@ -52,7 +52,7 @@ def test_a_danger_is_the_length_of_the_shortest_violation_from_there(
         states.append(state)
         steps = [after for _, after in report.system.steps(state)]
         state = chance.choice(steps) if steps else states[0]
-    for state, danger in zip(states, Dangers(report.search, 60).of(verdict, states), strict=True):
+    for state, danger in zip(states, ViolationDistances(report.search, 60).of(verdict, states), strict=True):
         again = Exploration(From(report.system, state), [verdict.property], stop_when_decided=True).run()
         length = again.verdicts()[0].length
         assert danger == (NEVER if length is None else length)
@@ -63,7 +63,7 @@ def test_nothing_is_called_safe_that_leads_to_what_was_not_explored() -> None:
     (verdict,) = report.verdicts
     assert verdict.path is not None
     start = verdict.path[0].state
-    dangers = Dangers(report.search, 60).of(
+    dangers = ViolationDistances(report.search, 60).of(
         verdict, [start, *(after for _, after in report.system.steps(start))]
     )
     assert dangers[0] == verdict.length
@@ -90,9 +90,9 @@ def test_a_promise_that_turns_out_to_tell_nodes_apart_has_no_danger() -> None:
 def test_when_time_is_up_no_danger_is_known_and_no_work_is_begun() -> None:
     report = check(model("2pc")(), crashes=1)
     with mock.patch.object(report.search, "edges") as edges:
-        assert Dangers(report.search, -1).of(report["non-blocking"], list(report.system.initial())) == [
-            UNKNOWN
-        ]
+        assert ViolationDistances(report.search, -1).of(
+            report["non-blocking"], list(report.system.initial())
+        ) == [UNKNOWN]
     edges.assert_not_called()
 
 

@@ -113,8 +113,8 @@ def test_what_is_trapped_is_found_without_memory_for_the_steps(monkeypatch):
 
     expected = trapped()
     monkeypatch.setattr(deciding, "LARGEST_BLOCK", 7)
-    monkeypatch.setattr(memory.Allowance, "allows", lambda allowance, more: False)
-    monkeypatch.setattr(memory.Allowance, "claim", lambda allowance, more: None)
+    monkeypatch.setattr(memory.MemoryBudget, "allows", lambda allowance, more: False)
+    monkeypatch.setattr(memory.MemoryBudget, "claim", lambda allowance, more: None)
     assert any(expected)
     assert trapped() == expected
 
@@ -175,14 +175,14 @@ VERSION_2 = {"max": "1000", "current": "700", "stat": "anon 650\nactive_file 20\
     ],
 )
 def test_what_is_free_is_at_most_what_a_container_or_a_job_has_left(tmp_path, member_of, groups):
-    assert memory.free(tmp_path) > 1000
+    assert memory.available_memory(tmp_path) > 1000
     files = {"proc/self/cgroup": member_of}
     for group, content in groups.items():
         files |= {f"sys/fs/cgroup/{group}/memory.{name}": text for name, text in content.items()}
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{text}\n")
-    assert memory.free(tmp_path) == 350
+    assert memory.available_memory(tmp_path) == 350
 
 
 def test_an_array_that_may_be_copied_to_grow_needs_room_for_the_copy(monkeypatch):
@@ -190,5 +190,5 @@ def test_an_array_that_may_be_copied_to_grow_needs_room_for_the_copy(monkeypatch
     array = Growing("uint8")
     array.make_room(1_000_000)
     with pytest.raises(MemoryError):
-        array.make_room(1_000_001, memory.Allowance(memory.RESERVE + 500_000))
-    array.make_room(1_000_001, memory.Allowance(memory.RESERVE + 1_500_000))
+        array.make_room(1_000_001, memory.MemoryBudget(memory.RESERVE_BYTES + 500_000))
+    array.make_room(1_000_001, memory.MemoryBudget(memory.RESERVE_BYTES + 1_500_000))

@@ -112,8 +112,8 @@ class Counters(Protocol):
 
 @pytest.fixture(autouse=True)
 def _impatient(monkeypatch):
-    monkeypatch.setattr(time_limit, "GRACE", 0.02)
-    monkeypatch.setattr(time_limit, "TICK", 0.01)
+    monkeypatch.setattr(time_limit, "GRACE_SECONDS", 0.02)
+    monkeypatch.setattr(time_limit, "TICK_SECONDS", 0.01)
 
 
 WAYS = {
@@ -199,7 +199,7 @@ class Alike(Counters):
 
 def test_a_search_that_begins_anew_without_symmetry_has_no_more_time(monkeypatch):
     clock = Clock()
-    monkeypatch.setattr(time_limit, "GRACE", math.inf)
+    monkeypatch.setattr(time_limit, "GRACE_SECONDS", math.inf)
     for module in (time_limit, engine, searching):
         monkeypatch.setattr(module, "time", clock)
 

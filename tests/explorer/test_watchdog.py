@@ -13,7 +13,7 @@ import pytest
 
 from everyway.explorer import watchdog as watchdogs
 from everyway.explorer.deadline import AbortedError, run_until
-from everyway.explorer.time_limit import Ended, TimeLimit
+from everyway.explorer.time_limit import SearchAborted, TimeLimit
 from everyway.explorer.watchdog import Watchdog
 
 
@@ -30,7 +30,7 @@ def attempt(monkeypatch):
 
         def interrupt():
             waiting.acquire()
-            answers.append(any(watchdog.interrupt(thread, Ended) for _ in range(50)))
+            answers.append(any(watchdog.interrupt(thread, SearchAborted) for _ in range(50)))
             answered.release()
 
         def block():
@@ -108,16 +108,18 @@ def test_work_that_is_part_of_an_import_is_interrupted(importing, monkeypatch):
     limit = TimeLimit(0)
 
     def work():
-        with limit.begun(), limit:
+        with limit.running(), limit:
             spin()
 
-    with pytest.raises(Ended):
+    with pytest.raises(SearchAborted):
         importing(work)
 
 
 def test_a_thread_that_has_moved_since_its_stack_was_read_is_not_interrupted():
     watchdog = Watchdog("test", 1000, bool)
-    assert not watchdog.interrupt(threading.get_ident(), Ended)  # a thread that inspects itself always moves
+    assert not watchdog.interrupt(
+        threading.get_ident(), SearchAborted
+    )  # a thread that inspects itself always moves
 
 
 class Argument:
@@ -140,19 +142,19 @@ def test_an_error_that_an_abort_causes_is_an_abort():
 
 def test_an_error_that_a_time_limit_causes_ends_the_search():
     limit = TimeLimit(0)
-    with limit.begun(), pytest.raises(Ended), limit:
+    with limit.running(), pytest.raises(SearchAborted), limit:
         convert_for_ever()
 
 
 def test_a_time_limit_whose_exit_was_aborted_leaves_no_thread():
     before = set(threading.enumerate())
-    TimeLimit(1000).begun().__enter__()
+    TimeLimit(1000).running().__enter__()
     gc.collect()
     assert set(threading.enumerate()) <= before
 
 
 def short_search():
-    with TimeLimit(1000).begun():
+    with TimeLimit(1000).running():
         pass
 
 

@@ -13,7 +13,7 @@ from everyway import check, climb
 from everyway.claims import claims_of
 from everyway.claims.deciding import judge
 from everyway.claims.page import as_html
-from everyway.cli.server import Walker, address_of, server_of
+from everyway.cli.server import PageBackend, create_server, page_url
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_page import frontier_page
@@ -40,15 +40,15 @@ def pages(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Path |
     (folder / "claims.html").write_text(as_html(list(judged)), encoding="utf-8")
     found = climb(TwoPhaseCommit(participants=1), within="3s", workers=1)
     (folder / "frontier.html").write_text(frontier_page(found), encoding="utf-8")
-    walker = Walker(report)
-    server = server_of(walker)
+    walker = PageBackend(report)
+    server = create_server(walker)
     thread = threading.Thread(target=server.serve_forever)
     thread.start()
     yield {
         "run": folder / "run.html",
         "claims": folder / "claims.html",
         "frontier": folder / "frontier.html",
-        "explore": address_of(walker, server),
+        "explore": page_url(walker, server),
     }
     server.shutdown()
     thread.join()

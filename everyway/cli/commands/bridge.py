@@ -22,7 +22,7 @@ from everyway.cli.options import (
     ThemeOption,
     VariantOption,
 )
-from everyway.cli.pictures import refuse_unsavable, save_pictures
+from everyway.cli.pictures import save_pictures, validate_picture_paths
 from everyway.cli.preparation import ThreadsOption, environment_of, subject_with_words, warn_of_threads
 from everyway.cli.progress import progress
 from everyway.cli.proofs.refinement_report import as_report, print_crossing
@@ -71,7 +71,7 @@ def bridge(
     must hold in every state. Then what is proved for any number of nodes is about the model that is explored.
     """
     pictures = PictureOptions(diagram=diagram, theme=theme)
-    refuse_unsavable(pictures)
+    validate_picture_paths(pictures)
     kind = found_bridge(model)
     if variant or context.args:
         chosen = variant_of(protocol_of(kind), variant, model)
@@ -80,12 +80,12 @@ def bridge(
         warn_of_threads(threads)
         protocol = kind.instance()
     limits = Limits(None, DEFAULT_MAX_STATES if max_states is None else max_states, max_seconds)
-    with interruptible() as heeding:
+    with interruptible() as stop_on_signal:
         with progress(is_wanted=not quiet) as shower:
             crossing = cross(
                 kind(protocol),
                 limits=limits,
-                on_progress=heeding(shower),
+                on_progress=stop_on_signal(shower),
                 **environment_of(environment),
             )
         report = as_report(crossing, limits)

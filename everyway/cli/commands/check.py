@@ -39,11 +39,11 @@ from everyway.cli.options import (
 )
 from everyway.cli.pictures import (
     drawing_seconds,
-    refuse_other_pages,
-    refuse_unsavable,
     save_page,
     save_pictures,
     save_test,
+    validate_page_path,
+    validate_picture_paths,
 )
 from everyway.cli.preparation import (
     WORDS,
@@ -60,14 +60,14 @@ from everyway.cli.preparation import (
     words_of,
 )
 from everyway.cli.progress import progress
-from everyway.cli.ranks import SEVERAL, is_started_by_mpi, ranks_of_search, run_on_several
+from everyway.cli.ranks import MPI_PREFIX, is_started_by_mpi, ranks_of_search, relaunch_under_mpi
 from everyway.cli.summary import print_report
 from everyway.cli.terminal import results
 from everyway.cli.time_bounds import timing_of
 from everyway.cli.trust import resume_command
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.deadline import AbortedError, overtime, run_until
-from everyway.explorer.searching import RAN_OUT
+from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import reserving
 from everyway.language import UsageError
@@ -157,16 +157,16 @@ def check(
     Without bounds it climbs: it tries ever more faults and greater sizes, and tells what each promise survives.
     With a fault budget, a parameter of the model or any option of the search it makes exactly that one check.
     """
-    refuse_unsavable(pictures)
-    refuse_other_pages(page)
+    validate_picture_paths(pictures)
+    validate_page_path(page)
     on = climbing.on
-    run_on_several(on)
+    relaunch_under_mpi(on)
     # With --on mpi the other processes wait for the checks of a climb.
     again = "" if checkpoint is None else resume_command(checkpoint, named_model(context, model))
     ranks = ranks_of_search(again) if is_started_by_mpi() and on != "mpi" else None
     subject = subject_of(context, model)
     options: Any = {**environment_of(environment), "fairness": fairness or None}
-    is_asked = climb or bool(climbing.within or (on and not on.startswith(SEVERAL)))
+    is_asked = climb or bool(climbing.within or (on and not on.startswith(MPI_PREFIX)))
     if wants_automatic_search(context, subject, is_asked=is_asked):
         if ranks is not None:
             raise UsageError("several processes share a single search: give it bounds, such as --crashes 1.")
@@ -188,13 +188,13 @@ def check(
     if spill is not None:
         request["spill"] = str(spill.resolve())
     if ranks is not None and not on:  # so that it has the same limits if it goes on without MPI
-        request["words"] = [*request["words"], "--on", f"{SEVERAL}1"]
-    with interruptible() as heeding:
+        request["words"] = [*request["words"], "--on", f"{MPI_PREFIX}1"]
+    with interruptible() as stop_on_signal:
         reserved = drawing_seconds(max_seconds) if pictures.diagram or pictures.graph or page else 0
         with progress(is_wanted=not report.quiet) as shower, reserving(reserved):
             found = run(
                 asked,
-                on_progress=heeding(shower),
+                on_progress=stop_on_signal(shower),
                 checkpoints=checkpoint,
                 resumes=context.obj is not None,
                 request=request,
@@ -228,7 +228,7 @@ def _tell_how_to_go_on(report: Report, again: str) -> None:
     has_failed = (
         "no checkpoint could be written" in report.statistics.checkpoint_error
     )  # it also explains a restart
-    if report.stopped_by in RAN_OUT and not has_failed:
+    if report.stopped_by in RESUMABLE_REASONS and not has_failed:
         # These limits remain, and would stop it again at once; the time begins anew.
         flags: dict[str, str] = {StopReason.MAX_STATES: "--max-states", StopReason.MAX_MEMORY: "--memory"}
         option = flags.get(report.stopped_by)

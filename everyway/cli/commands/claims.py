@@ -13,7 +13,7 @@ from everyway.claims.page import as_html, as_json
 from everyway.cli.automatic_search import parse_workers
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
-from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.language import UsageError
 from everyway.reports.exit_codes import INTERRUPTED
 
@@ -95,7 +95,7 @@ def claims(
     named = {claim.id: claim for words in which for claim in claims_of(words)} if which else {}
     asked = list(named.values()) or list(CLAIMS)
     out = console()
-    ascii_only = output.ascii or not can_show_all(out)
+    ascii_only = output.ascii or not supports_unicode(out)
     with_cases = bool(which) or cases
     judged: list[Judgement] = []
     is_whole = True

@@ -20,8 +20,8 @@ from everyway.cli.parameters import default_instance
 from everyway.cli.preparation import environment_of
 from everyway.cli.summary import COLUMN
 from everyway.cli.target import find_target
-from everyway.cli.terminal import can_show_all, console, print_json, say
-from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.cli.terminal import console, print_json, say, supports_unicode
+from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
 from everyway.language import Model
 from everyway.language.naming import counted
 from everyway.language.spelling import match_case
@@ -69,7 +69,7 @@ def compare(
             one,
             another,
             property or None,
-            within=climbing.within or DEFAULT_CLIMB,
+            within=climbing.within or DEFAULT_WITHIN_SECONDS,
             workers=parse_workers(climbing.on),
             on_progress=show,
             **options,
@@ -83,7 +83,7 @@ def compare(
 
 
 def _print(found: Comparison, out: Console, ascii_only: bool) -> None:
-    ascii_only = ascii_only or not can_show_all(out)
+    ascii_only = ascii_only or not supports_unicode(out)
 
     def tell(words: str, style: str = "", lead: str = "", column: int = 5) -> None:
         say(out, words, style, lead=lead, lead_style="dim", column=column, ascii_only=ascii_only)

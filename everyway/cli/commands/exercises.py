@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from everyway.cli.command import command
-from everyway.cli.exercise_grader import Exercise, Judgement, exercise, exercises, judge
+from everyway.cli.exercise_grader import Exercise, Grade, exercise, exercises, judge
 from everyway.cli.summary import ASCII_MARKS, MARKS, STYLES
-from everyway.cli.terminal import can_show_all, console, say
+from everyway.cli.terminal import console, say, supports_unicode
 from everyway.language import UsageError
 from everyway.language.naming import counted
 from everyway.reports.wording import describe_verdict
@@ -54,7 +54,7 @@ def exercises_command(
     tells what to do. `everyway exercises check` judges what you made of it.
     """
     out = console()
-    ascii = ascii or not can_show_all(out)
+    ascii = ascii or not supports_unicode(out)
     tell = partial(say, out, ascii_only=ascii)
     if not words:
         _list(tell)
@@ -117,7 +117,7 @@ def _check(asked: list[Exercise], out: Console, tell: Callable[..., None], ascii
     return 0
 
 
-def _show(judged: Judgement, out: Console, tell: Callable[..., None], ascii_only: bool) -> None:
+def _show(judged: Grade, out: Console, tell: Callable[..., None], ascii_only: bool) -> None:
     """Show the shortest run that breaks a promise, and a hint."""
     from everyway.counterexamples.terminal import to_terminal
 

@@ -19,10 +19,10 @@ from everyway.cli.options import (
     PictureOptions,
     ThemeOption,
 )
-from everyway.cli.pictures import refuse_other_pages, refuse_unsavable, save_as_page
+from everyway.cli.pictures import save_as_page, validate_page_path, validate_picture_paths
 from everyway.cli.preparation import WORDS, ModelCommand, subject_of
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES
-from everyway.cli.terminal import can_show_all, console, print_json, results, say
+from everyway.cli.terminal import console, print_json, results, say, supports_unicode
 from everyway.counterexamples.story import told
 from everyway.explorer import Outcome
 from everyway.language import Protocol, UsageError
@@ -76,8 +76,8 @@ def explain(
     Each node's log counts in its own order; clocks do not matter. If no run of the model explains the logs, you see the
     first line that nothing explains, what the model could have done instead, and the run up to there.
     """
-    refuse_unsavable(PictureOptions(diagram=diagram))
-    refuse_other_pages(page)
+    validate_picture_paths(PictureOptions(diagram=diagram))
+    validate_page_path(page)
     files = [word for word in logs if _is_log(word)]
     if not files:
         raise UsageError("no log is named, as in `everyway explain 2pc C.jsonl P1.jsonl P2.jsonl`.")
@@ -131,7 +131,7 @@ def _pair(words: str) -> tuple[str, str]:
 
 def _print(account: Account, *, ascii_only: bool) -> None:
     out = console()
-    ascii_only = ascii_only or not can_show_all(out)
+    ascii_only = ascii_only or not supports_unicode(out)
     if account.obstacle is None:
         mark = (ASCII_MARKS if ascii_only else MARKS)[account.outcome]
         say(out, str(account.system), "bold", ascii_only=ascii_only)

@@ -54,7 +54,7 @@ def explore(
     First the protocol is checked, for 10 seconds unless --max-seconds says otherwise, so that the page knows what lies
     ahead. The page is served on this machine alone.
     """
-    from everyway.cli.server import Walker, address_of, server_of
+    from everyway.cli.server import PageBackend, create_server, page_url
 
     limits = Limits(
         max_states=DEFAULT_MAX_STATES if max_states is None else max_states,
@@ -62,12 +62,12 @@ def explore(
     )
     options: Any = {**environment_of(environment), "limits": limits}
     asked = check_of(subject_of(context, model), property, None, options)
-    with interruptible() as heeding, progress(is_wanted=True) as shower:
-        found = run(asked, on_progress=heeding(shower))
+    with interruptible() as stop_on_signal, progress(is_wanted=True) as shower:
+        found = run(asked, on_progress=stop_on_signal(shower))
     words = [word for word in context.meta.get(WORDS, []) if word not in ("--browser", "--no-browser")]
-    walker = Walker(found, shlex.join(["everyway", "explore", *words]))
-    with server_of(walker, port) as server:
-        address = address_of(walker, server)
+    walker = PageBackend(found, shlex.join(["everyway", "explore", *words]))
+    with create_server(walker, port) as server:
+        address = page_url(walker, server)
         typer.echo(f"{address}\nCtrl-C ends it.", file=results())
         results().flush()
         if browser:

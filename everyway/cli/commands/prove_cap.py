@@ -10,7 +10,7 @@ import typer
 
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
-from everyway.cli.terminal import PLAIN, can_show_all, console, print_json, say
+from everyway.cli.terminal import TO_ASCII, console, print_json, say, supports_unicode
 from everyway.language import UsageError
 from everyway.proofs.synthesis import CapReport, TableAnswer, as_python
 from everyway.proofs.synthesis import prove_cap as decide_cap
@@ -81,7 +81,7 @@ def _saved(report: CapReport, folder: Path) -> list[Path]:
 
 def print_cap_report(report: CapReport, out: Console, *, ascii_only: bool = False) -> None:
     """Print what was asked and found, the tables of every strategy that was found, and what exactly was covered."""
-    ascii_only = ascii_only or not can_show_all(out)
+    ascii_only = ascii_only or not supports_unicode(out)
     say(out, f"CAP for a register on {report.replicas} replicas", "bold", ascii_only=ascii_only)
     out.print()
     for lines in (_theorem(report), *(_tables(answer) for answer in report.tables)):
@@ -174,7 +174,7 @@ def _print_strategy(answer: TableAnswer, out: Console, ascii_only: bool) -> None
             f"{name} {recheck.outcome(name)}" for name in ("linearizable", "available", "valid", "convergent")
         )
         words = f"checked {when}, {recheck.states} states: {words}"
-        say(out, words.translate(PLAIN) if ascii_only else words, "dim", column=1, ascii_only=ascii_only)
+        say(out, words.translate(TO_ASCII) if ascii_only else words, "dim", column=1, ascii_only=ascii_only)
 
 
 def covered(report: CapReport) -> list[tuple[str, str]]:

@@ -22,7 +22,7 @@ from everyway.cli.options import (
     ReportOptions,
     limit,
 )
-from everyway.cli.pictures import refuse_unsavable, save_pictures
+from everyway.cli.pictures import save_pictures, validate_picture_paths
 from everyway.cli.preparation import (
     ModelCommand,
     StrictOption,
@@ -78,12 +78,12 @@ def simulate(
     Where faults can happen, one does at the given rate, of each kind alike; else all steps are alike likely. What is
     found violated is violated; nothing is found to hold.
     """
-    refuse_unsavable(pictures)
+    validate_picture_paths(pictures)
     options: Any = {**environment_of(environment), "engine": engine_of(engine)}
     options["deadlock"] = False if property and deadlock is None else deadlock
     subject = subject_of(context, model)
     options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
-    with interruptible() as heeding:
+    with interruptible() as stop_on_signal:
         with progress(is_wanted=not report.quiet) as shower:
             found = run(
                 subject,
@@ -93,7 +93,7 @@ def simulate(
                 seed=seed,
                 fault_rate=fault_rate,
                 max_seconds=max_seconds,
-                on_progress=heeding(shower),
+                on_progress=stop_on_signal(shower),
                 **options,
             )
         print_report(

@@ -15,8 +15,8 @@ from everyway.cli.command import command
 from everyway.cli.options import EnvironmentOptions, MemoryOption, ModelOptions, PropertyOption, ReportOptions
 from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS
-from everyway.cli.terminal import can_show_all, console, print_json, say
-from everyway.explorer.limits import DEFAULT_CLIMB
+from everyway.cli.terminal import console, print_json, say, supports_unicode
+from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.mutation.strength import MutantResult, Strength
 from everyway.language.naming import counted
 from everyway.language.quantity import parse_duration
@@ -61,7 +61,7 @@ def strength(
     options: Any = {**environment_of(environment), "deadlock": False if property else None}
     asked = subject_of(context, model)
     with _progress(is_wanted=not report.quiet) as show:
-        limit = parse_duration(climbing.within or DEFAULT_CLIMB, "--within")
+        limit = parse_duration(climbing.within or DEFAULT_WITHIN_SECONDS, "--within")
         found = run(
             asked,
             list(property) or None,
@@ -81,7 +81,7 @@ def strength(
 
 def _print(found: Strength, options: ReportOptions) -> None:
     out = console()
-    ascii_only = options.ascii or not can_show_all(out)
+    ascii_only = options.ascii or not supports_unicode(out)
     marks = ASCII_MARKS if ascii_only else MARKS
     say(out, subject(found.check.system), "bold", ascii_only=ascii_only)
     say(out, _headline(found), ascii_only=ascii_only)

@@ -9,7 +9,7 @@ import typer
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions, ModelOptions, PropertyOption, limit
 from everyway.cli.preparation import ModelCommand, subject_of
-from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.counterexamples.replay import replayed
 from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer.check import as_system, find_property, promised
@@ -74,7 +74,7 @@ def symbolic(
         print_json([verdict_as_json(one) for one in verdicts], ascii_only=output.ascii)
     else:
         out = console()
-        ascii_only = output.ascii or not can_show_all(out)
+        ascii_only = output.ascii or not supports_unicode(out)
         say(out, str(system), "bold", ascii_only=ascii_only)
         say(out, system.bounds, "dim", ascii_only=ascii_only)
         out.print()

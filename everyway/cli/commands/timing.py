@@ -17,7 +17,7 @@ from everyway.cli.options import (
     properties,
 )
 from everyway.cli.preparation import ModelCommand, faults_of, subject_of
-from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.cli.time_bounds import timing_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.check import as_system, find_property, promised
@@ -105,7 +105,7 @@ def _format_cells(found: Region, cells: tuple[Cell, ...]) -> list[str]:
 
 def _print(found: Region, sides: list[Sides], name: str, system: Any, *, ascii_only: bool) -> None:
     terminal = console()
-    ascii_only = ascii_only or not can_show_all(terminal)
+    ascii_only = ascii_only or not supports_unicode(terminal)
 
     def write(words: str, style: str = "", lead: str = "", column: int = 0) -> None:
         say(terminal, words, style, lead=lead, lead_style="dim", column=column, ascii_only=ascii_only)

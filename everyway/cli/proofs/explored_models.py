@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from everyway.api.signals import interruptible
 from everyway.cli.progress import progress
 from everyway.cli.summary import COLUMN
-from everyway.cli.terminal import can_show_all, say
+from everyway.cli.terminal import say, supports_unicode
 from everyway.explorer import Outcome
 from everyway.explorer.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import Crossing, cross
@@ -30,8 +30,8 @@ def crossings(theory: type[Theory]) -> tuple[Crossing, ...]:
     """Compare a theory with the explored models that there are bridges from, under their usual parameters."""
     found = []
     for bridge in bridges_to(theory):
-        with interruptible() as heeding, progress() as shower:
-            found.append(cross(bridge(bridge.instance()), on_progress=heeding(shower)))
+        with interruptible() as stop_on_signal, progress() as shower:
+            found.append(cross(bridge(bridge.instance()), on_progress=stop_on_signal(shower)))
             if found[-1].search.stopped_by == StopReason.INTERRUPT:
                 raise KeyboardInterrupt
     return tuple(found)
@@ -39,7 +39,7 @@ def crossings(theory: type[Theory]) -> tuple[Crossing, ...]:
 
 def print_crossings(found: Sequence[Crossing], console: Console, *, ascii_only: bool) -> None:
     """Print a line or two about each model."""
-    ascii_only = ascii_only or not can_show_all(console)
+    ascii_only = ascii_only or not supports_unicode(console)
     marks = _ASCII_MARKS if ascii_only else _MARKS
     for number, crossing in enumerate(found):
         lead = "" if number else "explored"

@@ -9,7 +9,7 @@ from typing import cast
 
 import typer
 
-from everyway.cli.terminal import can_show_all, console, print_json, results
+from everyway.cli.terminal import console, print_json, results, supports_unicode
 from everyway.counterexamples.theme import ThemeName
 from everyway.models.catalogue import model as find_model
 from everyway.proofs.bridge.refinement_check import Crossing
@@ -38,7 +38,7 @@ def prove_by_induction(theory: type[Theory], name: str, model: str, options: Pro
             theory.specification(), SolverLimits(options.timeout), queries=options.save_queries, watch=watch
         )
     out = console()
-    ascii_only = options.ascii or not can_show_all(out)
+    ascii_only = options.ascii or not supports_unicode(out)
     explored: tuple[Crossing, ...] = ()
     if options.bridge and proof.outcome is Outcome.PROVED:
         explored = crossings(theory)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from everyway.cli.summary import COLUMN
-from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.proofs.bridge.seen_states import SeenStates
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.houdini.invariant import Dropped, Invariant, Stage
@@ -42,7 +42,7 @@ def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
         found = proved_again(found)
     outcome = found.outcome
     out = console()
-    ascii_only = options.ascii or not can_show_all(out)
+    ascii_only = options.ascii or not supports_unicode(out)
     if options.json:
         print_json(as_json(name, theory, found, outcome), ascii_only=ascii_only)
     else:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from everyway.cli.summary import COLUMN
-from everyway.cli.terminal import PLAIN, say
+from everyway.cli.terminal import TO_ASCII, say
 from everyway.language.naming import enumerated
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.fragment import leaves_fragment
@@ -108,7 +108,7 @@ class ProofPrinter:
         return (
             words.replace(YES, "yes")
             .replace(NOTHING, ".")
-            .translate(PLAIN)
+            .translate(TO_ASCII)
             .encode("ascii", "replace")
             .decode()
         )

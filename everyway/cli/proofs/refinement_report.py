@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from everyway.api.report import Report
 from everyway.cli.options import FormatOptions, ReportOptions
 from everyway.cli.summary import COLUMN, print_report
-from everyway.cli.terminal import can_show_all, console, print_json, say
+from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer import Check, Finding, Limits, Outcome
 from everyway.explorer.stop_reason import StopReason
@@ -43,7 +43,7 @@ def print_crossing(crossing: Crossing, report: Report, output: FormatOptions, *,
         print_json({**as_json(report), "bridge": crossing_values(crossing)}, ascii_only=output.ascii)
         return
     out = console()
-    ascii_only = output.ascii or not can_show_all(out)
+    ascii_only = output.ascii or not supports_unicode(out)
     print_report(report, ReportOptions(ascii=ascii_only, quiet=True))
     for number, line in enumerate(describe_size(crossing)):
         lead = "" if number else "theory"

@@ -49,7 +49,7 @@ def test_cpu_quotas_limit_the_number_of_workers(tmp_path, monkeypatch, membershi
 def test_workers_share_the_memory(monkeypatch):
     mib = 1 << 20
     monkeypatch.setattr(workers, "in_use", lambda: 100 * mib)
-    monkeypatch.setattr(workers, "free", lambda: 1000 * mib)
+    monkeypatch.setattr(workers, "available_memory", lambda: 1000 * mib)
     assert workers.plan_workers(4, None) == (4, 300 * mib)
     assert workers.plan_workers(4, 700 * mib) == (2, 300 * mib)
     assert workers.plan_workers(4, 200 * mib) == (1, 200 * mib)

@@ -33,7 +33,7 @@ from everyway.explorer.tables import checkpoint, deciding
 from everyway.explorer.tables import search as table_search
 from everyway.explorer.tables.checkpoint import Checkpoints
 from everyway.explorer.tables.states import MemoryStore
-from everyway.explorer.time_limit import Ended, TimeLimit
+from everyway.explorer.time_limit import SearchAborted, TimeLimit
 from everyway.invariants import PropertyKind
 from everyway.models.catalogue import model
 from everyway.models.duel import Duel
@@ -75,7 +75,7 @@ def restless(monkeypatch):
     clock = Clock()
     for module in (searching, time_limit, checkpoint):
         monkeypatch.setattr(module, "time", clock)
-    monkeypatch.setattr(time_limit, "GRACE", math.inf)
+    monkeypatch.setattr(time_limit, "GRACE_SECONDS", math.inf)
     monkeypatch.setattr(Checkpoints, "is_due", True)
     monkeypatch.setattr(checkpoint.os, "fsync", lambda file: None)
 
@@ -244,7 +244,7 @@ def test_a_search_that_runs_out_of_time_in_the_model_is_consistent(
 def test_a_search_that_runs_out_of_time_while_it_looks_for_loops_is_kept(tmp_path, monkeypatch):
     def run_out_of_time(search, prop):
         search.time_limit.reason = "max_seconds"
-        raise Ended
+        raise SearchAborted
 
     monkeypatch.setattr(table_search, "LOOPS_FROM", 1)
     monkeypatch.setattr(deciding, "violated_so_far", run_out_of_time)
@@ -432,7 +432,7 @@ def test_two_searches_cannot_be_kept_in_one_folder(tmp_path, kept):
 
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(time_limit, "time", Clock())
-            patch.setattr(time_limit, "GRACE", math.inf)
+            patch.setattr(time_limit, "GRACE_SECONDS", math.inf)
             whole = commit(folder, resumes=resumes, on_progress=look)
         assert refused
         assert text(whole) == uninterrupted()

@@ -58,7 +58,7 @@ def test_an_interrupt_by_the_watcher_leaves_counts_that_agree(way):
 
 @pytest.mark.parametrize("way", WAYS)
 def test_no_time_at_all_leaves_the_starts(way, monkeypatch):
-    monkeypatch.setattr(time_limit, "GRACE", math.inf)
+    monkeypatch.setattr(time_limit, "GRACE_SECONDS", math.inf)
     limits = Limits(max_seconds=0)
     calm_at_first = never(lambda world: world["B"].mood == 2, name="calm at first")
     tables = TableSearch(market(kind=Starting)(), [calm_at_first, busy, in_debt], limits=limits, **way).run()

@@ -33,7 +33,7 @@ from everyway import (
     volatile,
 )
 from everyway.explorer import Exploration
-from everyway.explorer.renaming import renamed, written
+from everyway.explorer.renaming import rename_nodes, serialize
 from everyway.explorer.tables.search import TableSearch
 from everyway.language import REMOVED
 from everyway.models.gray_lamport import TwoPhase
@@ -570,10 +570,10 @@ def test_no_symmetry_counts_every_state():
 def test_values_are_renamed_wherever_they_mention_a_node():
     names = {"A": "B", "B": "A"}
     friend = Friend(frozenset({"B", "C"}), "B", id="A")
-    assert renamed(friend, names) == Friend(frozenset({"A", "C"}), "A", id="B")
-    assert renamed((("A", 1), frozenset({("B", None)})), names) == (("B", 1), frozenset({("A", None)}))
-    assert renamed(renamed(friend, names), names) == friend
-    assert written(1, {}) == written(True, {}) == written(1.0, {}) != written("1", {})
+    assert rename_nodes(friend, names) == Friend(frozenset({"A", "C"}), "A", id="B")
+    assert rename_nodes((("A", 1), frozenset({("B", None)})), names) == (("B", 1), frozenset({("A", None)}))
+    assert rename_nodes(rename_nodes(friend, names), names) == friend
+    assert serialize(1, {}) == serialize(True, {}) == serialize(1.0, {}) != serialize("1", {})
 
 
 @frozen

@@ -30,7 +30,14 @@ from everyway import (
 from everyway.api.simulate import simulate
 from everyway.explorer.check import promised
 from everyway.explorer.simulation import walks as walks_module
-from everyway.explorer.simulation.rng import KINDS, all_chosen, chosen, keys, step_taken, steps_taken
+from everyway.explorer.simulation.rng import (
+    KINDS,
+    choose_step,
+    choose_steps,
+    key_stream,
+    random_index,
+    random_indices,
+)
 from everyway.explorer.simulation.walks import walk
 from everyway.explorer.tables import walks as table_walks
 from everyway.invariants.refinement import implements
@@ -87,21 +94,21 @@ def walked(system, *, engine="reference", walks=100, steps=40, seed=7, **options
 
 
 def test_the_numbers_are_those_of_the_published_generator():
-    assert chosen(0, 0, 1 << 16) == 0xE220A8397B1DCDAF >> 48
-    assert chosen(0, 1, 1 << 16) == 0x6E789E6AA1B965F4 >> 48
+    assert random_index(0, 0, 1 << 16) == 0xE220A8397B1DCDAF >> 48
+    assert random_index(0, 1, 1 << 16) == 0x6E789E6AA1B965F4 >> 48
 
 
 def test_arrays_are_drawn_alike():
-    walks, at, counts = keys(3)(500), np.arange(500), np.arange(1, 501)
+    walks, at, counts = key_stream(3)(500), np.arange(500), np.arange(1, 501)
     one_by_one = [
-        chosen(int(key), int(n), int(count)) for key, n, count in zip(walks, at, counts, strict=True)
+        random_index(int(key), int(n), int(count)) for key, n, count in zip(walks, at, counts, strict=True)
     ]
-    assert all_chosen(walks, at, counts).tolist() == one_by_one
+    assert random_indices(walks, at, counts).tolist() == one_by_one
 
 
 def test_a_seed_gives_the_same_keys_on_every_machine():
-    assert keys(0)(2).tolist() == [11749869230777074271, 4976686463289251617]
-    together, stream = keys(0)(5).tolist(), keys(0)
+    assert key_stream(0)(2).tolist() == [11749869230777074271, 4976686463289251617]
+    together, stream = key_stream(0)(5).tolist(), key_stream(0)
     assert [*stream(2).tolist(), *stream(3).tolist()] == together
 
 
@@ -112,11 +119,11 @@ def test_steps_are_drawn_alike_one_by_one_and_together():
     ends = np.cumsum(sizes)
     begins = ends - sizes
     kinds[begins] = 0  # there is always a step that is no fault
-    walks, steps = keys(3)(400), np.arange(1, 401)
+    walks, steps = key_stream(3)(400), np.arange(1, 401)
     for rate in (0.0, 0.1, 0.7, 1.0):
-        together = steps_taken(walks, steps, kinds, begins, ends, rate) - begins
+        together = choose_steps(walks, steps, kinds, begins, ends, rate) - begins
         one_by_one = [
-            step_taken(int(key), int(step), kinds[begin:end].tolist(), rate)
+            choose_step(int(key), int(step), kinds[begin:end].tolist(), rate)
             for key, step, begin, end in zip(walks, steps, begins, ends, strict=True)
         ]
         assert together.tolist() == one_by_one
@@ -124,7 +131,7 @@ def test_steps_are_drawn_alike_one_by_one_and_together():
 
 def test_faults_happen_at_their_rate_and_kinds_alike_however_many_there_are():
     kinds = [0, 0, *[1] * 50, 2]
-    drawn = np.bincount([kinds[step_taken(int(key), 1, kinds, 0.1)] for key in keys(0)(20_000)])
+    drawn = np.bincount([kinds[choose_step(int(key), 1, kinds, 0.1)] for key in key_stream(0)(20_000)])
     assert abs(drawn - [18_000, 1_000, 1_000]).max() < 120
 
 
@@ -140,7 +147,9 @@ def test_a_budget_of_faults_does_not_drown_what_the_protocol_does():
 
 
 def test_every_choice_is_alike_likely():
-    counts = np.bincount(all_chosen(keys(0)(60_000), np.zeros(60_000), np.full(60_000, 6)), minlength=6)
+    counts = np.bincount(
+        random_indices(key_stream(0)(60_000), np.zeros(60_000), np.full(60_000, 6)), minlength=6
+    )
     assert abs(counts - 10_000).max() < 300
 
 
@@ -349,8 +358,8 @@ def test_no_walk_is_longer_than_was_asked():
 
 @pytest.mark.slow
 def test_too_many_states_are_not_told_apart(monkeypatch):
-    monkeypatch.setattr(walks_module, "MOST_DISTINCT", 100)
-    monkeypatch.setattr(table_walks, "MOST_DISTINCT", 100)
+    monkeypatch.setattr(walks_module, "MAX_DISTINCT_STATES", 100)
+    monkeypatch.setattr(table_walks, "MAX_DISTINCT_STATES", 100)
     assert simulate(ThreePhaseCommit(), timeouts="early", walks=500).distinct is None
     assert simulate(Counting(), [], walks=1, steps=150).distinct is None
 
