@@ -19,8 +19,8 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import EverywayError
 
 from .deadline import AbortedError, run_until
+from .tables.arrays import MAX_ROWS
 from .tables.kernel import Mask, Numbers
-from .tables.states import MOST_ROWS
 from .tables.symmetry import NotSymmetricError
 from .verdict import Outcome, Verdict
 
@@ -119,7 +119,7 @@ class ViolationDistances:
     def _built(self) -> _Graph:
         assert self._search is not None
         statistics = self._search.statistics
-        if statistics.states > MOST_ROWS:
+        if statistics.states > MAX_ROWS:
             raise MemoryError
         self._search.memory.claim(
             BYTES_PER_STEP * statistics.transitions + BYTES_PER_STATE * statistics.states

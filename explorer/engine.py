@@ -95,9 +95,9 @@ def explore(
                 "several processes share breadth-first searches of protocols without time bounds."
             )
         if not ranks.is_first:
-            from .large.team import Member
+            from everyway.explorer.large.mpi_search import RankWorker
 
-            Member(ranks, check).serve()
+            RankWorker(ranks, check).serve()
             raise SystemExit(0)
     if check.timing is not None:
         if checkpoints is not None:
@@ -138,9 +138,9 @@ def _searched(
 
     kind: Callable[..., TableSearch] = partial(TableSearch, check.system, check.properties)
     if ranks is not None:
-        from .large.team import TeamSearch
+        from everyway.explorer.large.mpi_search import MpiSearch
 
-        kind = partial(TeamSearch, ranks, check)
+        kind = partial(MpiSearch, ranks, check)
     elif check.spill is not None:
         from .large.disk import Disk
         from .large.store import LargeStore

@@ -348,7 +348,7 @@ class Exploration(BoundedSearch):
         )
 
     def _over_time(self, prop: Property) -> Verdict:
-        from .liveness.deciding import decide
+        from everyway.explorer.liveness.decision import decide
 
         if self._graph is None:
             self._graph = self._built_graph()

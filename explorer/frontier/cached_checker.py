@@ -18,9 +18,9 @@ from everyway.explorer.limits import Limits
 from everyway.explorer.memory import reduced_gc
 from everyway.explorer.purity import Purity
 from everyway.explorer.stop_reason import StopReason
-from everyway.explorer.tables.deciding import over_time, trapped
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.tables.verdicts import decide_temporal, trapped
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Visit
 from everyway.invariants.property import Property, PropertyKind
@@ -205,7 +205,7 @@ def _under_every_fault(system: System) -> System:
 def _decide(search: _Search, prop: Property) -> Violation | Outcome:
     """Return how a promise is broken; otherwise whether it holds or is unknown."""
     if prop.kind is PropertyKind.TEMPORAL:
-        verdict = over_time(search, prop, [])
+        verdict = decide_temporal(search, prop, [])
         is_broken = verdict.outcome is Outcome.VIOLATED
         return Violation(verdict.path, verdict.loop, is_shortest=False) if is_broken else verdict.outcome
     holds = prop in search.found if prop.kind is PropertyKind.POSSIBLE else search.is_complete

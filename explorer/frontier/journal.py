@@ -23,7 +23,7 @@ from everyway.explorer.inputs import merge_inputs, recording_inputs
 from everyway.explorer.limits import Limits
 from everyway.explorer.provenance import RESTARTED, OutdatedError, Provenance, announce_restart, model_changed
 from everyway.explorer.stop_reason import StopReason
-from everyway.explorer.tables.checkpoint import LOCK, take
+from everyway.explorer.tables.checkpoint import LOCK, lock_folder
 from everyway.explorer.tables.identity import budgets, changed_setting
 from everyway.language import EverywayError, Faults, System, UsageError
 
@@ -101,7 +101,7 @@ class Journal:
             self.folder.mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise self._unwritable(error) from error
-        self._lock = take(self.folder)
+        self._lock = lock_folder(self.folder)
 
     def _unwritable(self, error: OSError) -> UsageError:
         return UsageError(f"cannot keep checkpoints in {self.folder}: {error.strerror}.")

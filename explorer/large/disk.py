@@ -18,14 +18,14 @@ from typing import Any
 import numpy as np
 
 from everyway.explorer.memory import DiskFullError, MemoryBudget
+from everyway.explorer.tables.arrays import NONE, GrowingArray, RowSet, slices
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
-from everyway.explorer.tables.model import Rewriting
-from everyway.explorer.tables.states import NONE, Growing, RowSet, stretches
+from everyway.explorer.tables.layout import LayoutChange
 from everyway.language.errors import UsageError
 
-LEFT_FREE = 16 << 20
+MIN_FREE_BYTES = 16 << 20
 """Bytes that a search leaves free on a disk."""
-WINDOW = 4 << 20
+WINDOW_BYTES = 4 << 20
 """So many bytes of a file are looked at at once: they count as memory meanwhile."""
 
 
@@ -57,7 +57,9 @@ class Disk:
         """
         try:
             more = size - os.fstat(file).st_size
-            if shutil.disk_usage(self.folder).free - more < LEFT_FREE + self._copies * (self._taken + more):
+            if shutil.disk_usage(self.folder).free - more < MIN_FREE_BYTES + self._copies * (
+                self._taken + more
+            ):
                 raise DiskFullError
             if hasattr(os, "posix_fallocate"):
                 os.posix_fallocate(file, 0, size)
@@ -68,8 +70,8 @@ class Disk:
         self._taken += more
 
 
-class Filed(Growing):
-    """An array that grows in a file on a disk; the other arguments are those of ``Growing``."""
+class FileArray(GrowingArray):
+    """An array that grows in a file on a disk; the other arguments are those of ``GrowingArray``."""
 
     def __init__(self, disk: Disk, dtype: Any, width: int = 0) -> None:
         super().__init__(dtype, width)
@@ -107,7 +109,7 @@ class Filed(Growing):
 
     def _by_window(self, at: Numbers) -> list[Any]:
         """Return the positions of some numbers in groups whose items lie close together."""
-        size = max(1, WINDOW // (self._room.itemsize * max(1, self.width)))
+        size = max(1, WINDOW_BYTES // (self._room.itemsize * max(1, self.width)))
         if not len(at) or at.max() - at.min() < size:
             return [slice(None)]
         order = np.argsort(at // size, kind="stable")
@@ -124,11 +126,11 @@ class Filed(Growing):
         self._room = np.frombuffer(self._map, self._room.dtype)
 
 
-class FiledRows:
+class FileRowSet:
     """The same as ``RowSet`` on a disk, but rows are only gathered when they are added, until ``look_up``."""
 
     def __init__(self, disk: Disk, words: int) -> None:
-        self.column, self._gathered = Filed(disk, np.int64, words), RowSet(words)
+        self.column, self._gathered = FileArray(disk, np.int64, words), RowSet(words)
 
     @property
     def nbytes(self) -> int:
@@ -148,7 +150,7 @@ class FiledRows:
         """Add what was gathered and is new; return the numbers of all that was gathered."""
         gathered, self._gathered = self._gathered, RowSet(self.column.width)
         numbers = np.full(gathered.count, NONE) if are_new else self._numbers_of(gathered)
-        for some in stretches(gathered.count):
+        for some in slices(gathered.count):
             fresh = some.start + np.flatnonzero(numbers[some] == NONE)
             numbers[fresh] = self.column.count + np.arange(len(fresh))
             self.column.add(gathered.column.read(fresh))
@@ -162,7 +164,7 @@ class FiledRows:
 
     def _numbers_of(self, wanted: RowSet) -> Numbers:
         numbers, lacking = np.full(wanted.count, NONE), wanted.count
-        for some in reversed(list(stretches(self.column.count))):
+        for some in reversed(list(slices(self.column.count))):
             if not lacking:
                 break
             which = wanted.find(self.column.read(some))
@@ -171,7 +173,7 @@ class FiledRows:
             lacking -= len(met)
         return numbers
 
-    def rewrite(self, rewritten: Rewriting) -> None:
+    def rewrite(self, rewritten: LayoutChange) -> None:
         """Replace all rows by the same in another layout."""
         self.column.rewrite(rewritten)
         self._gathered.rewrite(rewritten)

@@ -16,17 +16,17 @@ from typing import Any, TypeVar
 
 import numpy as np
 
-from everyway.explorer.tables.model import OutgrownError
+from everyway.explorer.tables.layout import RowOverflowError
 from everyway.explorer.time_limit import SearchAborted
 from everyway.language.errors import EverywayError, UsageError
 
 T = TypeVar("T")
-AWAKE, NAP = 0.02, 0.001
+SPIN_SECONDS, POLL_SECONDS = 0.02, 0.001
 """Seconds for which a rank keeps looking whether the others are there, and then seconds between two looks. MPI itself
 would keep a core busy for ever, also one that another rank needs."""
 
 
-class LeftError(EverywayError):
+class RankExitedError(EverywayError):
     """A rank has ended."""
 
 
@@ -98,11 +98,14 @@ class Ranks:
 
     def _attend(self, calls: list[Any]) -> None:
         errors = [call for call in calls if isinstance(call, BaseException)]
-        self._has_ended = any(isinstance(error, LeftError) for error in errors)
+        self._has_ended = any(isinstance(error, RankExitedError) for error in errors)
         if errors:
             # Rows that were outgrown are written anew, and the work is done again; that mends nothing else.
             raise _Failed(
-                min(errors, key=lambda one: isinstance(one, OutgrownError) - isinstance(one, LeftError))
+                min(
+                    errors,
+                    key=lambda one: isinstance(one, RowOverflowError) - isinstance(one, RankExitedError),
+                )
             )
         self.on_calls(calls)
 
@@ -111,7 +114,7 @@ class Ranks:
             where = f"process {self.number} on {self._mpi.Get_processor_name()}"
             with suppress(_Failed):
                 self.call(
-                    LeftError(f"{where} has ended too soon. Does the same check run there without MPI?")
+                    RankExitedError(f"{where} has ended too soon. Does the same check run there without MPI?")
                 )
 
     def _swap(self, parcels: Sequence[Any], *, is_call: bool) -> tuple[list[Any], bool]:
@@ -136,12 +139,12 @@ class Ranks:
         return [unpacked.get(rank) for rank in senders], any(calls)
 
     def _wait(self, requests: list[Any]) -> None:
-        until = time.monotonic() + AWAKE
+        until = time.monotonic() + SPIN_SECONDS
         while not self._mpi.Request.Testall(requests):
             if time.monotonic() < until and hasattr(os, "sched_yield"):
                 os.sched_yield()
             else:
-                time.sleep(NAP)
+                time.sleep(POLL_SECONDS)
 
 
 def _sendable(error: BaseException) -> BaseException:

@@ -9,24 +9,25 @@ from typing import Any
 import numpy as np
 
 from everyway.explorer.memory import MemoryBudget, release_freed_memory
+from everyway.explorer.tables.arrays import NONE, GrowingArray, RowSet, slices
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
-from everyway.explorer.tables.model import Rewriting
-from everyway.explorer.tables.states import NONE, Column, Growing, RowSet, Successors, stretches
+from everyway.explorer.tables.layout import LayoutChange
+from everyway.explorer.tables.states import Column, Successors
 
-from .disk import Disk, Filed, FiledRows
+from .disk import Disk, FileArray, FileRowSet
 
-BESIDE_A_ROW = 48
+ROW_OVERHEAD_BYTES = 48
 """Bytes that a row takes at most beside itself until it is looked up."""
-FOR_A_BLOCK = 16 << 20
+BLOCK_RESERVE_BYTES = 16 << 20
 """Bytes left for the work on a block of states."""
-LEAST_BATCH, LARGEST_BATCH = 1 << 14, 1 << 27
+MIN_BATCH, MAX_BATCH = 1 << 14, 1 << 27
 """Number of rows that are gathered before the disk is read: as many as fit, within these bounds."""
-IN_MEMORY = 100_000
+MEMORY_BATCH = 100_000
 """The same without a disk, where it only saves processes some meetings."""
 LOW_BITS = 8
 
 
-class Ascending:
+class SortedColumn:
     """A column of numbers from -1 on, none less than the one before, in one byte each.
 
     Of each number the lowest bits are stored, and for each value of the others where it begins (Elias, "Efficient
@@ -36,8 +37,8 @@ class Ascending:
         column: makes an empty array, given its type.
     """
 
-    def __init__(self, column: Callable[[Any], Growing]) -> None:
-        self.lows, self._begins = column(np.uint8), Growing(np.int64)
+    def __init__(self, column: Callable[[Any], GrowingArray]) -> None:
+        self.lows, self._begins = column(np.uint8), GrowingArray(np.int64)
 
     def add(self, numbers: Numbers) -> None:
         """Append some numbers."""
@@ -76,9 +77,9 @@ class LargeStore:
 
     def __init__(self, words: int, memory: MemoryBudget, *, has_onward: bool, disk: Disk | None) -> None:
         self._memory, self._has_onward = memory, has_onward
-        self._column: Callable[[Any], Growing] = partial(Filed, disk) if disk else Growing
-        self._rows = FiledRows(disk, words) if disk else RowSet(words)
-        self._parents, self._found_by = Ascending(self._column), self._column(np.uint16)
+        self._column: Callable[[Any], GrowingArray] = partial(FileArray, disk) if disk else GrowingArray
+        self._rows = FileRowSet(disk, words) if disk else RowSet(words)
+        self._parents, self._found_by = SortedColumn(self._column), self._column(np.uint16)
         self._onward = self._column(np.int64)
         self._arrays = [self._parents.lows, self._found_by, *[self._onward] * has_onward]
         self._gathered: list[list[Array]] = []
@@ -93,12 +94,12 @@ class LargeStore:
         return self._found_by.count
 
     @property
-    def batch(self) -> int:
+    def flush_size(self) -> int:
         """How many rows are worth gathering before they are looked up: on a disk, as many as there is memory for."""
         if isinstance(self._rows, RowSet):
-            return min(IN_MEMORY, self.count // 8)
-        room = self._memory.left + self._rows.nbytes + self._waiting_bytes - FOR_A_BLOCK
-        return min(max(room // (8 * self._rows.column.width + BESIDE_A_ROW), LEAST_BATCH), LARGEST_BATCH)
+            return min(MEMORY_BATCH, self.count // 8)
+        room = self._memory.left + self._rows.nbytes + self._waiting_bytes - BLOCK_RESERVE_BYTES
+        return min(max(room // (8 * self._rows.column.width + ROW_OVERHEAD_BYTES), MIN_BATCH), MAX_BATCH)
 
     @property
     def nbytes(self) -> int:
@@ -138,8 +139,8 @@ class LargeStore:
 
     def flush(self, *, are_new: bool = False) -> None:
         """Look up what was gathered, unless it is known to be new, and number the new states."""
-        is_large = self.gathered > LEAST_BATCH and isinstance(self._rows, FiledRows) and not are_new
-        if isinstance(self._rows, FiledRows):
+        is_large = self.gathered > MIN_BATCH and isinstance(self._rows, FileRowSet) and not are_new
+        if isinstance(self._rows, FileRowSet):
             self._keep_new(self._rows.look_up(are_new=are_new))
         self._file()
         self._gathered, self._ways, self.gathered, self._waiting_bytes = [], [], 0, 0
@@ -169,14 +170,14 @@ class LargeStore:
             self.note_onward(before, after)
 
     def _extend_onward(self, count: int) -> None:
-        for some in stretches(count, first=self._onward.count):
+        for some in slices(count, first=self._onward.count):
             self._onward.add(np.full(some.stop - some.start, NONE))
 
     def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
         """Write ``onward`` of some states."""
         self._onward.write(numbers, onward)
 
-    def rewrite(self, rewritten: Rewriting) -> None:
+    def rewrite(self, rewritten: LayoutChange) -> None:
         """Replace all rows by the same in another layout."""
         self.make_room(0, rewritten.new.words)
         self._rows.rewrite(rewritten)

@@ -18,9 +18,9 @@ from everyway.invariants.automaton import Automaton
 from everyway.language.components import components_of
 from everyway.language.fairness import Strength
 
-from .arena import Arena, arena_of
-from .distinct import counted, distinct
-from .graph import AT_ONCE
+from .candidates import CandidateGraph, candidate_graph
+from .distinct import distinct, distinct_counts
+from .graph import BLOCK_SIZE
 from .product import Product
 
 BYTES_PER_PAIR = 80
@@ -31,7 +31,7 @@ BYTES_PER_PAIR = 80
 class Component:
     """A fair and accepting strongly connected set of places."""
 
-    arena: Arena
+    arena: CandidateGraph
     is_member: Any
     """Whether each place of the arena is a member."""
     entry: int
@@ -76,7 +76,7 @@ def _fair_component(product: Product, group: list[int]) -> Component | None:
     graph = product.graph
     is_weak, is_strong = graph.strengths(Strength.WEAK), graph.strengths(Strength.STRONG)
     kinds = max(1, len(graph.kinds))
-    arena = arena_of(product, group)
+    arena = candidate_graph(product, group)
     while len(arena):
         labels, cyclic, taken = _cyclic(arena, kinds)
         if not cyclic:
@@ -102,7 +102,7 @@ def _fair_component(product: Product, group: list[int]) -> Component | None:
     return None
 
 
-def _cyclic(arena: Arena, kinds: int) -> tuple[Any, int, Any]:
+def _cyclic(arena: CandidateGraph, kinds: int) -> tuple[Any, int, Any]:
     """Find the components with an internal step.
 
     Returns each place's component, or -1; the number of components; and the pairs of a component and a fairness class
@@ -124,7 +124,7 @@ def _cyclic(arena: Arena, kinds: int) -> tuple[Any, int, Any]:
     return numbers[labels], int(is_cyclic.sum()), numbers[pairs // kinds] * kinds + pairs % kinds
 
 
-def _enabled_pairs(arena: Arena, labels: Any, kinds: int) -> tuple[Any, Any]:
+def _enabled_pairs(arena: CandidateGraph, labels: Any, kinds: int) -> tuple[Any, Any]:
     """Return the pairs of a component and a fairness class enabled in it, and in how many places each is enabled.
 
     Each pair is encoded as one number.
@@ -133,20 +133,20 @@ def _enabled_pairs(arena: Arena, labels: Any, kinds: int) -> tuple[Any, Any]:
     found, times = [np.zeros(0, np.int64)], [np.zeros(0, np.int64)]
     for positions, classes in _enabled(arena, np.flatnonzero(labels >= 0)):
         for parts, more in zip(
-            (found, times), counted(labels[positions] * kinds + classes, bound), strict=True
+            (found, times), distinct_counts(labels[positions] * kinds + classes, bound), strict=True
         ):
             parts.append(more)
         arena.product.claim(BYTES_PER_PAIR * sum(map(len, found)))
-    return counted(np.concatenate(found), bound, np.concatenate(times))
+    return distinct_counts(np.concatenate(found), bound, np.concatenate(times))
 
 
-def _enabled(arena: Arena, positions: Any) -> Any:
+def _enabled(arena: CandidateGraph, positions: Any) -> Any:
     """Yield the fair classes enabled at some places, in blocks: arrays of positions and classes."""
     graph = arena.product.graph
     is_fair = np.array([kind.strength is not Strength.NONE for kind in graph.kinds] + [False], np.bool_)
     kinds = max(1, len(graph.kinds))
-    for first in range(0, len(positions), AT_ONCE):
-        some = positions[first : first + AT_ONCE]
+    for first in range(0, len(positions), BLOCK_SIZE):
+        some = positions[first : first + BLOCK_SIZE]
         steps, origins = graph.steps_of(arena.states(some))
         classes = graph.classes[steps]
         counts = is_fair[classes]
@@ -155,7 +155,7 @@ def _enabled(arena: Arena, positions: Any) -> Any:
         yield some[keys // kinds], keys % kinds
 
 
-def _nearest(arena: Arena, labels: Any, good: Any) -> Component:
+def _nearest(arena: CandidateGraph, labels: Any, good: Any) -> Component:
     """Return the component nearest to an initial state among those marked ``good``."""
     members = np.flatnonzero(labels >= 0)
     members = members[good[labels[members]]]

@@ -20,7 +20,7 @@ def distinct(numbers: Any, bound: int) -> Any:
     return ordered[np.diff(ordered, prepend=-1) > 0]
 
 
-def counted(numbers: Any, bound: int, times: Any = None) -> tuple[Any, Any]:
+def distinct_counts(numbers: Any, bound: int, times: Any = None) -> tuple[Any, Any]:
     """Return the distinct numbers and how often each occurs; ``times`` weights the occurrences."""
     if bound <= DENSE * len(numbers):
         sums = np.bincount(numbers, times, minlength=bound)

@@ -11,7 +11,7 @@ from attrs import define, field
 from everyway.language.fairness import FairnessClass, Strength
 
 NO_CLASS = -1
-AT_ONCE = 1 << 13
+BLOCK_SIZE = 1 << 13
 """Number of states or places processed per block."""
 MAX_INT16_CLASSES = 1 << 15
 """Up to this many fairness classes, class numbers are stored as int16."""
@@ -50,12 +50,12 @@ class StateGraph:
         """Return whether a run may end in each state: it was expanded, and no urgent class is enabled."""
         urges = np.array([kind.is_urgent for kind in self.kinds] + [False], np.bool_)
         rests: Any = self.is_expanded.copy()
-        for first in range(0, self.states, AT_ONCE):
-            begins = self.begins[first : first + AT_ONCE + 1]
+        for first in range(0, self.states, BLOCK_SIZE):
+            begins = self.begins[first : first + BLOCK_SIZE + 1]
             # NO_CLASS is -1 and selects the last entry, False.
             urging = urges[self.classes[begins[0] : begins[-1]]]
             sums = np.concatenate([[0], np.cumsum(urging)])[begins - begins[0]]
-            rests[first : first + AT_ONCE] &= sums[1:] == sums[:-1]
+            rests[first : first + BLOCK_SIZE] &= sums[1:] == sums[:-1]
         return rests
 
     def steps_of(self, states: Any) -> tuple[Any, Any]:

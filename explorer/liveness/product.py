@@ -9,7 +9,7 @@ import numpy as np
 
 from everyway.invariants.automaton import Automaton
 
-from .graph import AT_ONCE, StateGraph
+from .graph import BLOCK_SIZE, StateGraph
 
 BYTES_PER_PLACE = 24
 """What the product takes at most, with a search through it."""
@@ -67,8 +67,8 @@ class Product:
         while len(frontier):
             depth += 1
             found = []
-            for first in range(0, len(frontier), AT_ONCE):
-                for source, place in self._ahead(frontier[first : first + AT_ONCE]):
+            for first in range(0, len(frontier), BLOCK_SIZE):
+                for source, place in self._ahead(frontier[first : first + BLOCK_SIZE]):
                     is_new = self.distance[place] < 0
                     place, source = place[is_new], source[is_new]
                     # NumPy keeps the last assignment, so reverse the order to keep the first step to each place.

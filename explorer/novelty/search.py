@@ -17,11 +17,11 @@ from attrs import frozen
 from everyway.explorer.limits import Limits
 from everyway.explorer.searching import BoundedSearch
 from everyway.explorer.tables import kernel
-from everyway.explorer.tables.expansion import Steps
+from everyway.explorer.tables.arrays import NONE, GrowingArray
 from everyway.explorer.tables.kernel import Mask, Numbers
-from everyway.explorer.tables.model import OutgrownError
-from everyway.explorer.tables.promises import FOUND
-from everyway.explorer.tables.states import NONE, Growing
+from everyway.explorer.tables.layout import RowOverflowError
+from everyway.explorer.tables.properties import FOUND
+from everyway.explorer.tables.steps import Steps
 from everyway.explorer.tables.worker import Worker
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.invariants.property import Property, PropertyKind
@@ -128,16 +128,16 @@ class NoveltySearch(BoundedSearch):
         self._facts, self._filter = Facts(self._tables), StepFilter(self._tables, strategy)
         self._random = np.random.default_rng(seed)
         self._pair_counts = np.zeros(PAIR_COUNTERS, np.uint8)
-        self._was_offered = Growing(np.bool_)
+        self._was_offered = GrowingArray(np.bool_)
         """For each move, whether this search has seen it."""
         self._budget = 0.0
         numbers = [
             self._tables.numbers_of(state) for state in (system.initial() if starts is None else starts)
         ]
-        self._model.lay_out(self._model.wider())
+        self._model.change_layout(self._model.wider())
         self._seen, self._queue = self._model.row_set(), _BucketQueue()
         _, first = self._seen.add(self._model.layout.packed(numbers))
-        self._origins = Growing(np.int64, 2)
+        self._origins = GrowingArray(np.int64, 2)
         """For each state its parent and the move from there; for an initial state ``NONE`` and its position."""
         self._origins.add(np.stack([np.full(len(first), NONE), first], 1))
         self._queue.add(np.zeros(len(first), np.int64), self._random.permutation(len(first)))
@@ -176,8 +176,8 @@ class NoveltySearch(BoundedSearch):
             try:
                 steps = self.worker.expander.steps(self._seen.rows[batch])
                 break
-            except OutgrownError:
-                self._model.lay_out(self._model.wider())
+            except RowOverflowError:
+                self._model.change_layout(self._model.wider())
         steps.at = batch.take(steps.at)
         is_allowed, first_uses = self._filter.allowed(steps, self.expanded), self._first_uses(steps.moves)
         self.expanded += len(batch)
@@ -212,7 +212,7 @@ class NoveltySearch(BoundedSearch):
         rows = self._seen.rows[batch]
         for prop in self.properties:
             if prop.kind is not PropertyKind.EVERY_STEP:
-                for number in batch[self.worker.promises.of_states(prop, rows) & FOUND > 0][:1]:
+                for number in batch[self.worker.property_tables.of_states(prop, rows) & FOUND > 0][:1]:
                     return self._trace_back(prop, number)
         parents, moves = self._origins.read(batch).T
         return self._evaluate_steps(Steps(parents, rows, moves, moves).only(np.flatnonzero(parents != NONE)))
@@ -221,9 +221,9 @@ class NoveltySearch(BoundedSearch):
         """Return a violation in one of some steps, whose ``at`` holds the numbers of the states before them."""
         for prop in self.properties if len(steps) else ():
             if prop.kind is PropertyKind.EVERY_STEP:
-                for at in np.flatnonzero(self.worker.promises.of_steps(prop, self._seen.rows, steps) & FOUND)[
-                    :1
-                ]:
+                for at in np.flatnonzero(
+                    self.worker.property_tables.of_steps(prop, self._seen.rows, steps) & FOUND
+                )[:1]:
                     return self._trace_back(prop, steps.at[at], self._model.actions[steps.moves[at]])
         return None
 

@@ -11,10 +11,10 @@ from typing import Any
 import numpy as np
 from attrs import frozen
 
-from everyway.explorer.tables.expansion import Steps
+from everyway.explorer.tables.arrays import GrowingArray
 from everyway.explorer.tables.kernel import Mask, Numbers
 from everyway.explorer.tables.protocol import ProtocolTables
-from everyway.explorer.tables.states import Growing
+from everyway.explorer.tables.steps import Steps
 from everyway.language.action import Action, Kind
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Occasion, handlers_for
@@ -71,7 +71,7 @@ class StepFilter:
     """
 
     def __init__(self, tables: ProtocolTables, strategy: Strategy) -> None:
-        self._tables, self._strategy, self._moves = tables, strategy, Growing(_MOVE)
+        self._tables, self._strategy, self._moves = tables, strategy, GrowingArray(_MOVE)
         self.has_skipped = False
         """Whether a step was skipped, other than one that only removes messages or delays a restart."""
         # These have an additional last entry for the steps of the network.

@@ -159,7 +159,7 @@ class Walks(BoundedSearch):
             return Verdict(prop, Outcome.UNKNOWN, why=why)
         path = self.path_to(self.found[prop.name])
         if prop.kind is PropertyKind.TEMPORAL:
-            from everyway.explorer.liveness.deciding import violated
+            from everyway.explorer.liveness.decision import violated
 
             return violated(prop, path, len(path) - 1, self.system, fairness_classes(self.system))
         last = path[-1]

@@ -15,11 +15,11 @@ from everyway.explorer.fingerprint import Fingerprints
 from everyway.explorer.provenance import OutdatedError
 from everyway.invariants.property import PropertyKind
 
+from .arrays import NONE, slices
 from .kernel import Numbers
-from .model import SPARSE, Model
-from .promises import OF_STATES
-from .search import LARGEST_BLOCK, TableSearch
-from .states import NONE, stretches
+from .properties import STATE_KINDS
+from .search import MAX_BLOCK, TableSearch
+from .transitions import SPARSE, TransitionTables
 from .worker import Tally
 
 MAX_AUDITED_STATES = 200_000
@@ -30,7 +30,7 @@ _BLOCK = 1 << 10
 class TableDigest:
     """The digest of a model's values, moves and answers. The tables only grow, so each entry is digested once."""
 
-    def __init__(self, model: Model) -> None:
+    def __init__(self, model: TransitionTables) -> None:
         self.model = model
         self._hashes: dict[int, hashlib.blake2b] = {}
         self._counts: dict[int, int] = {}
@@ -38,9 +38,9 @@ class TableDigest:
     def __call__(self) -> str:
         """Return the digest of the tables as they are now."""
         model, fingerprint = self.model, Fingerprints()
-        for number, entries in enumerate([model.made, *(part.values for part in model.parts)]):
+        for number, entries in enumerate([model.move_list, *(part.values for part in model.parts)]):
             running = self._hashes.setdefault(number, hashlib.blake2b(digest_size=16))
-            for some in stretches(len(entries), _BLOCK, self._counts.get(number, 0)):
+            for some in slices(len(entries), _BLOCK, self._counts.get(number, 0)):
                 if number:
                     running.update(b"".join(map(fingerprint, entries[some])))
                 else:  # not the action: its wording may change
@@ -51,16 +51,18 @@ class TableDigest:
         return hashlib.blake2b(digests + _answers(model).astype("<i8").tobytes(), digest_size=16).hexdigest()
 
 
-def _answers(model: Model) -> Numbers:
+def _answers(model: TransitionTables) -> Numbers:
     """Return the answer to each look in the journal."""
     looks, values, _ = np.array(model.journal, np.int64).reshape(-1, 3).T
     looks, values = looks[looks >= 0], values[looks >= 0]
     firsts = np.array(model._firsts, np.int64)[looks]
     answers, is_sparse = np.zeros(len(looks), np.int64), firsts == SPARSE
-    answers[~is_sparse] = model.answers.items[(firsts + values)[~is_sparse]]
+    answers[~is_sparse] = model.entries.items[(firsts + values)[~is_sparse]]
     if is_sparse.any():
-        pairs = dict(zip(model.pairs.rows[:, 0].tolist(), model.of_pairs.items.tolist(), strict=True))
-        pairs |= model._new_pairs
+        pairs = dict(
+            zip(model.sparse_keys.rows[:, 0].tolist(), model.sparse_entries.items.tolist(), strict=True)
+        )
+        pairs |= model._new_sparse_entries
         answers[is_sparse] = [pairs[pair] for pair in (looks << 32 | values)[is_sparse].tolist()]
     return answers
 
@@ -75,7 +77,7 @@ def audit(search: TableSearch, *, is_exhaustive: bool) -> None:
     """
     store, worker, stored = search.store, search.worker, search.tally.found
     tally = Tally()
-    for some in stretches(search.judged, LARGEST_BLOCK):
+    for some in slices(search.judged, MAX_BLOCK):
         tally.add(worker.judge(np.arange(some.start, some.stop), store.read("rows", some), tally.found))
 
     is_expanded = search.order.is_expanded()
@@ -83,12 +85,12 @@ def audit(search: TableSearch, *, is_exhaustive: bool) -> None:
     is_reached = np.zeros(store.count, np.bool_)
     witnesses = {number // _BLOCK for number, _ in stored.values()}
     is_audited = np.zeros(store.count, np.bool_)
-    for index, some in enumerate(stretches(len(is_expanded), _BLOCK)):
+    for index, some in enumerate(slices(len(is_expanded), _BLOCK)):
         numbers = some.start + np.flatnonzero(is_expanded[some])
         if len(numbers) and (index % stride == 0 or index in witnesses):
             is_audited[numbers] = True
             is_reached[_successors(search, numbers, tally)] = True
-    for some in stretches(store.count, first=len(search.starts)):
+    for some in slices(store.count, first=len(search.starts)):
         if (is_audited[store.read("parents", some)] & ~is_reached[some]).any():
             raise OutdatedError("it has steps that the model no longer takes")
 
@@ -96,7 +98,7 @@ def audit(search: TableSearch, *, is_exhaustive: bool) -> None:
         is_start = prop.refines is not None and stored.get(position, (0, True))[1] is False
         if (position in tally.found) != (position in stored) and not is_start:
             raise OutdatedError(f"'{prop.name}' is judged differently")
-        if prop.kind in OF_STATES and tally.found.get(position) != stored.get(position):
+        if prop.kind in STATE_KINDS and tally.found.get(position) != stored.get(position):
             raise OutdatedError(f"'{prop.name}' is judged differently")
 
 
@@ -108,5 +110,7 @@ def _successors(search: TableSearch, numbers: Numbers, tally: Tally) -> Numbers:
         raise OutdatedError("it lacks steps that the model now takes")
     kinds = {prop.kind for prop in search.properties}
     if kinds & {PropertyKind.EVERY_STEP, PropertyKind.NO_DEADLOCK}:
-        tally.add(search._fitting(lambda: search.worker.expand(numbers, rows, None, tally.found)[0]))
+        tally.add(
+            search._retry_with_wider_rows(lambda: search.worker.expand(numbers, rows, None, tally.found)[0])
+        )
     return successors

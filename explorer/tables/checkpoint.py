@@ -37,12 +37,13 @@ from everyway.language.errors import UsageError
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
+from .arrays import slices
 from .audit import TableDigest, audit
 from .identity import identity, require_same_check, require_same_search, sampled_symmetry
 from .kernel import Array
-from .model import Layout, Rewriting
+from .layout import LayoutChange, RowLayout
 from .search import TableSearch
-from .states import Column, Successors, stretches
+from .states import Column, Successors
 from .symmetry import NotSymmetricError
 from .worker import Tally
 
@@ -56,9 +57,9 @@ FOLDERS = ("a", "b")
 CONTENTS = "contents.json"
 """What a checkpoint says of itself, with the digests of its arrays; without it, it does not count."""
 LOCK = "lock"
-SOONEST, EVERY = 10.0, 120.0
+MIN_INTERVAL_SECONDS, MAX_INTERVAL_SECONDS = 10.0, 120.0
 """Seconds between two checkpoints: as long as the search has taken, within these bounds."""
-SHARE = 20
+INTERVAL_PER_WRITE_TIME = 20
 """Writing them takes at most a twentieth of the time."""
 COLUMNS: tuple[Column, ...] = ("rows", "parents", "found_by", "onward")
 
@@ -68,14 +69,14 @@ class DamagedError(Exception):
 
 
 @frozen
-class Kept:
+class StoredCheckpoint:
     """A checkpoint on disk, whose arrays were not read yet."""
 
     folder: Path
     contents: Mapping[str, Any]
 
     @classmethod
-    def read(cls, folder: Path) -> Kept:
+    def read(cls, folder: Path) -> StoredCheckpoint:
         """Read what a checkpoint says of itself.
 
         Raises ``DamagedError`` if that is not what was written.
@@ -139,24 +140,24 @@ class Kept:
                 are_states(np.asarray(self.array("rows")[some]))
                 and (self.array("parents")[some] < np.arange(some.start, some.stop)).all()
                 and ("onward" not in columns or self.array("onward")[some].max() < count)
-                for some in stretches(count)
+                for some in slices(count)
             )
         )
 
     @property
-    def layout(self) -> Layout:
+    def layout(self) -> RowLayout:
         """The layout of its rows."""
         word, shift, mask = np.array(self.array("layout"), np.int64)
-        return Layout(word, shift, mask, self.array("rows").shape[1])
+        return RowLayout(word, shift, mask, self.array("rows").shape[1])
 
 
-def kept_in(folder: Path) -> tuple[list[Kept], list[str]]:
+def checkpoints_in(folder: Path) -> tuple[list[StoredCheckpoint], list[str]]:
     """Return the checkpoints in a folder, the newest first, and what is wrong with those that are damaged."""
     found, damage = [], []
     for place in (folder / name for name in FOLDERS):
         if (place / CONTENTS).exists():
             try:
-                found.append(Kept.read(place))
+                found.append(StoredCheckpoint.read(place))
             except DamagedError as error:
                 damage.append(str(error))
     return sorted(found, key=lambda kept: -kept.number), damage
@@ -169,12 +170,12 @@ def current_folder(folder: Path) -> Path:
     return folder
 
 
-def requested(folder: Path) -> Mapping[str, Any]:
+def stored_request(folder: Path) -> Mapping[str, Any]:
     """Return how the check was asked for that is kept in a folder.
 
     Raises ``UsageError`` if there is none, or it is damaged.
     """
-    found, damage = kept_in(current_folder(folder))
+    found, damage = checkpoints_in(current_folder(folder))
     if not found:
         raise _nothing_in(folder, damage)
     request: Mapping[str, Any] = found[0].contents.get("request", {})
@@ -188,11 +189,11 @@ class Checkpoints:
     Args:
         folder: the folder; it is made if there is none.
         every: how many seconds to search between two checkpoints, once it has gone on for a while.
-        request: how the check was asked for, in the words of whoever did; given back by ``requested``.
+        request: how the check was asked for, in the words of whoever did; given back by ``stored_request``.
     """
 
     folder: Path
-    every: float = EVERY
+    every: float = MAX_INTERVAL_SECONDS
     request: Mapping[str, Any] = field(factory=dict)
     is_restarted: bool = field(init=False, default=False)
     """Whether ``restore`` found a checkpoint that cannot be continued; a new search then starts from the beginning."""
@@ -245,8 +246,8 @@ class Checkpoints:
                 )
         except OSError as error:
             raise UsageError(f"cannot keep checkpoints in {self.folder}: {error.strerror}.") from error
-        self._lock = take(self.folder)
-        found, damage = kept_in(self.folder)
+        self._lock = lock_folder(self.folder)
+        found, damage = checkpoints_in(self.folder)
         is_foreign = any(kept.contents.get("format") not in READABLE for kept in found)
         if (
             damage
@@ -288,8 +289,8 @@ class Checkpoints:
         else:
             self._newest, self._failure = self._next.name, ""
         took = time.monotonic() - begun
-        pause = min(max(begun - search.started, SOONEST), self.every)
-        self._due = time.monotonic() + max(pause, SHARE * took)
+        pause = min(max(begun - search.started, MIN_INTERVAL_SECONDS), self.every)
+        self._due = time.monotonic() + max(pause, INTERVAL_PER_WRITE_TIME * took)
 
     @property
     def _next(self) -> Path:
@@ -333,11 +334,11 @@ class Checkpoints:
             NotSymmetricError: if the search that was kept told interchangeable nodes apart, and this one would not.
         """
         self.folder = current_folder(self.folder)
-        found, damage = kept_in(self.folder)
+        found, damage = checkpoints_in(self.folder)
         if not found:
             raise _nothing_in(self.folder, damage)
         if self._lock is None:
-            self._lock = take(self.folder)
+            self._lock = lock_folder(self.folder)
         for kept in found:
             try:
                 self._continue(kept, search)
@@ -368,7 +369,7 @@ class Checkpoints:
         self.prepare()
         self._restart, self.is_restarted = announce_restart(outdated, reason), True
 
-    def _continue(self, kept: Kept, search: TableSearch) -> None:
+    def _continue(self, kept: StoredCheckpoint, search: TableSearch) -> None:
         """Restore one checkpoint. Raises what ``restore`` does, ``DamagedError`` or ``OutdatedError``."""
         contents = kept.contents
         if contents.get("format") not in READABLE:
@@ -402,7 +403,7 @@ class Checkpoints:
         if now.has_user_code:
             now.add_inputs(then.moved_inputs(now))
 
-    def _replay(self, kept: Kept, search: TableSearch) -> bool:
+    def _replay(self, kept: StoredCheckpoint, search: TableSearch) -> bool:
         """Ask the stored questions again; return whether the answers are the same."""
         search.begin()
         model = search.model
@@ -414,7 +415,7 @@ class Checkpoints:
             return False
         return "answers" not in kept.contents or kept.contents["answers"] == self._digest_tables(search)
 
-    def _restore_after_upgrade(self, kept: Kept, search: TableSearch) -> None:
+    def _restore_after_upgrade(self, kept: StoredCheckpoint, search: TableSearch) -> None:
         try:
             if not self._replay(kept, search):
                 raise OutdatedError("the model answers differently")
@@ -433,7 +434,7 @@ class Checkpoints:
             raise OutdatedError(f"another version of everyway wrote it, and {reason}") from error
 
 
-def take(folder: Path) -> FileLock:
+def lock_folder(folder: Path) -> FileLock:
     """See that nobody else keeps a check in a folder; the system lets go of the lock when the process ends, however.
 
     Raises ``UsageError`` if somebody does.
@@ -457,7 +458,7 @@ def _described(search: TableSearch) -> tuple[dict[str, tuple[int, Callable[[slic
     small = {
         "journal": np.array(model.journal, np.int64).reshape(-1, 3),
         "layout": np.stack(model.layout[:3]),
-        "rounds": search.worker.expander.rounds.rows,
+        "rounds": search.worker.expander.livelocks.rows,
         "moves": tally.moves,
         **search.order.arrays(),
     }
@@ -484,20 +485,20 @@ def _write_array(file: BinaryIO, count: int, read: Callable[[slice], Array]) -> 
     empty = read(slice(0, 0))
     header = {"descr": empty.dtype.str, "fortran_order": False, "shape": (count, *empty.shape[1:])}
     np.lib.format.write_array_header_1_0(file, header)
-    for some in stretches(count):
+    for some in slices(count):
         file.write(read(some).tobytes())
 
 
-def _put_back(search: TableSearch, kept: Kept) -> None:
+def _put_back(search: TableSearch, kept: StoredCheckpoint) -> None:
     """Restore the states and counts of a search whose tables are those of the checkpoint."""
     model, values = search.model, kept.contents["values"]
-    search.lay_out(model.wider())
-    rewritten = Rewriting(kept.layout, model.layout)
+    search.change_layout(model.wider())
+    rewritten = LayoutChange(kept.layout, model.layout)
     starts = search.store.read("rows", slice(0, min(search.store.count, values["states"])))
     if not np.array_equal(starts, rewritten(np.array(kept.array("rows")[: len(starts)]))):
         raise OutdatedError("the initial states differ")
     _put_states_back(search, kept, rewritten)
-    search.worker.expander.rounds.learn_again(rewritten(kept.array("rounds")))
+    search.worker.expander.livelocks.learn_again(rewritten(kept.array("rounds")))
     search.order.restore({name: kept.array(name) for name in search.order.arrays()})
     found = {position: (number, is_step) for position, (number, is_step) in values["found"]}
     search.tally = Tally(ends=values["ends"], premises=Counter(dict(values["premises"])), found=found)
@@ -507,16 +508,16 @@ def _put_back(search: TableSearch, kept: Kept) -> None:
     search.started -= values["seconds"]
 
 
-def _put_states_back(search: TableSearch, kept: Kept, rewritten: Rewriting) -> None:
+def _put_states_back(search: TableSearch, kept: StoredCheckpoint, rewritten: LayoutChange) -> None:
     """Fill the store, which has the starts; it need not be of the kind that they were in."""
     store, count = search.store, kept.contents["values"]["states"]
-    for some in stretches(count, first=store.count):
+    for some in slices(count, first=store.count):
         rows, parents, found_by = (np.array(kept.array(name)[some]) for name in COLUMNS[:3])
         store.add(
             Successors(rewritten(rows), parents.astype(np.int64), found_by, np.zeros(len(rows), np.bool_))
         )
         store.flush(are_new=True)
-    for some in stretches(count) if search.tables.late else ():
+    for some in slices(count) if search.tables.late else ():
         store.note_onward(np.arange(some.start, some.stop), np.array(kept.array("onward")[some]))
 
 

@@ -6,55 +6,20 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 import numpy as np
-from attrs import define, evolve
+from attrs import evolve
 
 from . import kernel
-from .kernel import Mask, Numbers, Rows, Skipped
-from .protocol import NOBODY, ProtocolTables, Source
-from .rounds import RoundTable
-from .states import equal
+from .arrays import equal
+from .encoding import NOBODY, Source
+from .kernel import Mask, Numbers, Rows
+from .livelocks import LivelockTable
+from .protocol import ProtocolTables
+from .steps import Steps
 
 NOWHERE = -1
 """The source of repairs, faults and late timeouts; and the round of a state that is in none."""
-MOST_SLEEPERS = 1 << 11
+MAX_SLEEP_SOURCES = 1 << 11
 """Number of sources whose steps put others to sleep; the table of who sleeps grows with the square."""
-
-
-@define(eq=False)
-class Steps:
-    """Some steps, as columns: the state before each, by its position in the block; the row after it; and its move."""
-
-    at: Numbers
-    rows: Rows
-    moves: Numbers
-    sources: Numbers
-    """Which ordinary source each comes from."""
-    skipped: Skipped | None = None
-    """Those that are not among these, because what they lead to is known."""
-    changed: Any = None
-    """Whether the state after it is another one, once that is known."""
-
-    def __len__(self) -> int:
-        return len(self.at)
-
-    def only(self, kept: Mask | Numbers) -> Steps:
-        """Return those that are kept, by a mask or their positions."""
-        if kept.dtype == np.bool_:
-            return evolve(self, skipped=None) if kept.all() else self.only(kept.nonzero()[0])
-        at, rows, moves, sources = (column.take(kept, 0) for column in self._columns)
-        return Steps(
-            at, rows, moves, sources, None, None if self.changed is None else self.changed.take(kept)
-        )
-
-    @property
-    def _columns(self) -> tuple[Numbers, Rows, Numbers, Numbers]:
-        return self.at, self.rows, self.moves, self.sources
-
-    @staticmethod
-    def joined(some: Sequence[Steps]) -> Steps:
-        """Return all of them, behind each other."""
-        at, rows, moves, sources = map(np.concatenate, zip(*(steps._columns for steps in some), strict=True))
-        return Steps(at, rows, moves, sources)
 
 
 class Expander:
@@ -68,7 +33,7 @@ class Expander:
 
     def __init__(self, tables: ProtocolTables, *, looks_ahead: bool = False) -> None:
         self.tables, self.model, self.looks_ahead = tables, tables.model, looks_ahead
-        self.rounds = RoundTable(self)
+        self.livelocks = LivelockTable(self)
         self._lines, self._sleeps = _sleeping(tables.ordinary)
 
     def steps(self, rows: Rows, found_by: Numbers | None = None) -> Steps:
@@ -83,11 +48,11 @@ class Expander:
         tables, model = self.tables, self.model
         if not tables.is_arranged:
             tables.arrange(0)
-        model.settle()
+        model.sync()
         if len(self._lines) <= len(tables.ordinary):
             self._lines, self._sleeps = _sleeping(tables.ordinary)
         ordinary = self._from(rows, tables.ordinary, found_by)
-        model.meet()
+        model.barrier()
         others = self._timeouts_beside(rows, ordinary) if tables.late else []
         if tables.others:
             others.append(self._from(rows, tables.others))
@@ -96,15 +61,15 @@ class Expander:
             steps = Steps.joined([ordinary, *others])
             steps.sources[len(ordinary) :] = NOWHERE
             steps = steps.only(np.argsort(steps.at, kind="stable"))
-        for observing in tables.observing:
+        for observing in tables.observer_tables:
             observing.see(steps)
-        model.meet()
+        model.barrier()
         steps.changed, steps.skipped = ~equal(steps.rows, rows.take(steps.at, 0)), ordinary.skipped
         return steps
 
     def _from(self, rows: Rows, sources: Sequence[Source], found_by: Numbers | None = None) -> Steps:
         """Return the steps that some sources offer; none in states beyond the boundary."""
-        looks = np.array([source.look for source in sources], np.int64)
+        looks = np.array([source.lookup for source in sources], np.int64)
         if self.tables.is_within is not None:
             # No step may sleep: the other order of two steps may cross the boundary.
             within = np.flatnonzero(self.tables.is_within(rows))
@@ -157,7 +122,7 @@ class Expander:
             # Where variables are only written with what is there, the search sees an end, and no round.
             is_idle = ~is_quiet
             is_idle[ordinary.at[self.changes(rows, ordinary)]] = False
-            self.rounds.learn(rows[is_idle])
+            self.livelocks.learn(rows[is_idle])
         late = self._late(rows, is_quiet)
         if not self.tables.premature or is_quiet.all():
             return [late]
@@ -177,20 +142,20 @@ class Expander:
         One waits for those nodes that it awaits and that are about to act themselves. Where none of the others would
         change anything, as they wait for each other, all are due.
         """
-        rounds = np.full(len(rows), NOWHERE)
+        livelocks = np.full(len(rows), NOWHERE)
         if self.looks_ahead and not is_quiet.all():
-            self.rounds.look_ahead(rows[~is_quiet])
-        if len(self.rounds):
-            rounds[~is_quiet] = self.rounds.of(rows[~is_quiet])
-        at = np.flatnonzero(is_quiet | (rounds >= 0))
+            self.livelocks.look_ahead(rows[~is_quiet])
+        if len(self.livelocks):
+            livelocks[~is_quiet] = self.livelocks.of(rows[~is_quiet])
+        at = np.flatnonzero(is_quiet | (livelocks >= 0))
         steps = self.timeouts(rows[at], self.tables.late)
         changing = steps.only(steps.changed)
         acting, is_anybody_first = self.who_expires(changing, self.lasts(rows[at], changing), len(at))
-        going = np.flatnonzero(rounds[at] >= 0)
+        going = np.flatnonzero(livelocks[at] >= 0)
         if len(going):
-            acting[going] = self.rounds.acting[rounds[at[going]]]
-            is_anybody_first[going] = self.rounds.is_anybody_first[rounds[at[going]]]
-            in_round = rounds[at].take(steps.at)
+            acting[going] = self.livelocks.acting[livelocks[at[going]]]
+            is_anybody_first[going] = self.livelocks.is_anybody_first[livelocks[at[going]]]
+            in_round = livelocks[at].take(steps.at)
             steps = steps.only((in_round < 0) | ~self.hears(steps, in_round))
         due = steps.only(~self.waits(steps, acting) | ~is_anybody_first.take(steps.at))
         return Steps(at.take(due.at), due.rows, due.moves, due.sources)
@@ -231,14 +196,14 @@ class Expander:
         found: Mask = (awaited[self.model.moves.items["awaits"][steps.moves]] & acting[steps.at]).any(axis=1)
         return found
 
-    def hears(self, steps: Steps, rounds: Numbers) -> Mask:
+    def hears(self, steps: Steps, livelocks: Numbers) -> Mask:
         """Return which timeouts are of nodes that hear from those that they await, given the round of each."""
         awaits, everyone = self.model.moves.items["awaits"][steps.moves], len(self.tables.names)
         listened = _as_matrix([listened for _, listened, _ in self.tables.awaited], everyone)[awaits]
-        found: Mask = (listened & self.rounds.heard[rounds, steps.sources]).any(axis=1)
+        found: Mask = (listened & self.livelocks.heard[livelocks, steps.sources]).any(axis=1)
         if self.tables.cells:
             touched = _as_matrix([touched for _, _, touched in self.tables.awaited], len(self.tables.cells))
-            writers: Any = (self.rounds.written[rounds] & touched[awaits, None]).any(axis=2)
+            writers: Any = (self.livelocks.written[livelocks] & touched[awaits, None]).any(axis=2)
             writers[np.arange(len(steps)), steps.sources] = False  # a node does not wait for itself
             found |= (listened & writers).any(axis=1)
         return found
@@ -254,8 +219,8 @@ def _sleeping(sources: Sequence[Source]) -> tuple[Numbers, Mask]:
     """
     actor = np.array([source.actor for source in sources], np.int64)
     sender = np.array([source.sender for source in sources], np.int64)
-    oldest = np.argsort([source.look for source in sources])
-    oldest = oldest[actor[oldest] != NOBODY][:MOST_SLEEPERS]
+    oldest = np.argsort([source.lookup for source in sources])
+    oldest = oldest[actor[oldest] != NOBODY][:MAX_SLEEP_SOURCES]
     numbers = np.zeros(len(sources) + 1, np.uint16)
     numbers[oldest] = 1 + np.arange(len(oldest))
     by = actor[oldest, None]

@@ -17,8 +17,8 @@ import numpy as np
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .model import Model
-    from .states import RowSet
+    from .arrays import RowSet
+    from .transitions import TransitionTables
 
 Array: TypeAlias = np.ndarray[Any, Any]
 Rows: TypeAlias = Array
@@ -28,11 +28,11 @@ Numbers: TypeAlias = Array
 Mask: TypeAlias = Array
 """A truth value for each of some states or steps."""
 
-MOST_LACKING = 1 << 14
+MAX_MISSES = 1 << 14
 """Number of answers that may be lacking, the same one many times, before the model is asked for them."""
-MOST_FAN_OUT = 32
+MAX_FAN_OUT = 32
 """For more steps out of each state there is only room once it is known that they are there."""
-FEW_STEPS, COPIES = 1 << 14, 4
+UNCHECKED_STEPS, COPIES = 1 << 14, 4
 """For more steps than these, memory is claimed: for so many copies, which are made on their way into the store."""
 
 
@@ -106,18 +106,18 @@ def fill(held: RowSet) -> None:
 # What needs the model's answers.
 
 
-def _tried(function: Any, model: Model, rows: Rows, *arguments: Any) -> Numbers:
+def _tried(function: Any, model: TransitionTables, rows: Rows, *arguments: Any) -> Numbers:
     """Run a loop over some rows; return the positions of those that lacked answers, for which the model was asked."""
-    questions, lacks = np.empty(MOST_LACKING, np.int64), np.zeros(len(rows), np.bool_)
-    lacking = _struct(MOST_LACKING, 0, questions, lacks)
+    questions, lacks = np.empty(MAX_MISSES, np.int64), np.zeros(len(rows), np.bool_)
+    lacking = _struct(MAX_MISSES, 0, questions, lacks)
     tables = _struct(
-        *(model.looks.items, model.moves.items, model.puts.items, model.answers.items, model.deltas.items),
-        *(model.layout.words, _set(model.pairs), model.of_pairs.items, lacking),
+        *(model.lookups.items, model.moves.items, model.puts.items, model.entries.items, model.deltas.items),
+        *(model.layout.words, _set(model.sparse_keys), model.sparse_entries.items, lacking),
     )
     _call(function, tables, rows, len(rows), *arguments)
     del tables  # so that they can grow in place
     if count := lacking[1]:
-        model.ask([divmod(question, 1 << 32) for question in sorted(set(questions[:count].tolist()))])
+        model.evaluate([divmod(question, 1 << 32) for question in sorted(set(questions[:count].tolist()))])
     return lacks.nonzero()[0]
 
 
@@ -131,7 +131,7 @@ class Skipped(NamedTuple):
 
 
 def steps(
-    model: Model, rows: Rows, looks: Numbers, by: Numbers | None = None, sleeps: Mask | None = None
+    model: TransitionTables, rows: Rows, looks: Numbers, by: Numbers | None = None, sleeps: Mask | None = None
 ) -> tuple[list[Array], Skipped | None]:
     """Return the steps that some looks lead to.
 
@@ -169,7 +169,7 @@ def steps(
 
 
 def _known_steps(
-    model: Model, rows: Rows, looks: Numbers, by: Numbers | None, sleeps: Mask | None
+    model: TransitionTables, rows: Rows, looks: Numbers, by: Numbers | None, sleeps: Mask | None
 ) -> tuple[list[Array], Skipped | None, Numbers]:
     """Return the same of the states that lack no answer, and the positions of the others."""
     room = model.fan_out * len(rows) + 64
@@ -180,14 +180,14 @@ def _known_steps(
             skipped = Skipped(np.zeros(model.moves.count, np.int64), np.zeros(len(rows), np.bool_))
         made = _struct(room, 0, *columns, *(skipped or (None, None)))
         lacking = _tried(_library.everyway_steps, model, rows, made, looks, len(looks), by, sleeps)
-        if (count := made[1]) > FEW_STEPS:
+        if (count := made[1]) > UNCHECKED_STEPS:
             model.memory.claim(count * COPIES * 8 * (3 + model.layout.words))
         if count <= room:
             return [column[:count] for column in columns], skipped, lacking
-        room, model.fan_out = count, min(1 + count // len(rows), MOST_FAN_OUT)
+        room, model.fan_out = count, min(1 + count // len(rows), MAX_FAN_OUT)
 
 
-def sort(model: Model, rows: Rows, keys: Numbers, swaps: Numbers) -> tuple[Rows, Mask]:
+def sort(model: TransitionTables, rows: Rows, keys: Numbers, swaps: Numbers) -> tuple[Rows, Mask]:
     """Return rows in which nodes have swapped names until they are sorted, and in which two with equal keys differ.
 
     Args:
@@ -211,7 +211,7 @@ def sort(model: Model, rows: Rows, keys: Numbers, swaps: Numbers) -> tuple[Rows,
 # What properties see.
 
 
-class Sight(NamedTuple):
+class KeyField(NamedTuple):
     """What a property sees of one part of some rows."""
 
     rows: Rows
@@ -227,7 +227,7 @@ class Sight(NamedTuple):
     """What is seen of each value; -1 if that is not known yet."""
 
 
-def keys(sights: Sequence[Sight], count: int, columns: int) -> tuple[Rows, list[int]]:
+def keys(sights: Sequence[KeyField], count: int, columns: int) -> tuple[Rows, list[int]]:
     """Return a key for each of so many rows, equal for those that look alike; and which sights lack a code."""
     found, lacks = np.zeros((count, columns), np.int64), np.zeros(len(sights), np.bool_)
     seen = np.array([(_plain(sight.rows), *sight[1:-1], _plain(sight.codes)) for sight in sights], np.int64)

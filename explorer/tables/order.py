@@ -6,8 +6,9 @@ from collections.abc import Mapping
 
 import numpy as np
 
+from .arrays import GrowingArray
 from .kernel import Array, Mask, Numbers
-from .states import Growing, Store
+from .states import Store
 
 DEEP_BLOCK = 32
 """Number of states expanded at once depth-first, from the top of the stack."""
@@ -26,7 +27,7 @@ class BreadthFirst:
         """The depth of those that are expanded now."""
         self._end = self._count = 0
         """Where this level ends, and the next one so far."""
-        self._left_out = Growing(np.int64, 2)
+        self._left_out = GrowingArray(np.int64, 2)
         """The stretches of numbers that were left out."""
 
     @property
@@ -131,7 +132,7 @@ class DepthFirst:
 
     def __init__(self) -> None:
         self.depth = 0
-        self._stack, self._depths = Growing(np.int64), Growing(np.int32)
+        self._stack, self._depths = GrowingArray(np.int64), GrowingArray(np.int32)
 
     @property
     def passed(self) -> int:

@@ -34,15 +34,14 @@ from everyway.language.system import System
 from everyway.language.timers import TimerUpdate, Wait, advance
 from everyway.language.world import World
 
+from .arrays import GrowingArray
+from .encoding import NOBODY, Source, attribute
 from .kernel import Mask, Rows
-from .model import Model, Move, look_further
-from .observing import Observing
-from .states import Growing
+from .observers import ObserverTable
+from .transitions import TableMove, TransitionTables, continue_with
 
 if TYPE_CHECKING:
     from .symmetry import Symmetry
-
-NOBODY = -1
 
 
 @frozen
@@ -52,17 +51,6 @@ class NodeValue:
     state: Node
     is_up: bool
     initial: Node | None
-
-
-@frozen
-class Source:
-    """Where steps come from: all those that begin with the same look."""
-
-    look: int
-    actor: int = NOBODY
-    """The node that acts, if its steps may sleep, or put others to sleep (``expansion.py``); else ``NOBODY``."""
-    sender: int = NOBODY
-    """The node whose messages it delivers, if any."""
 
 
 Reach = frozenset[str] | None
@@ -78,7 +66,7 @@ class ProtocolTables:
     """
 
     def __init__(self, system: System, time_limit: TimeLimit) -> None:
-        self.system, self.time_limit, self.model = system, time_limit, Model()
+        self.system, self.time_limit, self.model = system, time_limit, TransitionTables()
         self.names, self._behaviour = system.roster.names, system._behaviour
         self._position, self.layout = system.roster.position, system.roster.layout
         self.symmetry: Symmetry | None = None
@@ -86,7 +74,7 @@ class ProtocolTables:
         self.is_within: Callable[[Rows], Mask] | None = None
         """Tells which states are within the model's boundary, if it has one; set by ``Promises``."""
         self._memo: dict[Hashable, int] = {}
-        self._is_down = [Growing(np.bool_) for _ in self.names]
+        self._is_down = [GrowingArray(np.bool_) for _ in self.names]
         """For each node and each of its values whether it is down."""
         self._mailboxes: dict[tuple[tuple[int, int, int], ...], Mailbox] = {}
         faults, model = system.faults, self.model
@@ -122,7 +110,7 @@ class ProtocolTables:
         self._arrange()
         self.arrange = model.journaled(lambda _: self._arrange())
         """Lists all sources anew; due whenever there is another channel."""
-        self.observing = [Observing(self, number) for number in range(len(self.observers))]
+        self.observer_tables = [ObserverTable(self, number) for number in range(len(self.observers))]
 
     def _node_values(self, world: World) -> list[NodeValue]:
         start = self.system._starts[world.start]
@@ -155,12 +143,14 @@ class ProtocolTables:
         if self.system.timeouts is Timeouts.EARLY:
             ordinary += [source for i in timeouts for source in self._own(i, Occasion.TIMEOUT)]
         elif self.system.timeouts is Timeouts.LATE:
-            self.late = [Source(look, i) for i in timeouts for look in self._timeouts(i)]
+            self.late = [Source(lookup, i) for i in timeouts for lookup in self._timeouts(i)]
             clocked = [i for i in timeouts if self._is_clocked(i)]
             struck = [i for i in timeouts if faults.premature and self._strikes("premature", i)]
-            self.premature = [Source(look) for i in struck if i not in clocked for look in self._too_soon(i)]
+            self.premature = [
+                Source(lookup) for i in struck if i not in clocked for lookup in self._too_soon(i)
+            ]
             self.premature += [Source(self._triggered(i, Wait.NONE, None)) for i in clocked]
-            others += [look for i in struck if i in clocked for look in self._too_soon(i)]
+            others += [lookup for i in struck if i in clocked for lookup in self._too_soon(i)]
         self.ordinary = ordinary
 
         if faults.restarts:
@@ -181,7 +171,7 @@ class ProtocolTables:
             others += [self._crash(i) for i in everyone if self._strikes("crashes", i)]
         if faults.partitions:
             others.append(self._split())
-        self.others = [Source(look) for look in others]
+        self.others = [Source(lookup) for lookup in others]
 
     @property
     def is_arranged(self) -> bool:
@@ -231,8 +221,8 @@ class ProtocolTables:
                     )
                 rest = link.take(envelope)
                 changes = () if rest is link else [(part, content, self.model.number(part, rest))]
-                moves.append(Move(None, changes, then=receives[envelope]))
-            return self.model.offer(*moves)
+                moves.append(TableMove(None, changes, then=receives[envelope]))
+            return self.model.add_moves(*moves)
 
         return self._where_connected(sender, to, self._look(("deliver", part), part, ask))
 
@@ -245,20 +235,20 @@ class ProtocolTables:
             for envelope in link.deliverable():
                 if envelope.to == self.names[to] and not self.system.is_kept(envelope):
                     change = (part, content, self.model.number(part, link.lost(envelope)[0]))
-                    moves.append(Move(Action(Kind.DROP, envelope=envelope), [change]))
-            return self.model.offer(*moves)
+                    moves.append(TableMove(Action(Kind.DROP, envelope=envelope), [change]))
+            return self.model.add_moves(*moves)
 
         drop = self._look(("drop", part), part, ask)
-        look = self._if_node(to, is_up=False, then=drop)
-        return self._if_left("restarts", self._where_connected(sender, to, look))
+        lookup = self._if_node(to, is_up=False, then=drop)
+        return self._if_left("restarts", self._where_connected(sender, to, lookup))
 
     def _suspicion(self, i: int, j: int, *, is_false: bool) -> int:
         """Look whether another node is down, or up where the suspicion is false; and then what a node makes of it."""
         spends = [self._spend("suspicions")] if is_false else []
         suspect = partial(self._behaviour.on_suspicion, is_false=is_false)
-        look = self._at_node(i, ("suspicion", is_false), suspect, self.names[j], spends=spends)
-        look = self._if_node(j, is_up=is_false, then=look)
-        return self._if_left("suspicions", look) if is_false else look
+        lookup = self._at_node(i, ("suspicion", is_false), suspect, self.names[j], spends=spends)
+        lookup = self._if_node(j, is_up=is_false, then=lookup)
+        return self._if_left("suspicions", lookup) if is_false else lookup
 
     def _timeouts(self, i: int) -> Iterator[int]:
         """Look whether late timeouts are due; which nodes they wait for depends on whom they can reach."""
@@ -269,7 +259,7 @@ class ProtocolTables:
                 continue
 
             def ask(value: int, late: Callable[[Reach], int] = late) -> int:
-                return look_further(late(self.model.parts[self.partition].values[value]))
+                return continue_with(late(self.model.parts[self.partition].values[value]))
 
             yield self._look(("late", i, handlers), self.partition, ask)
 
@@ -298,7 +288,7 @@ class ProtocolTables:
         """Look whether the clock allows a step; ``then`` offers it."""
         assert self.clock is not None
         values, offer = self.model.parts[self.clock].values, cache(then)
-        return self.model.look(
+        return self.model.add_lookup(
             self.clock, lambda value: 0 if advance(values[value], self.names[i], update) is None else offer()
         )
 
@@ -306,8 +296,8 @@ class ProtocolTables:
         """Look whether timeouts may fire although something else can still happen."""
         for handlers in self._asked_together(i, Occasion.TIMEOUT):
             answer = partial(self._behaviour.on_premature_timeout, handlers=handlers)
-            look = self._at_node(i, ("premature", handlers), answer, spends=[self._spend("premature")])
-            yield self._if_left("premature", look)
+            lookup = self._at_node(i, ("premature", handlers), answer, spends=[self._spend("premature")])
+            yield self._if_left("premature", lookup)
 
     def _restart(self, i: int) -> int:
         spends = [self._spend("restarts")]
@@ -323,7 +313,7 @@ class ProtocolTables:
                     return self._moves(i, value, outcomes, spends, None)
                 up = self.model.number(self.nodes[i], NodeValue(held.state, True, held.initial))
                 action = Action(Kind.RESTART, node=self.names[i])
-                return self.model.offer(Move(action, [(self.nodes[i], value, up)], spends))
+                return self.model.add_moves(TableMove(action, [(self.nodes[i], value, up)], spends))
 
             return self._answered(i, Occasion.RESTART, recover, (held.state,), risen)
 
@@ -337,8 +327,8 @@ class ProtocolTables:
             down = self._down(i, held.state, held)
             ended = self._changed(endings(held.state, self._state(i, down)))
             action = Action(Kind.CRASH, node=self.names[i])
-            return self.model.offer(
-                Move(
+            return self.model.add_moves(
+                TableMove(
                     action,
                     [(self.nodes[i], value, down)],
                     [*ended, *self._timers(i, TimerUpdate()), self._spend("crashes")],
@@ -354,10 +344,10 @@ class ProtocolTables:
             if not value:
                 return 0
             spends = [self._spend("heals")] if limited else []
-            return self.model.offer(Move(Action(Kind.HEAL), [(self.partition, value, 0)], spends))
+            return self.model.add_moves(TableMove(Action(Kind.HEAL), [(self.partition, value, 0)], spends))
 
-        look = self._look("heal", self.partition, ask)
-        return self._if_left("heals", look) if limited else look
+        lookup = self._look("heal", self.partition, ask)
+        return self._if_left("heals", lookup) if limited else lookup
 
     def _split(self) -> int:
         def ask(value: int) -> int:
@@ -369,8 +359,8 @@ class ProtocolTables:
                 )
                 after = self.model.number(self.partition, side)
                 action = Action(Kind.PARTITION, sides=sides)
-                moves.append(Move(action, [(self.partition, 0, after)], [self._spend("partitions")]))
-            return self.model.offer(*moves)
+                moves.append(TableMove(action, [(self.partition, 0, after)], [self._spend("partitions")]))
+            return self.model.add_moves(*moves)
 
         return self._if_left("partitions", self._look("split", self.partition, ask))
 
@@ -389,14 +379,14 @@ class ProtocolTables:
                         for number, after in enumerate(results(envelope)):
                             action = Action(name, envelope=envelope, outcome=number)
                             change = (part, content, self.model.number(part, after))
-                            moves.append(Move(action, [change], [self._spend(kind)]))
-            return self.model.offer(*moves)
+                            moves.append(TableMove(action, [change], [self._spend(kind)]))
+            return self.model.add_moves(*moves)
 
         def ask(value: int) -> int:
             left = dict(zip(FAULT_KINDS, self.model.parts[self.left].values[value], strict=True))
             kinds = tuple(kind for kind in ("losses", "duplicates") if left[kind])
             return (
-                look_further(self._look(("strike", part, kinds), part, partial(strikes, kinds)))
+                continue_with(self._look(("strike", part, kinds), part, partial(strikes, kinds)))
                 if kinds
                 else 0
             )
@@ -408,14 +398,14 @@ class ProtocolTables:
     def _look(self, key: Hashable, part: int, ask: Callable[[int], int]) -> int:
         """Return a look at a part, always the same for the same key."""
         if key not in self._memo:
-            self._memo[key] = self.model.look(part, ask)
+            self._memo[key] = self.model.add_lookup(part, ask)
         return self._memo[key]
 
     def _if_left(self, kind: str, then: int) -> int:
         """Look whether a fault of a kind is left to the environment."""
         place, values = FAULT_KINDS.index(kind), self.model.parts[self.left].values
         return self._look(
-            (kind, then), self.left, lambda left: look_further(then) if values[left][place] else 0
+            (kind, then), self.left, lambda left: continue_with(then) if values[left][place] else 0
         )
 
     def _if_node(self, i: int, *, is_up: bool, then: int) -> int:
@@ -423,7 +413,7 @@ class ProtocolTables:
         return self._look(
             ("up", is_up, i, then),
             self.nodes[i],
-            lambda value: look_further(then) if values[value].is_up is is_up else 0,
+            lambda value: continue_with(then) if values[value].is_up is is_up else 0,
         )
 
     def _where_connected(self, sender: int, to: int, then: int) -> int:
@@ -435,7 +425,7 @@ class ProtocolTables:
 
         def ask(value: int) -> int:
             side: Reach = values[value]
-            return look_further(then) if side is None or (one in side) == (other in side) else 0
+            return continue_with(then) if side is None or (one in side) == (other in side) else 0
 
         return self._look(("connected", then), self.partition, ask)
 
@@ -494,7 +484,7 @@ class ProtocolTables:
             entry = self.system.roster.layout.entry(place, self.model.parts[part].values[value])
             return self._answered(i, kind, answer, question, then, seen | {entry})
 
-        return look_further(self.model.look(part, ask))
+        return continue_with(self.model.add_lookup(part, ask))
 
     def _moves(
         self,
@@ -513,14 +503,14 @@ class ProtocolTables:
         for outcome in outcomes:
             if outcome.timers is not None and outcome.timers.can_be_early and not is_due:
                 offer = partial(self._moves, i, value, [outcome], spends, side, is_due=True)
-                made.append(Move(then=self._if_due(i, outcome.timers, offer)))
+                made.append(TableMove(then=self._if_due(i, outcome.timers, offer)))
                 continue
             if outcome.only_resends:
                 said = partial(self._said_again, i, value, outcome, spends, side)
                 may_be_there = [
                     one for one in dict.fromkeys(outcome.action.sent) if not self.system.is_kept(one)
                 ]
-                made.append(Move(then=said(may_be_there, [])))
+                made.append(TableMove(then=said(may_be_there, [])))
                 continue
             awaits = self._awaits(i, outcome, side) if outcome.action.kind is Kind.TIMEOUT else 0
             after = self.model.number(part, NodeValue(outcome.state, True, held.initial))
@@ -530,11 +520,11 @@ class ProtocolTables:
                 *self._timers(i, outcome.timers),
                 *spends,
             ]
-            made.append(Move(outcome.action, [(part, value, after)], puts, awaits=awaits))
+            made.append(TableMove(outcome.action, [(part, value, after)], puts, awaits=awaits))
             if outcome.interrupted and self._strikes("crashes", i):
                 cut = partial(self._cuts, i, value, outcome, spends, awaits)
-                made.append(Move(then=self.model.look(self.left, cut)))
-        return self.model.offer(*made)
+                made.append(TableMove(then=self.model.add_lookup(self.left, cut)))
+        return self.model.add_moves(*made)
 
     def _said_again(
         self,
@@ -555,7 +545,7 @@ class ProtocolTables:
             if envelope in self.model.parts[part].values[content].content():
                 known.append(envelope)
             if others:
-                return look_further(self._said_again(i, value, outcome, spends, side, others, known))
+                return continue_with(self._said_again(i, value, outcome, spends, side, others, known))
             fresh = outcome.without(known)
             return self._moves(i, value, [evolve(fresh, only_resends=False)], spends, side) if fresh else 0
 
@@ -575,8 +565,8 @@ class ProtocolTables:
             sent = self._sent(outcome, cut, self._state(i, down))
             timers = [*self._timers(i, outcome.timers), *self._timers(i, TimerUpdate())]
             puts = [*self._written(cut), *sent, *timers, *spends, self._spend("crashes")]
-            made.append(Move(cut, [(self.nodes[i], value, down)], puts, awaits=awaits, is_cut=True))
-        return self.model.offer(*made)
+            made.append(TableMove(cut, [(self.nodes[i], value, down)], puts, awaits=awaits, is_cut=True))
+        return self.model.add_moves(*made)
 
     def _down(self, i: int, state: Node, held: NodeValue) -> int:
         assert held.initial is not None
@@ -666,9 +656,9 @@ class ProtocolTables:
 
     def world(self, row: Rows) -> World:
         """Return the world of a row."""
-        return self.shown_worlds(row[None])[0].world()
+        return self.worlds_of(row[None])[0].world()
 
-    def shown_worlds(self, rows: Rows) -> list[Parts]:
+    def worlds_of(self, rows: Rows) -> list[Parts]:
         """Return worlds to ask properties about."""
         numbers = self.model.layout.unpacked(rows)
         columns = list(zip(*numbers, strict=True))
@@ -777,8 +767,3 @@ class ProtocolTables:
         yield from component_parts(
             self.model.parts[part].name, value.state if isinstance(value, NodeValue) else value
         )
-
-
-def attribute(name: str) -> Callable[[Any], Hashable]:
-    """Return what gives an attribute of a value, None of None; without a name, the value."""
-    return lambda value: getattr(value, name) if name and value is not None else value

@@ -29,27 +29,29 @@ from everyway.language.errors import EverywayError, ModelError
 from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 from everyway.language.system import System
 
-from .expansion import Expander, Steps
+from .arrays import NONE, distinct, equal, slices
+from .expansion import Expander
 from .kernel import Mask, Numbers, Rows
-from .model import OutgrownError, Rewriting
+from .layout import LayoutChange, RowOverflowError
+from .livelocks import on_cycles
 from .order import Beam, BreadthFirst, DepthFirst
-from .promises import FOUND
-from .rounds import on_cycles
-from .states import NONE, MemoryStore, Store, Successors, distinct, equal, stretches
+from .properties import FOUND
+from .states import MemoryStore, Store, Successors
+from .steps import Steps
 from .symmetry import NotSymmetricError
-from .worker import PRUNED, Edges, Gathering, Tally, Worker
+from .worker import PRUNED, EdgeBuffer, Edges, Tally, Worker
 
 if TYPE_CHECKING:
     from .checkpoint import Checkpoints
 
 T = TypeVar("T")
-FIRST_BLOCK, LARGEST_BLOCK = 1 << 8, 1 << 13
+FIRST_BLOCK, MAX_BLOCK = 1 << 8, 1 << 13
 """Number of states expanded at once: as many as were before, within these bounds."""
-LEAST_BLOCK = 32
+MIN_BLOCK = 32
 """Where there is no room for the steps of a block, fewer states are tried, down to these."""
-LOOPS_FROM, LOOPS_EVERY = 1_000, 8
+FIRST_LASSO_SEARCH, LASSO_SEARCH_FACTOR = 1_000, 8
 """Loops are looked for at this number of states, and again whenever there are this many times as many."""
-BEYOND_DEPTH = 5_000
+MAX_STATES_BEYOND_DEPTH = 5_000
 """Number of states at and beyond a limit on depth among which rounds are looked for."""
 
 
@@ -102,9 +104,9 @@ class TableSearch(BoundedSearch):
         self._fits = math.inf
         """How many states there is thought to be memory to expand at once."""
         self._verdicts: tuple[Verdict, ...] | None = None
-        self._forget()
+        self._reset()
 
-    def _forget(self) -> None:
+    def _reset(self) -> None:
         """Be as before the first state."""
         self.store = self._new_store(self.model.layout.words, self.memory, has_onward=bool(self.tables.late))
         self.order = (
@@ -117,7 +119,7 @@ class TableSearch(BoundedSearch):
         self.found: dict[Property, tuple[int, bool]] = {}
         self.lassos: dict[Property, Verdict] = {}
         """The promises over time that were found violated before all was explored."""
-        self.statistics.cut, self._looked_from = 0, LOOPS_FROM
+        self.statistics.cut, self._looked_from = 0, FIRST_LASSO_SEARCH
 
     # The search.
 
@@ -126,16 +128,16 @@ class TableSearch(BoundedSearch):
             try:
                 if not self.starts:
                     self.begin(self.limits.max_states)
-                self._take_over()
+                self._commit_new_states()
                 while not self._must_stop() and len(numbers := self.order.next(self._block_size)):
-                    self._round(numbers)
-                if self.stopped_by or not self._finds_rounds():
+                    self._expand_batch(numbers)
+                if self.stopped_by or not self._finds_new_livelocks():
                     return
             except (SearchAborted, MemoryError) as error:  # the round is dropped
                 self._stop_for(error)
                 self._must_stop()
                 return
-            self._forget()  # begun anew, so that the ways to all states are the shortest again
+            self._reset()  # begun anew, so that the ways to all states are the shortest again
 
     def begin(self, most: int | None = None) -> None:
         """Find the states at the start, or as many of them as there may be."""
@@ -143,7 +145,7 @@ class TableSearch(BoundedSearch):
         if most is not None and len(starts) > most:
             self.stopped_by = StopReason.MAX_STATES
             del starts[int(most) :]
-        rows = self._fitting(partial(self._rows_of, starts))
+        rows = self._retry_with_wider_rows(partial(self._rows_of, starts))
         numbers, first = distinct(rows)
         for position, prop in enumerate(self.properties):
             if prop.refines is not None and (wrong := self._wrong_starts(prop, starts, numbers.tolist())):
@@ -169,38 +171,38 @@ class TableSearch(BoundedSearch):
 
     @property
     def _block_size(self) -> int:
-        return self._block or min(FIRST_BLOCK + self.order.passed, LARGEST_BLOCK)
+        return self._block or min(FIRST_BLOCK + self.order.passed, MAX_BLOCK)
 
     @property
     def _judged_at_once(self) -> int:
-        return 4 * max(self._block_size, LARGEST_BLOCK)
+        return 4 * max(self._block_size, MAX_BLOCK)
 
-    def _round(self, numbers: Numbers) -> None:
+    def _expand_batch(self, numbers: Numbers) -> None:
         """Expand some states, and take over what they lead to: all of it, or if there is no time or room, nothing."""
         if isinstance(self.order, BreadthFirst) and self.order.level >= self._max_depth:
-            self._close(self.order)
+            self._close_last_level(self.order)
             return
         most = math.inf if self.limits.max_states is None else self.limits.max_states
         numbers, self._fits = numbers[: int(min(self._fits, len(numbers)))], 1.1 * self._fits
         try:
-            has_room = self._advance(numbers, most - self.store.count - self.store.gathered)
+            has_room = self._try_expand(numbers, most - self.store.count - self.store.gathered)
         except MemoryError:
-            if len(numbers) <= LEAST_BLOCK:
+            if len(numbers) <= MIN_BLOCK:
                 raise
             self._fits = len(numbers) // 4
-            self._take_over()
+            self._commit_new_states()
             release_freed_memory()
             return
         if not has_room:
-            self._take_over()
-            self._fill(numbers[:LARGEST_BLOCK], max(0, int(most) - self.store.count))
-        if self.order.is_waiting or self.store.gathered >= self.store.batch:
-            self._take_over()
-            self._look_for_loops()
+            self._commit_new_states()
+            self._expand_up_to_limit(numbers[:MAX_BLOCK], max(0, int(most) - self.store.count))
+        if self.order.is_waiting or self.store.gathered >= self.store.flush_size:
+            self._commit_new_states()
+            self._search_for_lassos()
 
-    def _advance(self, numbers: Numbers, room: float = math.inf) -> bool:
+    def _try_expand(self, numbers: Numbers, room: float = math.inf) -> bool:
         """Expand the next states, unless they may lead to more new ones than there is room for; return whether so."""
-        tally = self._fitting(partial(self._expand, numbers, room), numbers)
+        tally = self._retry_with_wider_rows(partial(self._expand, numbers, room), numbers)
         if tally is not None:
             self.tally.add(tally)
             self.statistics.cut += self.order.done(numbers)
@@ -217,13 +219,13 @@ class TableSearch(BoundedSearch):
         self.store.add(successors)
         return tally
 
-    def _take_over(self) -> None:
+    def _commit_new_states(self) -> None:
         """Number the states that are new, and judge them, as far as there is time."""
         self.store.flush()
         self.order.add(self.store)
-        self.model.now = self.store.count
+        self.model.visited = self.store.count
         try:
-            for some in stretches(self.store.count, self._judged_at_once, self.judged):
+            for some in slices(self.store.count, self._judged_at_once, self.judged):
                 self.tally.add(self._judge(some))
                 self.judged = some.stop
         except SearchAborted as error:
@@ -234,7 +236,7 @@ class TableSearch(BoundedSearch):
             np.arange(some.start, some.stop), self.store.read("rows", some), self.tally.found
         )
 
-    def _fitting(self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
+    def _retry_with_wider_rows(self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
         """Return what some work gives, done again in a wider layout whenever a value has no room in a row.
 
         If the model fails in one of the states of these numbers, the error tells the schedule that leads there.
@@ -242,7 +244,7 @@ class TableSearch(BoundedSearch):
         while True:
             try:
                 return work()
-            except OutgrownError:
+            except RowOverflowError:
                 pass
             except ModelError as error:
                 for number in numbers:
@@ -250,12 +252,12 @@ class TableSearch(BoundedSearch):
                         add_schedule_to_error(error, self.system, self.path_to(number))
                         break
                 raise
-            self.lay_out(self.model.wider())
+            self.change_layout(self.model.wider())
 
-    def lay_out(self, rewritten: Rewriting) -> None:
+    def change_layout(self, rewritten: LayoutChange) -> None:
         """Write all rows in another layout."""
         self.store.rewrite(rewritten)
-        self.model.lay_out(rewritten)
+        self.model.change_layout(rewritten)
 
     def _steps(self, numbers: Numbers) -> tuple[Rows, Steps, Rows]:
         """Return the rows of some states, all steps out of them, and the rows by which what they lead to is known."""
@@ -264,11 +266,11 @@ class TableSearch(BoundedSearch):
             steps = self.worker.expander.steps(rows := self.store.read("rows", numbers))
             return rows, steps, self.worker.canonical(steps.rows)
 
-        return self._fitting(found, numbers)
+        return self._retry_with_wider_rows(found, numbers)
 
     # Limits.
 
-    def _fill(self, numbers: Numbers, room: int) -> None:
+    def _expand_up_to_limit(self, numbers: Numbers, room: int) -> None:
         """Expand some states until there are so many new ones, and end the search if there would be more.
 
         A search with a greater limit goes on before the state out of which a step finds no room, so it is kept there.
@@ -279,11 +281,11 @@ class TableSearch(BoundedSearch):
         refused = unknown[distinct(reached[unknown])[1]][room:]
         full = steps.at[refused[0]] if len(refused) else len(numbers)
         if full:
-            self._advance(numbers[:full])
-            self._take_over()
+            self._try_expand(numbers[:full])
+            self._commit_new_states()
         if self.stopped_by or not len(refused):
             return
-        self._keep()
+        self._save_checkpoint()
         taken = refused[0] - np.searchsorted(steps.at, full)
         rows, steps, _ = self._steps(last := numbers[full : full + 1])
         steps = steps.only(np.arange(taken))
@@ -296,7 +298,7 @@ class TableSearch(BoundedSearch):
     def _max_depth(self) -> float:
         return math.inf if self.limits.max_depth is None else self.limits.max_depth
 
-    def _close(self, order: BreadthFirst) -> None:
+    def _close_last_level(self, order: BreadthFirst) -> None:
         """Expand those states at the depth limit that lead to nothing new; count the others as cut."""
 
         def expand(numbers: Numbers) -> None:
@@ -306,12 +308,12 @@ class TableSearch(BoundedSearch):
             self.store.add(successors.only(np.flatnonzero(successors.is_onward)))
             self.tally.add(tally)
 
-        left = stretches(self.store.count, self._block or LARGEST_BLOCK, order.passed)
+        left = slices(self.store.count, self._block or MAX_BLOCK, order.passed)
         for block, before, after, _ in self.edges_of(np.arange(some.start, some.stop) for some in left):
             closed = np.delete(block, before[after == NONE] - block[0])
-            self._fitting(partial(expand, closed))
+            self._retry_with_wider_rows(partial(expand, closed))
             self.statistics.cut += order.pass_over(closed, int(block[-1]) + 1)
-            if order.is_waiting or self.store.gathered >= self.store.batch:
+            if order.is_waiting or self.store.gathered >= self.store.flush_size:
                 self.store.flush()
             if self._must_stop():
                 return
@@ -326,66 +328,68 @@ class TableSearch(BoundedSearch):
 
     def _must_stop(self, frontier: int = 0) -> bool:
         """Return whether to stop here; keep the search on disk if it is time."""
-        self._sum_up()
+        self._update_statistics()
         super()._must_stop(self.store.count - self.order.passed)
         if self.stopped_by or (self._checkpoints is not None and self._checkpoints.is_due):
-            self._take_over()
+            self._commit_new_states()
             if self.stopped_by != StopReason.MAX_STATES:  # see ``_fill``
-                self._keep()
+                self._save_checkpoint()
         return bool(self.stopped_by)
 
-    def _keep(self) -> None:
+    def _save_checkpoint(self) -> None:
         """Write a checkpoint, if there are to be any."""
         if self._checkpoints is not None:
             self._checkpoints.save(self)
 
     # Late timeouts and loops.
 
-    def _finds_rounds(self) -> bool:
+    def _finds_new_livelocks(self) -> bool:
         """Return whether late timeouts are due in rounds that were not known, so that more can happen."""
-        rounds = self.worker.expander.rounds
-        if self._finds_rounds_that_are_cut():
+        rounds = self.worker.expander.livelocks
+        if self._finds_livelocks_at_depth_limit():
             return True
-        if not len(numbers := self._going_round()):
+        if not len(numbers := self._livelock_candidates()):
             return False
         # Beyond a limit on depth there may be no end of states.
         most = math.inf if self.limits.max_depth is None else MAX_LOOKAHEAD_WORLDS
-        is_due = self._fitting(lambda: rounds.learn(self.store.read("rows", numbers), most=most))
+        is_due = self._retry_with_wider_rows(
+            lambda: rounds.learn(self.store.read("rows", numbers), most=most)
+        )
         if rounds.is_too_large:
             self.stopped_by = StopReason.LARGE_ROUND
         return is_due and not self.stopped_by
 
-    def _finds_rounds_that_are_cut(self) -> bool:
-        """Return whether late timeouts are due in new rounds that cross the limit on depth; see ``BEYOND_DEPTH``."""
+    def _finds_livelocks_at_depth_limit(self) -> bool:
+        """Return whether late timeouts are due in new livelocks at the depth limit; see ``MAX_STATES_BEYOND_DEPTH``."""
         if (
             self.limits.max_depth is None
             or not self.tables.late
-            or not 0 < self.statistics.cut <= BEYOND_DEPTH
+            or not 0 < self.statistics.cut <= MAX_STATES_BEYOND_DEPTH
         ):
             return False
         cut = np.flatnonzero(~self.order.is_expanded())
 
         def learn() -> bool:
             # A table of its own: a round that is too large for this look must not be remembered as none.
-            scout = Expander(self.tables).rounds
-            scout.learn(self.store.read("rows", cut), most=BEYOND_DEPTH)
-            return self.worker.expander.rounds.learn(scout.members)
+            scout = Expander(self.tables).livelocks
+            scout.learn(self.store.read("rows", cut), most=MAX_STATES_BEYOND_DEPTH)
+            return self.worker.expander.livelocks.learn(scout.members)
 
-        return self._fitting(learn)
+        return self._retry_with_wider_rows(learn)
 
-    def _going_round(self) -> Numbers:
+    def _livelock_candidates(self) -> Numbers:
         """Return states on ways that come to no end, if it is not known whether they are in rounds."""
         if not self.tables.late:
             return np.zeros(0, np.int64)
         numbers = on_cycles(self.store)
-        return numbers.compress(~self.worker.expander.rounds.knows(self.store.read("rows", numbers)))
+        return numbers.compress(~self.worker.expander.livelocks.knows(self.store.read("rows", numbers)))
 
     @property
     def finds_shortest(self) -> bool:
         """Whether the way to each state is a shortest one: not if a late timeout may be due that was not looked at."""
-        return self.is_shortest and (self.is_complete or not len(self._going_round()))
+        return self.is_shortest and (self.is_complete or not len(self._livelock_candidates()))
 
-    def _look_for_loops(self) -> None:
+    def _search_for_lassos(self) -> None:
         """See whether promises over time are violated in what was explored so far, if nothing else is left to decide.
 
         A loop that is found is real, whatever is behind it. Looking takes as long as expanding all states once more, so
@@ -393,33 +397,41 @@ class TableSearch(BoundedSearch):
         """
         if not self._stop_when_decided or self.store.count < self._looked_from:
             return
-        self._sum_up()
+        self._update_statistics()
         left = [prop for _, prop in self._awaited if prop not in self.found]
         if any(prop.kind is not PropertyKind.TEMPORAL for prop in left):
             return
-        from .deciding import violated_so_far
+        from .verdicts import violated_so_far
 
-        self._looked_from = self.store.count * LOOPS_EVERY
+        self._looked_from = self.store.count * LASSO_SEARCH_FACTOR
         with suppress(SearchAborted, MemoryError):  # the search stops, and is kept, where it always does
             for prop in left:
                 verdict = violated_so_far(self, prop)
                 if verdict is not None:
                     self.lassos[prop] = verdict
 
-    def lacking_timeouts(self, among: Mask) -> Numbers:
+    def missed_timeouts(self, among: Mask) -> Numbers:
         """Return a state of each round among some that lead nowhere else, if late timeouts were missed in any.
 
         That happens where a search stops before it has looked for rounds.
         """
-        numbers = on_cycles(self.store) if self.stopped_by == StopReason.LARGE_ROUND else self._going_round()
+        numbers = (
+            on_cycles(self.store)
+            if self.stopped_by == StopReason.LARGE_ROUND
+            else self._livelock_candidates()
+        )
         numbers = numbers[among[numbers]]
-        rounds = Expander(self.tables).rounds  # not those of the search, whose steps must stay as they were
-        is_due = len(numbers) and self._fitting(lambda: rounds.learn(self.store.read("rows", numbers)))
+        rounds = Expander(
+            self.tables
+        ).livelocks  # not those of the search, whose steps must stay as they were
+        is_due = len(numbers) and self._retry_with_wider_rows(
+            lambda: rounds.learn(self.store.read("rows", numbers))
+        )
         return numbers if is_due else numbers[:0]
 
     # Results.
 
-    def _sum_up(self) -> None:
+    def _update_statistics(self) -> None:
         """Bring up to date what is told of the search while it runs."""
         statistics, tally = self.statistics, self.tally
         statistics.states, statistics.starts, statistics.depth = (
@@ -434,9 +446,9 @@ class TableSearch(BoundedSearch):
 
     def _finish(self) -> None:
         """Turn what was counted in numbers into statistics."""
-        self._sum_up()
+        self._update_statistics()
         self.tally.summarize(self.model, self.statistics)
-        for some in stretches(self.store.count, first=self.judged):
+        for some in slices(self.store.count, first=self.judged):
             self.statistics.spent += self.tables.spent(self.store.read("rows", some))
         for position, count in (+self.tally.premises).items():
             if position != PRUNED:
@@ -452,7 +464,7 @@ class TableSearch(BoundedSearch):
 
     def verdicts(self) -> tuple[Verdict, ...]:
         """Return what is known about each property."""
-        from .deciding import verdicts
+        from .verdicts import verdicts
 
         if self._verdicts is None:
             self._verdicts = verdicts(self)
@@ -478,12 +490,14 @@ class TableSearch(BoundedSearch):
 
     def _rows_of(self, worlds: Sequence[Any]) -> Rows:
         numbers = [self.tables.numbers_of(world) for world in worlds]
-        self.model.settle()
+        self.model.sync()
         return self.worker.canonical(self.model.layout.packed(numbers))
 
     def numbers_of(self, worlds: Sequence[Any]) -> list[int]:
         """Return the numbers of some worlds' states; ``NONE`` for those that were not found."""
-        found: list[int] = self.store.find(self._fitting(partial(self._rows_of, worlds))).tolist()
+        found: list[int] = self.store.find(
+            self._retry_with_wider_rows(partial(self._rows_of, worlds))
+        ).tolist()
         return found
 
     def path_to(self, number: int, prop: Property | None = None) -> Path:
@@ -518,14 +532,14 @@ class TableSearch(BoundedSearch):
         layout, self.model.memory = self.model.layout, MemoryBudget()
         try:
             while True:
-                with suppress(OutgrownError):
+                with suppress(RowOverflowError):
                     rows = self._rows_of([world, *others])
                     return equal(rows[1:], rows[:1])
-                self.model.lay_out(self.model.wider())
+                self.model.change_layout(self.model.wider())
         finally:
             self.model.memory = self.memory
             if self.model.layout is not layout:
-                self.model.lay_out(Rewriting(self.model.layout, layout))
+                self.model.change_layout(LayoutChange(self.model.layout, layout))
 
     def _breaking(self, prop: Property, before: Any) -> Visit:
         for action, after in self.system.steps(before):
@@ -541,29 +555,29 @@ class TableSearch(BoundedSearch):
 
     def expanded_numbers(self) -> Numbers:
         """Return the numbers of the states whose steps were all taken over, in ascending order."""
-        is_expanded, boundary = self.order.is_expanded(), self.worker.promises.boundary
+        is_expanded, boundary = self.order.is_expanded(), self.worker.property_tables.boundary
         return np.flatnonzero(is_expanded if boundary is None else is_expanded & self.marked(boundary))
 
     def marked(self, prop: Property) -> Mask:
         """Return which states a goal or an atom is true in."""
         found = np.empty(self.store.count, np.bool_)
-        for some in stretches(self.store.count, self._judged_at_once):
+        for some in slices(self.store.count, self._judged_at_once):
             self.time_limit.check()
             found[some] = self._marked(prop, some)
         return found
 
     def _marked(self, prop: Property, some: slice) -> Mask:
-        return self.worker.promises.of_states(prop, self.store.read("rows", some)) & FOUND > 0
+        return self.worker.property_tables.of_states(prop, self.store.read("rows", some)) & FOUND > 0
 
     def edges_of(self, blocks: Iterable[Numbers], *, are_all: bool = False) -> Iterator[Edges]:
         """Yield the steps out of each block of states; only those that change anything, unless ``are_all``."""
-        gathering = Gathering(self.model)
+        gathering = EdgeBuffer(self.model)
         for block in blocks:
             self.time_limit.check()
-            steps = self._fitting(partial(self._canonical_steps, block, are_all), block)
-            if not self.store.batch:
+            steps = self._retry_with_wider_rows(partial(self._canonical_steps, block, are_all), block)
+            if not self.store.flush_size:
                 yield Edges(block, block.take(steps.at), self.store.find(steps.rows), steps.moves)
-            elif gathering.add(block, steps) >= self.store.batch:
+            elif gathering.add(block, steps) >= self.store.flush_size:
                 yield from gathering.looked_up(self.store.find)
         yield from gathering.looked_up(self.store.find)
 
@@ -572,7 +586,7 @@ class TableSearch(BoundedSearch):
 
     def steps(self, numbers: Numbers, *, are_all: bool = False) -> Iterator[tuple[Numbers, Numbers, Numbers]]:
         """Yield the steps out of some states, a block at a time: the states before and after each, and its move."""
-        blocks = (numbers[some] for some in stretches(len(numbers), LARGEST_BLOCK))
+        blocks = (numbers[some] for some in slices(len(numbers), MAX_BLOCK))
         return (edges[1:] for edges in self.edges_of(blocks, are_all=are_all))
 
     def edges(self, numbers: Numbers) -> Iterator[tuple[Numbers, Numbers, Mask, Mask]]:
@@ -584,9 +598,9 @@ class TableSearch(BoundedSearch):
     def breaking(self, prop: Property) -> Numbers:
         """Return the states out of which a step breaks a property."""
         found, numbers = np.zeros(self.store.count, np.bool_), self.expanded_numbers()
-        for some in stretches(len(numbers), LARGEST_BLOCK):
+        for some in slices(len(numbers), MAX_BLOCK):
             rows, steps, _ = self._steps(numbers[some])
-            found[numbers[some][steps.at[self.worker.promises.of_steps(prop, rows, steps) & FOUND > 0]]] = (
-                True
-            )
+            found[
+                numbers[some][steps.at[self.worker.property_tables.of_steps(prop, rows, steps) & FOUND > 0]]
+            ] = True
         return np.flatnonzero(found)

@@ -39,33 +39,33 @@ from everyway.language.system import System
 from everyway.language.world import World
 
 from . import kernel
+from .arrays import NONE, GrowingArray, distinct
 from .kernel import Numbers, Rows
 from .orbits import Orbit, find_orbit, generators_of
-from .states import NONE, Growing, distinct
 
 if TYPE_CHECKING:
     from .protocol import ProtocolTables
 
-Question = tuple[Any, ...]
+Arguments = tuple[Any, ...]
 """The arguments of a handler, an action or an observer."""
 
-ALL_NAMES = 120
+MAX_FULL_HANDLER_GROUP = 120
 """Up to 120 permutations (5!), handlers and observers are always evaluated under all of them."""
-MAX_RENAMED_QUESTIONS = 3_000
+MAX_RENAMED_CALLS = 3_000
 """With more permutations: the budget of renamed questions for whole orbits; handlers and observers each have one."""
-ALL_ORDERS = 24
+MAX_FULL_PROPERTY_GROUP = 24
 """Up to 24 permutations (4!), properties are always evaluated under all of them; with more see ``MAX_VIEWS``."""
-SOME_ORDERS = 3
+PROPERTY_SAMPLES = 3
 """Permutations per evaluation of a property whose budget is used up; swaps and random ones in turn."""
-OTHER_NAMES = 2
+HANDLER_SAMPLES = 2
 """Permutations per question to a handler or an observer once the budget is used up."""
 OWN_SHIFT, OWN_MASK, OTHERS_MASK = 40, (1 << 22) - 1, (1 << 31) - 1
 """A signature is a sum: in its upper bits a node's own state, by which nodes are sorted first, below what others
 show."""
-WORDS = ("label", "note", "outcome")
+WORDING_FIELDS = ("label", "note", "outcome")
 """What an action says beside what happens. Names may decide it, so nothing may look at it where nodes swap names."""
 WORDING = "what steps are called or their order, which names may decide"
-REMEMBERED = 500_000
+MAX_CACHED_RENAMINGS = 500_000
 """Renamed values that are remembered."""
 
 
@@ -97,7 +97,7 @@ class Symmetry:
         self._group_of = [number for number, group in enumerate(self.groups) for _ in group]
         names = tables.names
         self.description = "; ".join(enumerated([names[i] for i in group]) for group in self.groups)
-        self._shown: list[Growing] = []
+        self._shown: list[GrowingArray] = []
         """For each part and each of its values what that adds to the signatures of these nodes."""
         self._swaps = np.zeros((len(self._columns), 0, 2), np.int64)
         """What becomes of each part when a node and the next one swap names; see ``kernel.sort``."""
@@ -107,13 +107,13 @@ class Symmetry:
         """For each node what writes values with the names of the others hidden."""
         self._exact: dict[tuple[int, ...], tuple[int, ...]] = {}
         self._order = math.prod(math.factorial(len(group)) for group in self.groups)
-        self.is_large = self._order > ALL_ORDERS
+        self.is_large = self._order > MAX_FULL_PROPERTY_GROUP
         """Whether there are too many permutations to evaluate properties under each."""
         self.generators = generators_of([[names[i] for i in group] for group in self.groups])
-        self._has_question_budget = self._order > ALL_NAMES
-        self._questions_left = [MAX_RENAMED_QUESTIONS] * 2
+        self._has_question_budget = self._order > MAX_FULL_HANDLER_GROUP
+        self._questions_left = [MAX_RENAMED_CALLS] * 2
         """The budgets of handlers and of observers."""
-        self._closed: set[tuple[Hashable, Question]] = set()
+        self._closed: set[tuple[Hashable, Arguments]] = set()
         """The questions that the budgets were spent on. Unlike ``_asked`` it is never cleared: which variables are
         looked at depends on the budget, and must be the same when a journal is replayed."""
         self._sampled: set[str] = set()
@@ -186,10 +186,12 @@ class Symmetry:
             yield from ((names, questions) for names in self._orders)
             return
         for number, names in enumerate(self._orders):
-            asked = np.flatnonzero((number - self._turn - SOME_ORDERS * questions) % orders < SOME_ORDERS)
+            asked = np.flatnonzero(
+                (number - self._turn - PROPERTY_SAMPLES * questions) % orders < PROPERTY_SAMPLES
+            )
             if len(asked):
                 yield names, asked
-        self._turn = (self._turn + SOME_ORDERS * count) % orders
+        self._turn = (self._turn + PROPERTY_SAMPLES * count) % orders
 
     def _orders_for(self, question: tuple[Any, ...]) -> Iterator[dict[str, str]]:
         """Yield some orders to ask a question under.
@@ -197,7 +199,7 @@ class Symmetry:
         Which ones depends on the question alone: after a resume, questions come in another order.
         """
         first = digest(serialize(question, {}))
-        for k in range(OTHER_NAMES):
+        for k in range(HANDLER_SAMPLES):
             yield self._orders[(first + k) % len(self._orders)]
 
     # Checks.
@@ -313,7 +315,7 @@ class Symmetry:
 
         Returns whether it was asked, and not with the same question under other names before.
         """
-        if len(self._aliases) > REMEMBERED:
+        if len(self._aliases) > MAX_CACHED_RENAMINGS:
             self._aliases, self._asked = self._new_aliases(), set()
         aliases = self._aliases
         first = tuple([aliases.of(value, IDENTITY, owner) for value in question])
@@ -340,10 +342,10 @@ class Symmetry:
             self._closed.update((kind, one) for one in tried)
         return True
 
-    def _orbit_of(self, first: Question, owner: str) -> tuple[Orbit[Question], bool]:
+    def _orbit_of(self, first: Arguments, owner: str) -> tuple[Orbit[Arguments], bool]:
         """Return a question under other names, and whether these are all names."""
 
-        def rename(question: Question, names: Mapping[str, str]) -> list[Question]:
+        def rename(question: Arguments, names: Mapping[str, str]) -> list[Arguments]:
             return [tuple([self._aliases.of(value, names, owner) for value in question])]
 
         if not self._has_question_budget:
@@ -569,7 +571,7 @@ class Symmetry:
     def _settle(self) -> None:
         if self._swaps.shape[1] < len(self._model.parts):
             self._cover(0)
-        self._model.settle()
+        self._model.sync()
 
     def _signatures(self, rows: Rows) -> Numbers:
         """Return the signatures of the nodes that may swap names."""
@@ -577,7 +579,7 @@ class Symmetry:
         found = np.zeros((len(rows), nodes), np.int64)
         for part, held in enumerate(self._model.parts):
             if part == len(self._shown):
-                self._shown.append(Growing(np.int64, nodes))
+                self._shown.append(GrowingArray(np.int64, nodes))
             shown, values = self._shown[part], self._model.layout.column(rows, part)
             if shown.count < len(held.values):
                 shown.add(np.full((len(held.values) - shown.count, nodes), NONE))
@@ -607,7 +609,10 @@ class Symmetry:
         for part in range(first, count):
             for column in self._swaps_of_neighbours():
                 to = self._part_after(column, part, ends.get(part))
-                self._swaps[column, part] = model.look(part, partial(self._renumbered, part, to, column)), to
+                self._swaps[column, part] = (
+                    model.add_lookup(part, partial(self._renumbered, part, to, column)),
+                    to,
+                )
 
     def _swapped(self, column: int, i: int) -> int:
         one, other = self._columns[column : column + 2]
@@ -724,7 +729,7 @@ class Symmetry:
             colours = finer
 
 
-def _identities(question: Question) -> Hashable:
+def _identities(question: Arguments) -> Hashable:
     """Return the key of a question whose arguments come from ``RenamingCache``."""
     return tuple(map(id, question))
 

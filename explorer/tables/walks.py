@@ -16,13 +16,14 @@ from everyway.explorer.simulation.walks import MAX_DISTINCT_STATES, WalkPosition
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.system import System
 
-from .expansion import Expander, Steps
-from .model import OutgrownError
-from .promises import FOUND, OF_STATES, PREMISE, Promises
+from .expansion import Expander
+from .layout import RowOverflowError
+from .properties import FOUND, PREMISE, STATE_KINDS, PropertyTables
 from .protocol import ProtocolTables
+from .steps import Steps
 from .worker import Tally
 
-FIRST_WIDTH, MOST_WIDTH = 64, 1 << 14
+FIRST_WIDTH, MAX_WIDTH = 64, 1 << 14
 """Number of walkers that go in lock-step: it doubles with every step from the first to the last."""
 
 
@@ -48,7 +49,7 @@ class TableWalks(Walks):
         self._tables = ProtocolTables(system, self.time_limit)
         self._model = self._tables.model
         self._expander = Expander(self._tables, looks_ahead=True)
-        self._promises = Promises(self._tables)
+        self._promises = PropertyTables(self._tables)
         self._kinds = _OfMoves(step_kind)
         self._going_on = [_OfMoves(ends.forces_progress) for ends in self._ends]
         self._tally = Tally()
@@ -66,7 +67,7 @@ class TableWalks(Walks):
     def _search(self) -> None:
         self._begin_at(self.system.initial())
         numbers = [self._tables.numbers_of(state) for state in self.starts]
-        self._model.lay_out(self._model.wider())
+        self._model.change_layout(self._model.wider())
         self._start_rows = self._model.layout.packed(numbers)
         self._rows = self._start_rows[:0]
         width = FIRST_WIDTH
@@ -75,7 +76,7 @@ class TableWalks(Walks):
             if not len(self._numbers) or self._must_stop(self.walks - self.done):
                 return
             self._step()
-            width = min(2 * width, MOST_WIDTH)
+            width = min(2 * width, MAX_WIDTH)
 
     def _set_out(self, count: int) -> None:
         """Add new walkers, each at a start."""
@@ -124,8 +125,8 @@ class TableWalks(Walks):
         while True:
             try:
                 steps = self._expander.steps(self._rows[going])
-            except OutgrownError:
-                self._model.lay_out(rewritten := self._model.wider())
+            except RowOverflowError:
+                self._model.change_layout(rewritten := self._model.wider())
                 self._rows, self._start_rows = rewritten(self._rows), rewritten(self._start_rows)
                 continue
             steps.at = going[steps.at]
@@ -141,9 +142,9 @@ class TableWalks(Walks):
         )
         if self._counts_distinct:
             self._seen.add(self._rows)
-            self.statistics.states = self._model.now = self._seen.count
+            self.statistics.states = self._model.visited = self._seen.count
         for prop in self._asked:
-            if prop.kind in OF_STATES:
+            if prop.kind in STATE_KINDS:
                 said = self._promises.of_states(prop, self._rows)
                 if prop.kind is not PropertyKind.POSSIBLE:
                     self.statistics.premises[prop.name] += int((said & PREMISE > 0).sum())

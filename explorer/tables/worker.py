@@ -19,16 +19,17 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
-from .expansion import Expander, Steps
+from .expansion import Expander
 from .kernel import Mask, Numbers, Rows
-from .model import Model
-from .promises import FOUND, OF_STATES, PREMISE, Promises
+from .properties import FOUND, PREMISE, STATE_KINDS, PropertyTables
 from .protocol import ProtocolTables
 from .shared import SharedTables
 from .states import Successors
+from .steps import Steps
 from .symmetry import symmetry_of
+from .transitions import TransitionTables
 
-MOST_APART = 32
+MAX_PENDING_COUNTS = 32
 """Number of counts that a tally keeps apart before it adds them up."""
 PRUNED = -1
 """The key in ``Tally.premises`` under which states outside the boundary are counted."""
@@ -76,10 +77,10 @@ class Tally:
     def _extend(self, made: Sequence[tuple[Numbers, Numbers]]) -> None:
         self.transitions += sum(int(times.sum()) for _, times in made)
         self._made += made
-        if len(self._made) > MOST_APART:
+        if len(self._made) > MAX_PENDING_COUNTS:
             self._made = [_sparse(self.moves)]
 
-    def summarize(self, model: Model, statistics: Statistics) -> None:
+    def summarize(self, model: TransitionTables, statistics: Statistics) -> None:
         """Tell how often each action was taken and each budget used up, and how many values each part took."""
         for move, times in zip(*(column.tolist() for column in _sparse(self.moves)), strict=True):
             statistics.count(model.actions[move], times)
@@ -103,14 +104,14 @@ class Edges(NamedTuple):
     moves: Numbers
 
 
-class Gathering:
+class EdgeBuffer:
     """Steps that wait until what they lead to is looked up, for stores in which that is best done in batches.
 
     Args:
         model: rewrites what was gathered if the layout changes.
     """
 
-    def __init__(self, model: Model) -> None:
+    def __init__(self, model: TransitionTables) -> None:
         self._model = model
         self._clear()
 
@@ -153,7 +154,7 @@ class Worker:
     ) -> None:
         kind: Any = SharedTables if isinstance(system, Shared) else ProtocolTables
         self.tables: ProtocolTables = known.tables if known else kind(system, time_limit)
-        self.promises: Promises = known.promises if known else Promises(self.tables)
+        self.property_tables: PropertyTables = known.property_tables if known else PropertyTables(self.tables)
         self.properties, self.model, self.tables.time_limit = properties, self.tables.model, time_limit
         self.expander = Expander(self.tables)
         self.symmetry = symmetry_of(self.tables) if symmetry else None
@@ -197,7 +198,7 @@ class Worker:
         tally.ends = int(np.count_nonzero(is_end))
         for position, prop in self._asked(PropertyKind.NO_DEADLOCK):
             if tally.ends and position not in decided:
-                tally.note(position, self.promises.of_states(prop, rows[is_end]), numbers[is_end])
+                tally.note(position, self.property_tables.of_states(prop, rows[is_end]), numbers[is_end])
         return tally, successors
 
     def successors(self, numbers: Numbers, rows: Rows, steps: Steps) -> Successors:
@@ -230,7 +231,7 @@ class Worker:
             if position in decided and prop.when is None:
                 tally.premises[position] = len(steps)
                 continue
-            said = self.promises.of_steps(prop, rows, steps)
+            said = self.property_tables.of_steps(prop, rows, steps)
             tally.premises[position] = int(np.count_nonzero(said & PREMISE))
             tally.note(position, said, numbers.take(steps.at), is_step=True)
         return tally
@@ -240,11 +241,11 @@ class Worker:
         tally = Tally(spent=self.tables.spent(rows))
         if self.tables.is_within is not None:
             tally.premises[PRUNED] = int(np.count_nonzero(~self.tables.is_within(rows)))
-        for position, prop in self._asked(*OF_STATES):
+        for position, prop in self._asked(*STATE_KINDS):
             if position in decided and prop.when is None:
                 tally.premises[position] = 0 if prop.kind is PropertyKind.POSSIBLE else len(rows)
                 continue
-            said = self.promises.of_states(prop, rows)
+            said = self.property_tables.of_states(prop, rows)
             tally.premises[position] = int(np.count_nonzero(said & PREMISE))
             tally.note(position, said, numbers)
         return tally

@@ -56,7 +56,7 @@ class Edge:
 
 
 @frozen
-class Stay:
+class Invariant:
     """The invariant of a location: bounds on the clocks while a run stays there."""
 
     limits: tuple[Limit, ...]
@@ -69,7 +69,7 @@ class LocationGraph:
     """The locations and edges of a timed system, computed on demand and cached."""
 
     clocks: Clocks
-    _stays: dict[Location, Stay] = field(factory=dict, init=False)
+    _stays: dict[Location, Invariant] = field(factory=dict, init=False)
     _edges: dict[Location, tuple[Edge, ...]] = field(factory=dict, init=False)
     _known: dict[Location, Location] = field(factory=dict, init=False)
     """One object per location, for faster dictionary lookups."""
@@ -84,7 +84,7 @@ class LocationGraph:
         """Return the number of clocks running in a location."""
         return sum(self._has_clock(copy) for copy in location.copies) + len(location.timers)
 
-    def stay(self, location: Location) -> Stay:
+    def stay(self, location: Location) -> Invariant:
         """Return the invariant of a location."""
         if location not in self._stays:
             self._stays[location] = self._new_stay(location)
@@ -107,7 +107,7 @@ class LocationGraph:
         ]
         return {key: number for number, key in enumerate([*keys, *location.timers], 1)}
 
-    def _new_stay(self, location: Location) -> Stay:
+    def _new_stay(self, location: Location) -> Invariant:
         bounds, numbers = self.clocks.bounds, self._numbers(location)
         limits = []
         is_urgent = False
@@ -124,7 +124,7 @@ class LocationGraph:
             rule_of_timer = bounds.timer_rule(*timer)
             if rule_of_timer is not None and rule_of_timer.takes.high is not None:
                 limits.append(Limit(numbers[timer], "at most", rule_of_timer, "high"))
-        return Stay(tuple(limits), is_urgent)
+        return Invariant(tuple(limits), is_urgent)
 
     def _new_edges(self, location: Location) -> Iterator[Edge]:
         clocks, numbers = self.clocks, self._numbers(location)

@@ -13,7 +13,7 @@ from attrs import frozen
 from everyway.language.errors import EverywayError
 from everyway.language.timing import Bounds
 
-from .location import Edge, Limit, Stay
+from .location import Edge, Invariant, Limit
 
 
 @frozen
@@ -21,7 +21,7 @@ class Leg:
     """One step of a run, and the invariant of the location it leads to."""
 
     edge: Edge
-    stay: Stay
+    stay: Invariant
 
 
 @frozen
@@ -35,7 +35,7 @@ class Difference:
     limit: Limit | None = None
 
 
-def differences(start: Stay, legs: Sequence[Leg]) -> Iterator[Difference]:
+def differences(start: Invariant, legs: Sequence[Leg]) -> Iterator[Difference]:
     """Yield all bounds on the times of a run's steps; step 0 is the start, where all clocks are zero."""
     stay = start
     begun: list[int] = []
@@ -54,7 +54,7 @@ def differences(start: Stay, legs: Sequence[Leg]) -> Iterator[Difference]:
             yield Difference(begun[limit.clock - 1], number, limit.kind, limit)
 
 
-def earliest(bounds: Bounds, start: Stay, legs: Sequence[Leg]) -> tuple[int, ...]:
+def earliest(bounds: Bounds, start: Invariant, legs: Sequence[Leg]) -> tuple[int, ...]:
     """Return the earliest time of each step of a run, in ticks, beginning with 0 for the start.
 
     Raises ``EverywayError`` if there is no solution, which is an internal error, as the search found the run.

@@ -43,7 +43,7 @@ DECIDED = frozenset(
 
 
 @frozen(eq=False)
-class Reasons:
+class Assumptions:
     """The assumptions of a search, as linear expressions in the parameters of the timing.
 
     For all parameter values where every expression in ``negative`` is below 0 and none in ``not_positive`` above 0, the
@@ -92,7 +92,7 @@ class TimedSearch(BoundedSearch):
         limits: Limits | None = None,
         on_progress: ProgressCallback | None = None,
         stop_when_decided: bool = False,
-        reasons: Reasons | None = None,
+        reasons: Assumptions | None = None,
     ) -> None:
         super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
         self.system, self.timing = system, timing

@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.timed.location import Stay
+from everyway.explorer.timed.location import Invariant
 from everyway.explorer.timed.schedule import Leg, differences
 
 from .inequality import Cell, Inequality, Row, shrunk
@@ -22,7 +22,7 @@ Rows = Any
 
 
 def feasible(
-    start: Stay, legs: Sequence[Leg], expression: Callable[[Any, str], Any], parameters: int
+    start: Invariant, legs: Sequence[Leg], expression: Callable[[Any, str], Any], parameters: int
 ) -> Cell:
     """Return what is true of the parameters iff a run can happen.
 

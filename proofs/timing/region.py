@@ -23,7 +23,7 @@ from typing import Any
 from attrs import define, evolve, field, frozen
 
 from everyway.explorer import Limits, Outcome
-from everyway.explorer.timed.search import Reasons, TimedSearch
+from everyway.explorer.timed.search import Assumptions, TimedSearch
 from everyway.invariants.property import Property
 from everyway.language.errors import EverywayError
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
@@ -76,7 +76,7 @@ def decide(
     Raises ``EverywayError`` if the point is not in its own cell, which would be a bug.
     """
     size = len(parameters.names)
-    reasons = Reasons(parameters.expression, size, matters)
+    reasons = Assumptions(parameters.expression, size, matters)
     search = TimedSearch(
         system,
         parameters.timing(point),

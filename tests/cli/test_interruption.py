@@ -15,7 +15,7 @@ from everyway import Outcome, check, recoverable, simulate
 from everyway.api import signals as interruption
 from everyway.api.signals import interrupt, interruptible
 from everyway.explorer import Statistics, memory
-from everyway.explorer.tables.states import Growing
+from everyway.explorer.tables.arrays import GrowingArray
 
 
 class Endless:
@@ -113,7 +113,7 @@ def test_the_engine_is_waited_for_while_it_makes_room_for_states(monkeypatch):
         return 0
 
     monkeypatch.setattr(memory, "in_use", in_use)
-    states = Growing(int)
+    states = GrowingArray(int)
     with interruptible(), suppress(KeyboardInterrupt):
         signal.raise_signal(signal.SIGTERM)
         states.make_room(10_000, memory.MemoryBudget(1 << 30))

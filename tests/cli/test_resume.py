@@ -94,7 +94,7 @@ def test_on_a_terminal_it_asks_first(everyway, mine, kept, monkeypatch):
     "words", [["counting.py", "--help"], ["-vh", "counting.py"], ["--start", "1", "counting.py"]]
 )
 def test_no_words_in_a_folder_run_a_file(everyway, mine, kept, words):
-    newest = checkpoint.kept_in(kept)[0][0]
+    newest = checkpoint.checkpoints_in(kept)[0][0]
     contents = {**newest.contents, "request": {"words": words, "folder": str(mine.parent)}}
     checkpoint.write_contents(newest.folder, contents)
     everyway.complaint("resume", kept)
@@ -230,4 +230,6 @@ def test_the_alarm_after_a_signal_does_not_cut_a_checkpoint_short(tmp_path):
         tmp_path, "-c", SLOW_TO_SAVE, "check", "2pc", "--crashes", 1, "--json", "--checkpoint", "kept"
     )
     assert ended.returncode == 130
-    assert checkpoint.kept_in(tmp_path / "kept")[0][0].contents["values"]["states"] == states(ended) > 1
+    assert (
+        checkpoint.checkpoints_in(tmp_path / "kept")[0][0].contents["values"]["states"] == states(ended) > 1
+    )

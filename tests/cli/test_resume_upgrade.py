@@ -209,7 +209,7 @@ def test_a_search_that_lacks_a_step_starts_again(tmp_path, upgrade, monkeypatch)
 )
 def test_other_answers_or_a_later_format_start_it_again(tmp_path, upgrade, change, reason):
     commit(tmp_path, 100)
-    newest = checkpoint.kept_in(tmp_path)[0][0]
+    newest = checkpoint.checkpoints_in(tmp_path)[0][0]
     checkpoint.write_contents(newest.folder, {**newest.contents, **change})
     upgrade()
     report = commit(tmp_path, resumes=True)

@@ -10,8 +10,9 @@ from attrs import frozen
 
 from everyway import Limits, Message, Node, Outcome, Protocol, always, check, choice, on, volatile
 from everyway.explorer import memory
-from everyway.explorer.tables import deciding
-from everyway.explorer.tables.states import Growing, MemoryStore
+from everyway.explorer.tables import verdicts as deciding
+from everyway.explorer.tables.arrays import GrowingArray
+from everyway.explorer.tables.states import MemoryStore
 from everyway.models.duel import Duel
 from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -187,7 +188,7 @@ def test_what_is_free_is_at_most_what_a_container_or_a_job_has_left(tmp_path, me
 
 def test_an_array_that_may_be_copied_to_grow_needs_room_for_the_copy(monkeypatch):
     monkeypatch.setattr(memory, "in_use", lambda: 0)
-    array = Growing("uint8")
+    array = GrowingArray("uint8")
     array.make_room(1_000_000)
     with pytest.raises(MemoryError):
         array.make_room(1_000_001, memory.MemoryBudget(memory.RESERVE_BYTES + 500_000))

@@ -238,7 +238,7 @@ def test_a_busy_server_does_not_keep_others_from_asking_again(engine):
 
 
 def test_a_round_that_is_too_large_leaves_promises_open(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.tables.rounds.MAX_LOOKAHEAD_WORLDS", 2)
+    monkeypatch.setattr("everyway.explorer.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 2)
     report = check(Jobs(), faults=Faults(crashes=1))
     assert {verdict.outcome for verdict in report.verdicts} == {Outcome.UNKNOWN}
     assert "late timeouts there were not looked at" in report.verdicts[0].why

@@ -7,4 +7,4 @@ import pytest
 def _small_rounds(monkeypatch: pytest.MonkeyPatch) -> None:
     """Look for rounds in a thousand states only: some random cases grow for ever, and cases with rounds are small."""
     monkeypatch.setattr("everyway.language.rounds.MAX_LOOKAHEAD_WORLDS", 1_000)
-    monkeypatch.setattr("everyway.explorer.tables.rounds.MAX_LOOKAHEAD_WORLDS", 1_000)
+    monkeypatch.setattr("everyway.explorer.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 1_000)

@@ -19,9 +19,10 @@ from test_tables_against_the_reference import FEW, properties_for, questions
 
 from everyway import Limits
 from everyway.explorer import Check, explore
-from everyway.explorer.large import store, team
+from everyway.explorer.large import mpi_search as team
+from everyway.explorer.large import store
 from everyway.explorer.large.ranks import Ranks
-from everyway.explorer.tables import model, search
+from everyway.explorer.tables import layout, search
 from everyway.models.catalogue import model as library
 
 RANKS = Ranks()
@@ -46,7 +47,7 @@ def told(found):
 def together(check, **keeping):
     """Return on the first rank what a search of all says."""
     if not RANKS.is_first:
-        return team.Member(RANKS, check).serve()
+        return team.RankWorker(RANKS, check).serve()
     found = explore(check, ranks=RANKS, **keeping)
     said = told(found)
     found.store.all("dismiss")
@@ -83,10 +84,10 @@ def drawn(count):
     return found
 
 
-@mock.patch.object(store, "LARGEST_BATCH", 20)
-@mock.patch.object(model, "BITS", 20)
+@mock.patch.object(store, "MAX_BATCH", 20)
+@mock.patch.object(layout, "BITS_PER_WORD", 20)
 @mock.patch.object(team, "sources", mock.Mock(return_value={}))
-@mock.patch("everyway.explorer.tables.rounds.MAX_LOOKAHEAD_WORLDS", 1_000)
+@mock.patch("everyway.explorer.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 1_000)
 @mock.patch("everyway.language.rounds.MAX_LOOKAHEAD_WORLDS", 1_000)
 def compare_all(count):
     for case, question, depth, spills, stops_at in drawn(count):
@@ -94,7 +95,7 @@ def compare_all(count):
         def make(case=case, question=question, depth=depth):
             return Check(case.system(), properties_for(case, question), limits=Limits(depth, FEW.max_states))
 
-        with mock.patch.object(search, "LARGEST_BLOCK", stops_at):
+        with mock.patch.object(search, "MAX_BLOCK", stops_at):
             compare(make, spills=spills, stops_at=stops_at)
     for number, (name, faults) in enumerate(OF_THE_LIBRARY):
         compare(partial(Check.of, library(name)(), None, **faults), spills=number % 2, stops_at=30)

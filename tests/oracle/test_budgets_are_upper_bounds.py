@@ -66,7 +66,7 @@ def table_steps(system):
     expander.looks_ahead = True
 
     def steps(world):
-        found = search._fitting(lambda: expander.steps(search._rows_of([world])))
+        found = search._retry_with_wider_rows(lambda: expander.steps(search._rows_of([world])))
         return [
             (model.actions[move], tables.world(row))
             for move, row in zip(found.moves, found.rows, strict=True)

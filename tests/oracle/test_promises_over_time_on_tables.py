@@ -8,7 +8,7 @@ from random_cases import tried
 
 from everyway import Limits, System
 from everyway.explorer import Exploration, Outcome
-from everyway.explorer.liveness import arena
+from everyway.explorer.liveness import candidates as arena
 from everyway.explorer.tables.search import TableSearch
 from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.temporal import (
@@ -90,5 +90,5 @@ def test_leaving_out_states_that_lie_on_no_cycle_changes_no_verdict_and_no_run(c
 
     with mock.patch.object(arena, "_may_cycle", lambda graph, among: among):
         expected = verdicts()
-    with mock.patch.object(arena, "AT_ONCE", block):
+    with mock.patch.object(arena, "BLOCK_SIZE", block):
         assert verdicts() == expected

@@ -16,8 +16,8 @@ from everyway import Limits, Outcome, always, every_step, never, possible, recov
 from everyway.explorer import Check, Exploration, explore
 from everyway.explorer.large import disk, store
 from everyway.explorer.tables import checkpoint, worker
-from everyway.explorer.tables import model as table_model
 from everyway.explorer.tables import search as table_search
+from everyway.explorer.tables import transitions as table_model
 from everyway.explorer.tables.checkpoint import Checkpoints
 from everyway.explorer.tables.search import TableSearch
 from everyway.invariants import PropertyKind, no_deadlock
@@ -181,7 +181,7 @@ def assert_same_verdict(expected, verdict, states) -> None:
     assert [state in verdict.trapped for state in states] == [state in expected.trapped for state in states]
 
 
-rooms = st.sampled_from([table_model.MOST_ROOM, 20])
+rooms = st.sampled_from([table_model.MAX_DENSE_ENTRIES, 20])
 
 
 @tried(
@@ -198,7 +198,7 @@ def test_a_search_is_the_same_in_every_respect(way, case, question, most_room, s
     if reference.is_complete:
         event("trapped" if any(verdict.trapped for verdict in reference.verdicts()) else "free")
         with (
-            mock.patch.object(table_model, "MOST_ROOM", most_room),
+            mock.patch.object(table_model, "MAX_DENSE_ENTRIES", most_room),
             mock.patch.object(worker, "SKIPS", skips),
         ):
             assert_same(reference, tabled(case, question, FEW, **WAYS[way]))
@@ -210,7 +210,7 @@ def test_a_search_is_the_same_in_every_respect(way, case, question, most_room, s
     case=cases(),
     question=questions,
     max_depth=st.sampled_from([None, None, 3]),
-    batch=st.sampled_from([1, 10, store.LARGEST_BATCH]),
+    batch=st.sampled_from([1, 10, store.MAX_BATCH]),
 )
 def test_a_search_on_disk_is_the_same_in_every_respect(case, question, max_depth, batch):
     limits = Limits(max_depth=max_depth, max_states=FEW.max_states)
@@ -219,8 +219,8 @@ def test_a_search_on_disk_is_the_same_in_every_respect(case, question, max_depth
         return
     with (
         TemporaryDirectory() as folder,
-        mock.patch.object(store, "LARGEST_BATCH", batch),
-        mock.patch.object(disk, "WINDOW", 100),
+        mock.patch.object(store, "MAX_BATCH", batch),
+        mock.patch.object(disk, "WINDOW_BYTES", 100),
     ):
         on_disk = partial(store.LargeStore, disk=disk.Disk(Path(folder)))
         assert_same(reference, tabled(case, question, limits, store=on_disk, block=3))

@@ -25,7 +25,7 @@ from everyway.cli.options import (
 from everyway.cli.preparation import ThreadsOption, warn_of_threads
 from everyway.cli.trust import Resumption
 from everyway.explorer.frontier import journal
-from everyway.explorer.tables.checkpoint import POINTER, requested
+from everyway.explorer.tables.checkpoint import POINTER, stored_request
 from everyway.language import UsageError
 
 from .check import check
@@ -81,7 +81,7 @@ def resume(
     """
     warn_of_threads(threads)
     climbed = journal.requested(folder)
-    request = requested(folder) if climbed is None else climbed
+    request = stored_request(folder) if climbed is None else climbed
     words = list(request.get("words", []))
     if not words:
         raise UsageError(f"the check in {folder} was not started from the command line; go on with it there.")

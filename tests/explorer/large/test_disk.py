@@ -8,7 +8,7 @@ import pytest
 
 from everyway import Limits, UsageError, check
 from everyway.explorer.large import disk
-from everyway.explorer.tables.checkpoint import kept_in
+from everyway.explorer.tables.checkpoint import checkpoints_in
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -39,7 +39,9 @@ def test_a_full_disk_ends_the_search_and_leaves_its_checkpoint(tmp_path, monkeyp
     with monkeypatch.context() as full:
         full.setattr(disk.shutil, "disk_usage", usage)
         stopped = check(TwoPhaseCommit(), **how)
-    assert kept_in(tmp_path / "kept")[0][0].contents["values"]["states"] == stopped.statistics.states > 1
+    assert (
+        checkpoints_in(tmp_path / "kept")[0][0].contents["values"]["states"] == stopped.statistics.states > 1
+    )
     assert stopped.stopped_by == "max_disk"
     assert stopped.outcome.value != "holds"
     assert "the disk was full" in stopped.stopped

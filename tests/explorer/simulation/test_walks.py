@@ -165,7 +165,7 @@ def test_tables_walk_as_the_plain_semantics_do(name):
 
 @pytest.mark.slow
 def test_also_when_tables_grow_on_the_way_and_walkers_take_turns(monkeypatch):
-    monkeypatch.setattr(table_walks, "MOST_WIDTH", 200)
+    monkeypatch.setattr(table_walks, "MAX_WIDTH", 200)
     one, other = (
         walked(System(TwoPhase(5), Faults(crashes=1)), engine=engine, walks=300) for engine in ENGINES
     )

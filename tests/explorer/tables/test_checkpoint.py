@@ -29,8 +29,9 @@ from everyway import (
 )
 from everyway.explorer import Check, explore, searching, sources, time_limit
 from everyway.explorer.provenance import Provenance
-from everyway.explorer.tables import checkpoint, deciding
+from everyway.explorer.tables import checkpoint
 from everyway.explorer.tables import search as table_search
+from everyway.explorer.tables import verdicts as deciding
 from everyway.explorer.tables.checkpoint import Checkpoints
 from everyway.explorer.tables.states import MemoryStore
 from everyway.explorer.time_limit import SearchAborted, TimeLimit
@@ -71,7 +72,7 @@ class KilledError(BaseException):
 def restless(monkeypatch):
     """Have searches take few states at once, and write a checkpoint between any two batches."""
     monkeypatch.setattr(table_search, "FIRST_BLOCK", 3)
-    monkeypatch.setattr(table_search, "LARGEST_BLOCK", 20)
+    monkeypatch.setattr(table_search, "MAX_BLOCK", 20)
     clock = Clock()
     for module in (searching, time_limit, checkpoint):
         monkeypatch.setattr(module, "time", clock)
@@ -246,13 +247,13 @@ def test_a_search_that_runs_out_of_time_while_it_looks_for_loops_is_kept(tmp_pat
         search.time_limit.reason = "max_seconds"
         raise SearchAborted
 
-    monkeypatch.setattr(table_search, "LOOPS_FROM", 1)
+    monkeypatch.setattr(table_search, "FIRST_LASSO_SEARCH", 1)
     monkeypatch.setattr(deciding, "violated_so_far", run_out_of_time)
     promises = [prop for prop in Duel().promises() if prop.kind is PropertyKind.TEMPORAL]
     how = {"stop_when_decided": True, "limits": Limits(max_seconds=1e9), "checkpoints": tmp_path / "kept"}
     stopped = explored(System(Duel()), promises, **how)
     assert stopped.stopped_by == "max_seconds"
-    kept = checkpoint.kept_in(tmp_path / "kept")[0][0].contents["values"]
+    kept = checkpoint.checkpoints_in(tmp_path / "kept")[0][0].contents["values"]
     assert kept["states"] == stopped.statistics.states > 0
 
 
@@ -324,7 +325,7 @@ def kept(tmp_path) -> Path:
 
 
 def newest(folder: Path) -> Path:
-    return checkpoint.kept_in(folder)[0][0].folder
+    return checkpoint.checkpoints_in(folder)[0][0].folder
 
 
 def test_no_object_of_the_model_is_kept(kept):
@@ -387,7 +388,7 @@ def test_the_checkpoint_of_another_check_is_refused(kept, other):
 
 def test_the_digest_of_the_answers_does_not_depend_on_how_they_are_stored(tmp_path, monkeypatch):
     with monkeypatch.context() as patch:
-        patch.setattr("everyway.explorer.tables.model.MOST_ROOM", 16)
+        patch.setattr("everyway.explorer.tables.transitions.MAX_DENSE_ENTRIES", 16)
         assert any(part.is_sparse for part in commit(tmp_path / "kept", states=120).model.parts)
     assert text(commit(tmp_path / "kept", resumes=True)) == uninterrupted()
 

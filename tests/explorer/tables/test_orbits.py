@@ -20,7 +20,8 @@ from everyway import (
     every_step,
     never,
 )
-from everyway.explorer.tables import promises, symmetry
+from everyway.explorer.tables import properties as promises
+from everyway.explorer.tables import symmetry
 from everyway.explorer.tables.orbits import find_orbit, generators_of
 from everyway.models.gray_lamport import RM, TwoPhase
 
@@ -122,7 +123,7 @@ bounded = always(lambda state: max(state.level.values()) <= 2, name="bounded")
     [
         (promises, "MAX_VIEWS", "the promises"),
         (promises, "MAX_VIEWS_IN_ALL", "the promises"),
-        (symmetry, "MAX_RENAMED_QUESTIONS", "the model"),
+        (symmetry, "MAX_RENAMED_CALLS", "the model"),
     ],
 )
 def test_beyond_a_budget_the_verdict_says_that_symmetry_was_assumed(module, budget, what, monkeypatch):

@@ -3,12 +3,12 @@
 import numpy as np
 import pytest
 
-from everyway.explorer.tables import states
-from everyway.explorer.tables.states import RowSet
+from everyway.explorer.tables import arrays
+from everyway.explorer.tables.arrays import RowSet
 
 
 def test_more_rows_than_there_are_numbers_are_refused(monkeypatch):
-    monkeypatch.setattr(states, "MOST_ROWS", 10)
+    monkeypatch.setattr(arrays, "MAX_ROWS", 10)
     rows = RowSet(1)
     rows.add(np.arange(10).reshape(-1, 1))
     with pytest.raises(MemoryError):

@@ -22,12 +22,12 @@ from everyway.language.fairness import fairness_classes
 if TYPE_CHECKING:
     from everyway.explorer.liveness.graph import StateGraph
 
+from .arrays import MAX_ROWS, NONE, slices
 from .kernel import Mask, Numbers
-from .search import LARGEST_BLOCK, TableSearch
-from .states import MOST_ROWS, NONE, stretches
+from .search import MAX_BLOCK, TableSearch
 from .symmetry import NotSymmetricError
 
-ON_THE_GRAPH = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
+GRAPH_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
 FORWARD_LIMIT = 20_000
 """Most states to look at beyond a trapped one for the nodes that are stuck for good."""
 BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
@@ -44,9 +44,7 @@ def verdicts(search: TableSearch) -> tuple[Verdict, ...]:
     # These come first: once a path has been traced, other processes may no longer be able to help.
     with search.time_limit.extended():
         found = {
-            prop: _on_the_graph(search, prop, graph)
-            for prop in search.properties
-            if prop.kind in ON_THE_GRAPH
+            prop: _on_the_graph(search, prop, graph) for prop in search.properties if prop.kind in GRAPH_KINDS
         }
     return tuple(found.get(prop) or _verdict(search, prop) for prop in search.properties)
 
@@ -56,7 +54,7 @@ def _on_the_graph(search: TableSearch, prop: Property, graph: list[StateGraph]) 
     try:
         if prop.kind is PropertyKind.RECOVERABLE:
             return _recoverability(search, prop)
-        return over_time(search, prop, graph)
+        return decide_temporal(search, prop, graph)
     except SearchAborted:
         return Verdict(prop, Outcome.UNKNOWN, why=search.limit_description or UNDECIDED)
     except MemoryError:
@@ -125,7 +123,7 @@ def trapped(search: TableSearch, prop: Property) -> Mask:
     is_trapped = search.order.is_expanded()  # a state that was not expanded may lead anywhere
     is_trapped[search.marked(prop)] = False
     _free(search, prop, is_trapped)
-    if search.stopped_by and len(unsure := search.lacking_timeouts(is_trapped)):
+    if search.stopped_by and len(unsure := search.missed_timeouts(is_trapped)):
         is_trapped[unsure] = False
         _free(search, prop, is_trapped)
     for premise in premises_of(prop):
@@ -165,7 +163,7 @@ def _sweep(search: TableSearch, prop: Property, is_trapped: Mask) -> bool:
     others are kept, and followed until nothing changes. Where there is no memory for them, it takes more sweeps.
     """
     count, kept, are_all_kept = np.count_nonzero(is_trapped), [], True
-    backwards = reversed(list(stretches(len(is_trapped), LARGEST_BLOCK)))
+    backwards = reversed(list(slices(len(is_trapped), MAX_BLOCK)))
     for _, before, after, taken in search.edges_of(filter(len, _among(is_trapped, backwards))):
         moves = search.model.moves.read(taken)
         counts = ~moves["is_fault"] & (prop.repairs | ~moves["is_repair"])
@@ -219,11 +217,11 @@ def _lasting_violation(search: TableSearch, prop: Property, trapped: Any) -> Bro
 
 def violated_so_far(search: TableSearch, prop: Property) -> Verdict | None:
     """Return that a promise over time is violated, if what was explored so far shows it."""
-    verdict = over_time(search, prop, [], "the search goes on")
+    verdict = decide_temporal(search, prop, [], "the search goes on")
     return verdict if verdict.outcome is Outcome.VIOLATED else None
 
 
-def over_time(search: TableSearch, prop: Property, graph: list[StateGraph], limit: str = "") -> Verdict:
+def decide_temporal(search: TableSearch, prop: Property, graph: list[StateGraph], limit: str = "") -> Verdict:
     """Return the verdict on a promise over time; ``graph`` keeps the graph of the states for the next one.
 
     ``limit`` is why that graph is incomplete, if the search does not say so.
@@ -237,7 +235,7 @@ def over_time(search: TableSearch, prop: Property, graph: list[StateGraph], limi
 
 
 def _decided(search: TableSearch, prop: Property, graph: list[StateGraph], limit: str) -> Verdict:
-    from everyway.explorer.liveness.deciding import decide  # small checks rarely need it
+    from everyway.explorer.liveness.decision import decide  # small checks rarely need it
 
     class_of = fairness_classes(search.system)
     if not graph:
@@ -274,11 +272,11 @@ def _graph(search: TableSearch, class_of: ClassOf) -> StateGraph:
     """Return the graph of the states, by expanding them again."""
     from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 
-    if search.store.count > MOST_ROWS:
-        raise _NoRoomError(f"promises over time are decided on at most {MOST_ROWS:,} states")
+    if search.store.count > MAX_ROWS:
+        raise _NoRoomError(f"promises over time are decided on at most {MAX_ROWS:,} states")
     _claim(search, BYTES_PER_STEP * search.statistics.transitions + BYTES_PER_STATE * search.store.count)
     builder, classes = GraphBuilder(class_of), np.zeros(0, np.int32)
-    is_expanded, blocks = search.order.is_expanded(), list(stretches(search.store.count, LARGEST_BLOCK))
+    is_expanded, blocks = search.order.is_expanded(), list(slices(search.store.count, MAX_BLOCK))
     for some, (_, before, after, moves) in zip(
         blocks, search.edges_of(_among(is_expanded, blocks)), strict=True
     ):

@@ -23,11 +23,12 @@ from everyway.explorer.check import Check
 from everyway.explorer.memory import MemoryBudget
 from everyway.explorer.sources import sources
 from everyway.explorer.tables.kernel import Array, Mask, Numbers, Rows
-from everyway.explorer.tables.model import Layout, Question, Rewriting
-from everyway.explorer.tables.promises import FOUND, Cases
+from everyway.explorer.tables.layout import LayoutChange, RowLayout
+from everyway.explorer.tables.properties import FOUND, Cases
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.states import Column, Successors
-from everyway.explorer.tables.worker import Edges, Gathering, Tally, Worker
+from everyway.explorer.tables.transitions import Query
+from everyway.explorer.tables.worker import EdgeBuffer, Edges, Tally, Worker
 from everyway.explorer.time_limit import SearchAborted, TimeLimit
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
@@ -35,17 +36,17 @@ from everyway.invariants.state_constraint import boundary_atom
 from everyway.language.errors import ModelError, UsageError
 
 from .disk import Disk
-from .ranks import LeftError, Ranks
-from .share import Share, dealt, merged
+from .ranks import RankExitedError, Ranks
+from .shard import Shard, merged, round_robin
 
-WORDS_AT_ONCE, LARGEST_STRETCH = 1 << 18, 1 << 15
+WORDS_PER_BLOCK, MAX_RANK_BLOCK = 1 << 18, 1 << 15
 """Each rank expands as many states at once as lead to rows of so many words, but at most so many states. With fewer the
 ranks meet too often, and more do not fit the processor's cache."""
 TABLES = -1
 """Who is asked, if it is not one of the properties."""
 
 
-class Briefing(NamedTuple):
+class SyncState(NamedTuple):
     """What a rank must know of the search before it works on a block."""
 
     journal: Sequence[tuple[int, int, int]]
@@ -59,7 +60,7 @@ class Briefing(NamedTuple):
     """How much time is left."""
 
 
-class Member:
+class RankWorker:
     """What one rank does for a search. The first rank has all call the same method at once; see ``order``.
 
     Args:
@@ -68,8 +69,8 @@ class Member:
     """
 
     worker: Worker
-    share: Share
-    _gathering: Gathering
+    shard: Shard
+    _gathering: EdgeBuffer
     _edges: Iterator[Edges]
 
     def __init__(self, ranks: Ranks, check: Check) -> None:
@@ -92,7 +93,7 @@ class Member:
         while not self._is_dismissed:
             try:
                 self.ranks.run(lambda: self._obey([None] * self.ranks.count))
-            except LeftError:
+            except RankExitedError:
                 return
             except (Exception, SearchAborted):
                 continue  # the first rank has the same error, and decides how to go on
@@ -100,14 +101,14 @@ class Member:
     def _obey(self, orders: Sequence[Any]) -> Any:
         method, arguments = self.ranks.exchange(orders)[0]
         owner, _, name = method.rpartition(".")
-        given = getattr(self.share if owner else self, name)(*arguments)
-        return given, self.share.gathered, self.share.batch, self.share.nbytes
+        given = getattr(self.shard if owner else self, name)(*arguments)
+        return given, self.shard.gathered, self.shard.flush_size, self.shard.nbytes
 
     def dismiss(self) -> None:
         """Stop serving."""
         self._is_dismissed = True
 
-    def begin(self, symmetry: bool, layout: Layout, checkpoints: Path | None) -> None:
+    def begin(self, symmetry: bool, layout: RowLayout, checkpoints: Path | None) -> None:
         """Be as before the first state. Raises ``UsageError`` if the ranks have different models."""
         check, ranks = self._check, self.ranks
         mine = sorted(sources(check.system, check.properties).values())
@@ -121,85 +122,85 @@ class Member:
                 self.worker.tables.numbers_of(start)
         self.worker.model.memory = self.memory
         disk = Disk(check.spill, checkpoints, ranks.count) if check.spill else None
-        self.share = Share(ranks, layout, self.memory, has_onward=bool(self.worker.tables.late), disk=disk)
+        self.shard = Shard(ranks, layout, self.memory, has_onward=bool(self.worker.tables.late), disk=disk)
 
-    def expand(self, briefing: Briefing, first: int, last: int, room: float) -> Tally | None:
+    def expand(self, briefing: SyncState, first: int, last: int, room: float) -> Tally | None:
         """Expand this rank's stretch of some states; see ``TableSearch._expand``."""
         ends = [first + (last - first) * rank // self.ranks.count for rank in range(self.ranks.count + 1)]
         with self._briefed(briefing):
-            rows, found_by = self.share.fetch(list(map(slice, ends, ends[1:])), "rows", "found_by")
+            rows, found_by = self.shard.fetch(list(map(slice, ends, ends[1:])), "rows", "found_by")
             numbers = np.arange(ends[self.ranks.number], ends[self.ranks.number + 1])
             tally, successors = self.worker.expand(numbers, rows, found_by, briefing.decided)
-            return tally if self.share.spread(successors, room) else None
+            return tally if self.shard.spread(successors, room) else None
 
-    def judge(self, briefing: Briefing, some: slice) -> Tally:
+    def judge(self, briefing: SyncState, some: slice) -> Tally:
         """Judge those of some states that this rank owns."""
-        mine = self.share.owned(some)
+        mine = self.shard.owned(some)
         with self._briefed(briefing):
             tally = self.worker.judge(
-                self.share.numbers.read(mine), self.share.read("rows", mine), briefing.decided
+                self.shard.numbers.read(mine), self.shard.read("rows", mine), briefing.decided
             )
             self.ranks.meet()  # others may still have questions
         return tally
 
     def flush(self, are_new: bool) -> None:
         """Number the states that are new."""
-        self.share.flush(are_new=are_new)
+        self.shard.flush(are_new=are_new)
 
-    def mark(self, briefing: Briefing, position: int, some: slice) -> Numbers:
+    def mark(self, briefing: SyncState, position: int, some: slice) -> Numbers:
         """Return the numbers of those of some states that this rank owns, and that a goal or an atom is true in."""
-        mine = self.share.owned(some)
+        mine = self.shard.owned(some)
         with self._briefed(briefing):
-            said = self.worker.promises.of_states(self.asked[position], self.share.read("rows", mine))
+            said = self.worker.property_tables.of_states(self.asked[position], self.shard.read("rows", mine))
             self.ranks.meet()  # others may still have questions
-        return self.share.numbers.read(mine).compress(said & FOUND)
+        return self.shard.numbers.read(mine).compress(said & FOUND)
 
     def begin_gathering(self) -> None:
         """Forget the steps that were gathered."""
-        self._gathering, self._edges = Gathering(self.worker.model), iter(())
+        self._gathering, self._edges = EdgeBuffer(self.worker.model), iter(())
 
-    def gather(self, briefing: Briefing, blocks: Sequence[Numbers], are_all: bool) -> bool:
+    def gather(self, briefing: SyncState, blocks: Sequence[Numbers], are_all: bool) -> bool:
         """Find the steps out of this rank's block again; return whether it is time to ``look_up`` where they lead."""
         with self._briefed(briefing):
-            [rows] = self.share.fetch(blocks, "rows")
+            [rows] = self.shard.fetch(blocks, "rows")
             steps = self.worker.canonical_steps(rows, are_all=are_all)
             self.ranks.meet()  # if any rank must do it again, all do
-        return self._gathering.add(blocks[self.ranks.number], steps) >= self.share.batch
+        return self._gathering.add(blocks[self.ranks.number], steps) >= self.shard.flush_size
 
     def look_up(self) -> None:
         """Look up where the steps lead that were gathered."""
-        self._edges = self._gathering.looked_up(self.share.look_up)
+        self._edges = self._gathering.looked_up(self.shard.look_up)
 
     def edges(self) -> Edges:
         """Return the next block of them. The first rank would have no room for those of all ranks at once."""
         return next(self._edges)
 
     @contextmanager
-    def _briefed(self, briefing: Briefing) -> Iterator[None]:
+    def _briefed(self, briefing: SyncState) -> Iterator[None]:
         """Catch up with the first rank; then ask the model nothing without the others."""
         worker, model = self.worker, self.worker.model
         with nullcontext() if self.ranks.is_first else self._caught_up(briefing):
-            model.now, model.meet = self.share.total, self.ranks.meet
-            model.ask_elsewhere = lambda questions: self.ranks.call((TABLES, questions))
-            worker.promises.ask_elsewhere = lambda prop, cases: self.ranks.call(
+            model.visited, model.barrier = self.shard.total, self.ranks.meet
+            model.evaluate_together = lambda questions: self.ranks.call((TABLES, questions))
+            worker.property_tables.evaluate_together = lambda prop, cases: self.ranks.call(
                 (self.asked.index(prop), cases)
             )
             try:
                 yield
             finally:
-                model.ask_elsewhere = worker.promises.ask_elsewhere = None
-                model.meet = lambda: None
+                model.evaluate_together = worker.property_tables.evaluate_together = None
+                model.barrier = lambda: None
 
     @contextmanager
-    def _caught_up(self, briefing: Briefing) -> Iterator[None]:
+    def _caught_up(self, briefing: SyncState) -> Iterator[None]:
         worker, model = self.worker, self.worker.model
         worker.tables.time_limit = TimeLimit(briefing.seconds)
         with worker.tables.time_limit.running():
             with suppress(LookupError):  # a question about a value that did not come up here
                 model.replay(briefing.journal)
-            if model.layout is not self.share.layout:
-                model.lay_out(Rewriting(model.layout, self.share.layout))
-            worker.expander.rounds.learn_again(briefing.rounds)
+            if model.layout is not self.shard.layout:
+                model.change_layout(LayoutChange(model.layout, self.shard.layout))
+            worker.expander.livelocks.learn_again(briefing.rounds)
             if _size(worker) != briefing.size:
                 raise ModelError(
                     "the model answers differently in different processes: a handler depends on more than its state "
@@ -217,13 +218,13 @@ class Member:
             else:
                 self._ask_property(asked, questions)
 
-    def _ask_tables(self, questions: list[list[Question]]) -> None:
+    def _ask_tables(self, questions: list[list[Query]]) -> None:
         model = self.worker.model
-        model.replay(dict.fromkeys((*question, model.now) for some in questions for question in some))
-        model.settle()
+        model.replay(dict.fromkeys((*question, model.visited) for some in questions for question in some))
+        model.sync()
 
     def _ask_property(self, position: int, questions: list[Cases]) -> None:
-        promises, prop = self.worker.promises, self.asked[position]
+        promises, prop = self.worker.property_tables, self.asked[position]
         cases = [np.concatenate(column) for column in zip(*questions, strict=True)]
         for answers in self.ranks.all(promises.share(prop, cases, self.ranks.number, self.ranks.count)):
             promises.learn(prop, *answers)
@@ -231,10 +232,10 @@ class Member:
 
 def _size(worker: Worker) -> tuple[int, int]:
     """Return how many values and moves there are, to see that two ranks have the same tables."""
-    return sum(len(part.values) for part in worker.model.parts), len(worker.model.made)
+    return sum(len(part.values) for part in worker.model.parts), len(worker.model.move_list)
 
 
-class TeamStore:
+class MpiStore:
     """A ``Store`` on the first rank, made of the shares of all.
 
     Args:
@@ -242,16 +243,16 @@ class TeamStore:
         time_limit: that of the search; it must not interrupt an exchange.
     """
 
-    def __init__(self, member: Member, time_limit: TimeLimit) -> None:
+    def __init__(self, member: RankWorker, time_limit: TimeLimit) -> None:
         self._member, self._time_limit, self._among = member, time_limit, member.ranks.count
-        self.count = self.gathered = self.batch = self.nbytes = 0
+        self.count = self.gathered = self.flush_size = self.nbytes = 0
 
     def each(self, method: str, arguments: Sequence[Sequence[Any]]) -> list[Any]:
         """Have each rank do something with its own arguments; return what they give."""
         with self._time_limit.shielded():
             given, gathered, batches, sizes = zip(*self._member.order(method, arguments), strict=True)
-        self.count, self.gathered, self.nbytes = self._member.share.total, sum(gathered), sum(sizes)
-        self.batch = min(batches) * self._among
+        self.count, self.gathered, self.nbytes = self._member.shard.total, sum(gathered), sum(sizes)
+        self.flush_size = min(batches) * self._among
         return list(given)
 
     def all(self, method: str, *arguments: Any) -> list[Any]:
@@ -261,22 +262,22 @@ class TeamStore:
     def read(self, column: Column, at: Numbers | slice) -> Array:
         """Return what is kept of some states."""
         if column != "onward":
-            found: Array = self.all("share.fetch", [at, *[slice(0, 0)] * (self._among - 1)], column)[0][0]
+            found: Array = self.all("shard.fetch", [at, *[slice(0, 0)] * (self._among - 1)], column)[0][0]
             return found
         numbers = np.arange(at.start, at.stop) if isinstance(at, slice) else at
-        groups = dealt(numbers, self._among)
-        came = self.each("share.read", [(column, numbers[places] // self._among) for places in groups])
+        groups = round_robin(numbers, self._among)
+        came = self.each("shard.read", [(column, numbers[places] // self._among) for places in groups])
         return merged(groups, came)[0]
 
     def find(self, rows: Rows) -> Numbers:
         """Return the number of each row's state."""
-        found: Numbers = self.each("share.look_up", [(rows,), *[(rows[:0],)] * (self._among - 1)])[0]
+        found: Numbers = self.each("shard.look_up", [(rows,), *[(rows[:0],)] * (self._among - 1)])[0]
         return found
 
     def add(self, successors: Successors) -> None:
         """Give successors that the first rank has found alone to their owners."""
         nothing = successors.only(np.zeros(0, np.int64))
-        self.each("share.spread", [(some, math.inf) for some in (successors, *[nothing] * (self._among - 1))])
+        self.each("shard.spread", [(some, math.inf) for some in (successors, *[nothing] * (self._among - 1))])
 
     def flush(self, *, are_new: bool = False) -> None:
         """Number the states that are new."""
@@ -284,15 +285,15 @@ class TeamStore:
 
     def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
         """Write ``onward`` of some states."""
-        groups = dealt(numbers, self._among)
-        self.each("share.note_onward", [(numbers[at] // self._among, onward[at]) for at in groups])
+        groups = round_robin(numbers, self._among)
+        self.each("shard.note_onward", [(numbers[at] // self._among, onward[at]) for at in groups])
 
-    def rewrite(self, rewritten: Rewriting) -> None:
+    def rewrite(self, rewritten: LayoutChange) -> None:
         """Replace all rows by the same in another layout."""
-        self.all("share.rewrite", rewritten)
+        self.all("shard.rewrite", rewritten)
 
 
-class TeamSearch(TableSearch):
+class MpiSearch(TableSearch):
     """The search of the first rank, while the others ``serve``.
 
     Args:
@@ -301,10 +302,10 @@ class TeamSearch(TableSearch):
         options: those of ``TableSearch``.
     """
 
-    store: TeamStore
+    store: MpiStore
 
     def __init__(self, ranks: Ranks, check: Check, **options: Any) -> None:
-        self._member, self._among = Member(ranks, check), ranks.count
+        self._member, self._among = RankWorker(ranks, check), ranks.count
         self._fan_out = 8.0
         """How many rows were written for each state of the last block."""
         self._has_strayed = False
@@ -312,22 +313,22 @@ class TeamSearch(TableSearch):
         super().__init__(check.system, check.properties, store=self._team_store, **options)
         self.memory, self.statistics.processes = self._member.memory, ranks.count
 
-    def _team_store(self, *_: Any, **__: Any) -> TeamStore:
+    def _team_store(self, *_: Any, **__: Any) -> MpiStore:
         self._member.worker = self.worker
         self._asked = self._rounds = 0
         """How much of the journal, and of the states that were looked at for rounds, the others know."""
-        store = TeamStore(self._member, self.time_limit)
+        store = MpiStore(self._member, self.time_limit)
         folder = self._checkpoints and self._checkpoints.folder
         store.all("begin", self.symmetry is not None, self.model.layout, folder)
         return store
 
     @property
     def _block_size(self) -> int:
-        each = min(int(WORDS_AT_ONCE / self._fan_out / self.model.layout.words), LARGEST_STRETCH)
+        each = min(int(WORDS_PER_BLOCK / self._fan_out / self.model.layout.words), MAX_RANK_BLOCK)
         return max(super()._block_size, min(self.order.passed // 8, each * self._among))
 
     def _expand(self, numbers: Numbers, room: float) -> Tally | None:
-        self.model.settle()
+        self.model.sync()
         tallies = self._together("expand", int(numbers[0]), int(numbers[-1]) + 1, room)
         if None in tallies:
             return None
@@ -365,12 +366,12 @@ class TeamSearch(TableSearch):
         turns, is_full = [], False
         while not is_full and (turn := list(islice(blocks, self._among))):
             self.time_limit.check()
-            is_full = self._fitting(partial(self._gather, turn, are_all), chain(*turn))
+            is_full = self._retry_with_wider_rows(partial(self._gather, turn, are_all), chain(*turn))
             turns.append(len(turn))
         return turns
 
     def _gather(self, blocks: list[Numbers], are_all: bool) -> bool:
-        self.model.settle()
+        self.model.sync()
         blocks = blocks + [blocks[0][:0]] * (self._among - len(blocks))
         return any(self._together("gather", blocks, are_all))
 
@@ -389,8 +390,8 @@ class TeamSearch(TableSearch):
 
     def _together(self, method: str, *arguments: Any) -> list[Any]:
         """Have all ranks do some work for which they need the same tables."""
-        journal, rounds = self.model.journal, self.worker.expander.rounds
-        briefing = Briefing(
+        journal, rounds = self.model.journal, self.worker.expander.livelocks
+        briefing = SyncState(
             journal[self._asked :],
             rounds.rows[self._rounds :],
             _size(self.worker),

@@ -20,19 +20,21 @@ from everyway.language.errors import ModelError
 from everyway.language.naming import enumerated
 
 from . import kernel
-from .expansion import Steps
-from .kernel import Numbers, Rows, Sight
-from .model import Layout, Model, Rewriting
+from .arrays import GrowingArray, RowSet, distinct
+from .encoding import attribute
+from .kernel import KeyField, Numbers, Rows
+from .layout import LayoutChange, RowLayout
 from .orbits import find_orbit, view_of
-from .protocol import ProtocolTables, attribute
-from .states import Growing, RowSet, distinct
-from .symmetry import WORDING, WORDS, NotSymmetricError, Symmetry
+from .protocol import ProtocolTables
+from .steps import Steps
+from .symmetry import WORDING, WORDING_FIELDS, NotSymmetricError, Symmetry
+from .transitions import TransitionTables
 
 PREMISE, FOUND, RAISED = 1, 2, 4
 """What a property says: its premise is true; it is broken, or for a goal reached; it raises an exception."""
-OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.POSSIBLE)
+STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.POSSIBLE)
 """The kinds of properties that are decided by looking at single states."""
-ASKED_AT_ONCE = 256
+EVALUATIONS_PER_PASS = 256
 """Maximum number of questions asked before the remaining states are compared again: they may look alike by then."""
 MAX_VIEWS, MAX_VIEWS_IN_ALL = 4_000, 8_000
 """Budgets for whole orbits under a large symmetry group, for each property and for all together. A view is a distinct
@@ -103,7 +105,7 @@ class _Question:
         self.reads: dict[Read, None] = {}
         self.shown: Sights = []
         self.elsewhere: dict[tuple[int, bool], Sights] = {}
-        """The same after nodes have swapped names, by these names; see ``Promises._shown_under``."""
+        """The same after nodes have swapped names, by these names; see ``PropertyTables._shown_under``."""
         self.channels = 0
         self.symmetric: set[Hashable] = set()
         """Under a large symmetry group: the values of the reads on whose whole orbit the answer is the same."""
@@ -115,18 +117,18 @@ class _Question:
 
     def forget(self) -> None:
         """Forget all answers."""
-        self._answers = Growing(np.int8)
+        self._answers = GrowingArray(np.int8)
         self._answers.add([-1])  # for what is not known
-        self._known, self._layout = RowSet(1), Layout.of([])
+        self._known, self._layout = RowSet(1), RowLayout.of([])
         self._widen()
 
     def _widen(self) -> None:
         """Choose where what is seen goes in a key, so that there is room for all that was."""
-        wider = Layout.of([len(seen.classes) + 1 for _, _, seen in self.shown], self._layout.words)
-        self._known.rewrite(Rewriting(self._layout, wider))
+        wider = RowLayout.of([len(seen.classes) + 1 for _, _, seen in self.shown], self._layout.words)
+        self._known.rewrite(LayoutChange(self._layout, wider))
         self._layout, self._places = wider, [wider.place(at) for at in range(len(self.shown))]
 
-    def keys(self, model: Model, *seen: tuple[Sights, Cases]) -> Rows:
+    def keys(self, model: TransitionTables, *seen: tuple[Sights, Cases]) -> Rows:
         """Return one row for each state or step, equal for those that look alike.
 
         Args:
@@ -141,13 +143,13 @@ class _Question:
             if len(found) == len(seen):
                 return found[0] if len(found) == 1 else np.concatenate(found)
 
-    def _keys(self, model: Model, shown: Sights, cases: Cases) -> Rows | None:
+    def _keys(self, model: TransitionTables, shown: Sights, cases: Cases) -> Rows | None:
         """Return the same for one of them; None if some values were only looked at now."""
         sights = []
         for (side, part, seen), (column, left, _) in zip(shown, self._places, strict=True):
             word, shift, mask = (0, 0, -1) if side == MOVE else model.layout.place(part)
             sights.append(
-                Sight(cases[side], cases[side].shape[1], word, shift, mask, column, left, seen.codes)
+                KeyField(cases[side], cases[side].shape[1], word, shift, mask, column, left, seen.codes)
             )
         keys, lacking = kernel.keys(sights, len(cases[0]), self._known.words)
         if not lacking:
@@ -166,7 +168,7 @@ class _Question:
         self._answers.add(np.take(answers, self._known.add(rows)[1]))
 
 
-class Promises:
+class PropertyTables:
     """Asks properties about states and steps.
 
     Args:
@@ -179,7 +181,7 @@ class Promises:
         self._shown: dict[Hashable, _Shown] = {}
         """What is seen of parts is the same for all properties that read the same."""
         self._views_left = MAX_VIEWS_IN_ALL
-        self.ask_elsewhere: Callable[[Property, Cases], None] | None = None
+        self.evaluate_together: Callable[[Property, Cases], None] | None = None
         """Where several processes search together: has them share out some questions, and all ``learn`` the answers."""
         self.boundary = boundary = boundary_atom(tables.system)
         """True in the states that are expanded; None if all are."""
@@ -214,11 +216,11 @@ class Promises:
         keys = keys.take(lacking, 0)
         while len(lacking):
             unlike = distinct(keys)[1]
-            if self.ask_elsewhere is None or alone:
-                unlike = unlike[:ASKED_AT_ONCE]
+            if self.evaluate_together is None or alone:
+                unlike = unlike[:EVALUATIONS_PER_PASS]
                 self._ask(question, only(cases, lacking[unlike]), keys[unlike])
             else:
-                self.ask_elsewhere(prop, only(cases, lacking[unlike]))
+                self.evaluate_together(prop, only(cases, lacking[unlike]))
             found[lacking] = said = question.known(keys := self._keys(question, only(cases, lacking)))
             lacking, keys = lacking[said < 0], keys[said < 0]
         return found
@@ -239,7 +241,9 @@ class Promises:
     def _note(self, question: _Question, reads: Sequence[Read]) -> bool:
         """Note what a property has read; return whether it is more than before, so that all answers are forgotten."""
         symmetry, new = self._tables.symmetry, [read for read in reads if read not in question.reads]
-        if symmetry is not None and any(read.part == "action" and read.field in WORDS for read in new):
+        if symmetry is not None and any(
+            read.part == "action" and read.field in WORDING_FIELDS for read in new
+        ):
             raise NotSymmetricError(f"'{question.prop.name}' looks at {WORDING}")
         for read in new:
             # What it reads of one node it reads of others under other names.
@@ -251,7 +255,7 @@ class Promises:
 
     def _ask(self, question: _Question, cases: Cases, keys: Rows) -> None:
         """Ask a property about some states or steps that look different, given their keys, and keep what it says."""
-        worlds = zip(*map(self._tables.shown_worlds, cases[:MOVE]), strict=True)
+        worlds = zip(*map(self._tables.worlds_of, cases[:MOVE]), strict=True)
         moves = cases[MOVE][:, 0].tolist() if len(cases) > MOVE else [0] * len(keys)
         about = [
             (some, self._tables.model.actions[move], False) for some, move in zip(worlds, moves, strict=True)

@@ -9,7 +9,7 @@ from attrs import define
 
 from everyway.language.components import FEW, components
 
-from .graph import AT_ONCE, NO_CLASS, StateGraph
+from .graph import BLOCK_SIZE, NO_CLASS, StateGraph
 from .product import Product
 
 MIN_DROPPED = 20
@@ -21,7 +21,7 @@ BYTES_IN_PYTHON = 200
 
 
 @define(eq=False)
-class Arena:
+class CandidateGraph:
     """A subgraph of the product in compressed sparse row format; places are addressed by position.
 
     Ten million places may have a hundred million steps, so only targets and classes are stored, and all passes work on
@@ -46,8 +46,8 @@ class Arena:
 
     def blocks(self) -> Any:
         """Yield blocks of places: the first position, the end position, and the source of each step."""
-        for first in range(0, len(self), AT_ONCE):
-            last = min(first + AT_ONCE, len(self))
+        for first in range(0, len(self), BLOCK_SIZE):
+            last = min(first + BLOCK_SIZE, len(self))
             counts = np.diff(self.begins[first : last + 1])
             yield first, last, np.repeat(np.arange(first, last), counts)
 
@@ -65,7 +65,7 @@ class Arena:
             counts.append(np.bincount(keys // len(self), minlength=last - first))
         return components(np.cumsum(np.concatenate(counts)), _concatenated(targets))
 
-    def only(self, keep: Any, labels: Any) -> Arena:
+    def only(self, keep: Any, labels: Any) -> CandidateGraph:
         """Return the subgraph of the places in ``keep``, with the steps between places of equal label."""
         position = np.cumsum(keep, dtype=np.int32) - 1
         counts, targets, classes = [np.zeros(1, np.int64)], [], []
@@ -77,7 +77,7 @@ class Arena:
             classes.append(self.classes[steps][stays])
             left = np.bincount(sources[stays] - first, minlength=last - first)
             counts.append(left[keep[first:last]])
-        return Arena(
+        return CandidateGraph(
             self.product,
             self.places[keep],
             np.cumsum(np.concatenate(counts)),
@@ -86,7 +86,7 @@ class Arena:
         )
 
 
-def arena_of(product: Product, group: list[int]) -> Arena:
+def candidate_graph(product: Product, group: list[int]) -> CandidateGraph:
     """Return the places that may lie on a cycle within a group of automaton states, with the steps between them."""
     graph, states = product.graph, product.graph.states
     is_reached = np.array([product.distance[q * states : (q + 1) * states] >= 0 for q in group])
@@ -100,8 +100,8 @@ def arena_of(product: Product, group: list[int]) -> Arena:
     position[places] = np.arange(len(places), dtype=np.int32)
     counts, targets, classes = [np.zeros(1, np.int64)], [], []
     for q, mine, ahead in zip(group, members, aheads, strict=True):
-        for first in range(0, len(mine), AT_ONCE):
-            state = mine[first : first + AT_ONCE] - q * states
+        for first in range(0, len(mine), BLOCK_SIZE):
+            state = mine[first : first + BLOCK_SIZE] - q * states
             steps, origins = graph.steps_of(state)
             resting = np.flatnonzero(product.rests[state])
             found = []
@@ -118,7 +118,7 @@ def arena_of(product: Product, group: list[int]) -> Arena:
             targets.append(target[order])
             classes.append(cls[order])
             counts.append(np.bincount(source, minlength=len(state)))
-    return Arena(
+    return CandidateGraph(
         product, places, np.cumsum(np.concatenate(counts)), _concatenated(targets), _concatenated(classes)
     )
 
@@ -148,8 +148,8 @@ def _may_cycle(graph: StateGraph, among: Any) -> Any:
     """
     is_left, left = among.copy(), int(among.sum())
     while left:
-        for first in reversed(range(0, graph.states, AT_ONCE)):
-            block = is_left[first : first + AT_ONCE]
+        for first in reversed(range(0, graph.states, BLOCK_SIZE)):
+            block = is_left[first : first + BLOCK_SIZE]
             steps, positions = graph.steps_of(first + (mine := np.flatnonzero(block)))
             sources, targets = mine[positions], graph.targets[steps]
             while True:

@@ -15,19 +15,20 @@ import numpy as np
 
 from everyway.explorer.memory import MemoryBudget
 from everyway.explorer.tables import kernel
+from everyway.explorer.tables.arrays import NONE
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
-from everyway.explorer.tables.model import Layout, Rewriting
-from everyway.explorer.tables.states import NONE, Column, Successors
+from everyway.explorer.tables.layout import LayoutChange, RowLayout
+from everyway.explorer.tables.states import Column, Successors
 
 from .disk import Disk
 from .ranks import Ranks
-from .store import Ascending, LargeStore
+from .store import LargeStore, SortedColumn
 
 DENSE = 64
 """Where one state in so many is wanted, going through all of them is quicker than looking for each."""
 
 
-class Share(LargeStore):
+class Shard(LargeStore):
     """The states of one rank. ``spread``, ``flush``, ``fetch``, ``look_up`` and ``rewrite`` are called by all at once.
 
     What it inherits goes by the positions of states in this share. Only ``onward`` is not kept by the owner of a state,
@@ -40,13 +41,13 @@ class Share(LargeStore):
     """
 
     def __init__(
-        self, ranks: Ranks, layout: Layout, memory: MemoryBudget, *, has_onward: bool, disk: Disk | None
+        self, ranks: Ranks, layout: RowLayout, memory: MemoryBudget, *, has_onward: bool, disk: Disk | None
     ) -> None:
         super().__init__(layout.words, memory, has_onward=has_onward, disk=disk)
         self._ranks, self.layout, self._hashes = ranks, layout, _hashes(layout)
         self.total = 0
         """How many states have a number, on all ranks."""
-        self.numbers = Ascending(self._column)
+        self.numbers = SortedColumn(self._column)
         self._arrays.append(self.numbers.lows)
         self._spread: list[int] = []
         """How many successors this rank has sent each time since the last ``flush``."""
@@ -101,7 +102,7 @@ class Share(LargeStore):
             before, after = map(np.concatenate, zip(*self._ways[self._of_turn(turn)], strict=True))
             after = self.numbers.read(after)
             for way in self._ranks.exchange(
-                [(before[at] // among, after[at]) for at in dealt(before, among)]
+                [(before[at] // among, after[at]) for at in round_robin(before, among)]
             ):
                 self.note_onward(*way)
 
@@ -146,7 +147,7 @@ class Share(LargeStore):
             places = places[self.numbers.read(mine[places]) == numbers[places]]
         return places, mine.take(places)
 
-    def rewrite(self, rewritten: Rewriting) -> None:
+    def rewrite(self, rewritten: LayoutChange) -> None:
         """Replace all rows by the same in another layout, if there is room on all ranks."""
         self.make_room(0, rewritten.new.words)
         self._ranks.meet()
@@ -154,7 +155,7 @@ class Share(LargeStore):
         self.layout, self._hashes = rewritten.new, _hashes(rewritten.new)
 
 
-def dealt(numbers: Numbers, among: int) -> list[Numbers]:
+def round_robin(numbers: Numbers, among: int) -> list[Numbers]:
     """Return for each of so many ranks the positions of the numbers that it gets if they are dealt out in turn."""
     ranks = (numbers % among).astype(np.uint16)
     return np.split(np.argsort(ranks, kind="stable"), np.cumsum(np.bincount(ranks, minlength=among))[:-1])
@@ -170,7 +171,7 @@ def merged(places: Sequence[Numbers], *columns: Sequence[Array]) -> list[Array]:
     return found
 
 
-def _hashes(layout: Layout) -> Numbers:
+def _hashes(layout: RowLayout) -> Numbers:
     """Return a hash for each value of each byte of a row; that of the row is all of these, combined by XOR.
 
     Each bit of each part has a hash of its own, wherever it lies (Zobrist, "A new hashing method with application for

@@ -11,18 +11,18 @@ from everyway.explorer.reads import Read
 from everyway.explorer.recording import Recorder
 from everyway.language.observer import Event, Observer
 
+from .arrays import GrowingArray, distinct
 from .kernel import Numbers
-from .states import Growing, distinct
-from .symmetry import WORDING, WORDS, NotSymmetricError
+from .symmetry import WORDING, WORDING_FIELDS, NotSymmetricError
 
 if TYPE_CHECKING:
-    from .expansion import Steps
     from .protocol import ProtocolTables
+    from .steps import Steps
 
 UNKNOWN = -1
 
 
-class Observing:
+class ObserverTable:
     """One observer of a protocol, and its answers by what it read of the steps.
 
     Args:
@@ -40,7 +40,7 @@ class Observing:
     def _forget(self) -> None:
         self._kinds: dict[Hashable, int] = {}
         """The steps that it can tell apart, by what it reads of them."""
-        self._kind_of = Growing(np.int64)
+        self._kind_of = GrowingArray(np.int64)
         """The kind of each move."""
         self._known: dict[int, int] = {}
         """What it remembers after a step, by what it did before and in the lower half the kind of the step."""
@@ -90,7 +90,7 @@ class Observing:
 
     def _event(self, move: int) -> Event:
         before = after = None
-        for part, was, now in self._model.made[move].changes:
+        for part, was, now in self._model.move_list[move].changes:
             if part < len(self._tables.nodes):
                 values = self._model.parts[part].values
                 before, after = values[was].state, values[now].state
@@ -132,7 +132,7 @@ class Observing:
         self._read_of_itself |= {read.field: None for read in reads if read.part == "observer"}
         self._reads |= {read: None for read in reads if read.part != "observer"}
         if self._tables.symmetry is not None and any(
-            read.part == "action" and (not read.field or read.field in WORDS) for read in self._reads
+            read.part == "action" and (not read.field or read.field in WORDING_FIELDS) for read in self._reads
         ):
             raise NotSymmetricError(f"the observer {self._name} looks at {WORDING}")
         # Asked once more, as it must not keep anything of what was watched.

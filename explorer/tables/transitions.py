@@ -17,21 +17,19 @@ import numpy as np
 from everyway.explorer.memory import MemoryBudget
 from everyway.language.equality import refuse_difference
 
-from .kernel import Numbers, Rows
-from .states import Growing, RowSet, stretches
+from .arrays import GrowingArray, RowSet, slices
+from .layout import LayoutChange, RowLayout, RowOverflowError
 
-BITS = 63
-"""Bits of a word that are used for parts; the sign is not."""
-MOST_ROOM = 1 << 18
+MAX_DENSE_ENTRIES = 1 << 18
 """For so many pairs of a look and a value of one part there is room at most; with more, most pairs never come up."""
-ASKED_AT_ONCE, BYTES_OF_AN_ANSWER = 256, 1 << 10
+QUERIES_PER_MEMORY_CHECK, BYTES_PER_ENTRY = 256, 1 << 10
 """After so many questions it is seen whether there is memory for as many answers again."""
 SPARSE = -1
 """Where the answers to a look at a sparse part begin."""
-FLIPPED = -(1 << 31)
+KNOWN_BIT = -(1 << 31)
 """The bit that is flipped in answers that are stored, so that 0 stands for none yet."""
 
-LOOK = np.dtype(
+LOOKUP = np.dtype(
     [
         ("number", np.int32),
         ("part", np.int32),
@@ -47,7 +45,7 @@ MOVE = np.dtype(
     [
         ("run", np.int32),  # how many moves there are in its list
         ("then", np.int32),
-        ("put", np.int32),  # where in ``Model.puts`` its puts begin
+        ("put", np.int32),  # where in ``TransitionTables.puts`` its puts begin
         ("puts", np.int32),  # how many these are
         ("awaits", np.int32),
         ("is_fault", np.bool_),
@@ -60,13 +58,13 @@ MOVE = np.dtype(
     ],
     align=True,
 )
-"""A ``Move``, as the kernel reads it."""
+"""A ``TableMove``, as the kernel reads it."""
 
-Question = tuple[int, int]
+Query = tuple[int, int]
 """A look and a value of its part; or below 0 a function that is ``journaled``, and its argument."""
 
 
-class Move(NamedTuple):
+class TableMove(NamedTuple):
     """A step, or a stage of one."""
 
     action: Any = None
@@ -84,102 +82,9 @@ class Move(NamedTuple):
     """Whether it is a crash in the middle of a step."""
 
 
-def look_further(look: int) -> int:
+def continue_with(lookup: int) -> int:
     """Return the answer that changes nothing, and leaves it to another look what can happen."""
-    return -look
-
-
-class OutgrownError(Exception):
-    """A part has more values than its bits can tell apart, or is new: rows must be written anew."""
-
-
-class Layout(NamedTuple):
-    """Where each part lies in a row: in which word, how far from its end, and in which bits."""
-
-    word: Numbers
-    shift: Numbers
-    mask: Numbers
-    words: int
-
-    @classmethod
-    def of(cls, sizes: Sequence[int], least_words: int = 1) -> Layout:
-        """Return a layout for parts with so many values: the widest first, with spare bits to grow into."""
-        bits = [(size - 1).bit_length() for size in sizes]
-        words = [list[int]() for _ in range(least_words)]
-        free = [BITS] * least_words
-        for part in sorted(range(len(bits)), key=lambda part: -sizes[part]):
-            if max(free) < bits[part]:
-                words.append([])
-                free.append(BITS)
-            at = free.index(max(free))
-            words[at].append(part)
-            free[at] -= bits[part]
-        word, shift = np.zeros((2, len(bits)), np.int64)
-        for at, parts in enumerate(words):
-            for part in (3 * [part for part in parts if bits[part]] + parts)[: free[at]]:
-                bits[part] += 1
-            word[parts], shift[parts] = at, np.cumsum([0] + [bits[part] for part in parts])[:-1]
-        return cls(word, shift, (1 << np.array(bits, np.int64)) - 1, len(words))
-
-    @property
-    def is_sound(self) -> bool:
-        """Whether all parts lie within a row."""
-        places = map(self.place, range(len(self.word)))
-        return all(
-            0 <= word < self.words and 0 <= shift <= BITS and 0 <= mask << shift < 1 << BITS
-            for word, shift, mask in places
-        )
-
-    def place(self, part: int) -> tuple[int, int, int]:
-        """Return the word, shift and mask of a part; if it is newer than the layout, all 0."""
-        if part >= len(self.mask):
-            return 0, 0, 0
-        return self.word.item(part), self.shift.item(part), self.mask.item(part)
-
-    def column(self, rows: Rows, part: int) -> Numbers:
-        """Return the number of a part's value in each row."""
-        word, shift, mask = self.place(part)
-        return rows[:, word] >> shift & mask
-
-    def bits_of(self, parts: Iterable[int]) -> Rows:
-        """Return a row in which all bits of some parts are set."""
-        row = [0] * self.words
-        for word, shift, mask in map(self.place, parts):
-            row[word] |= mask << shift
-        return np.array([row], np.int64)
-
-    def unpacked(self, rows: Rows) -> list[list[int]]:
-        """Return the numbers of all parts in each row."""
-        numbers: list[list[int]] = (rows.take(self.word, 1) >> self.shift & self.mask).tolist()
-        return numbers
-
-    def packed(self, numbers: Sequence[Sequence[int]]) -> Rows:
-        """Return the rows of some states, given for each the numbers of its parts; those left out are 0."""
-        parts = len(self.word)
-        filled = np.array([[*some, *[0] * (parts - len(some))] for some in numbers], np.int64)
-        shifted = filled.reshape(len(numbers), parts) << self.shift
-        return np.stack([shifted[:, self.word == word].sum(1) for word in range(self.words)], 1)
-
-
-class Rewriting:
-    """Writes rows of one layout in another; parts that are new have their first value there."""
-
-    def __init__(self, old: Layout, new: Layout) -> None:
-        self.new = new
-        self._together: dict[tuple[int, int, int], int] = {}
-        """The bits that move together: from which word, to which, and how far."""
-        for part in range(len(old.word)):
-            (word, shift, mask), (to, there, _) = old.place(part), new.place(part)
-            way = word, to, there - shift
-            self._together[way] = self._together.get(way, 0) | mask << shift
-
-    def __call__(self, rows: Rows) -> Rows:
-        """Return some rows in the new layout."""
-        written = np.zeros((len(rows), self.new.words), np.int64)
-        for (word, to, far), bits in self._together.items() if len(rows) else ():
-            moved = rows[:, word] & bits
-            written[:, to] |= moved << far if far >= 0 else moved >> -far
-        return written
+    return -lookup
 
 
 class Part:
@@ -197,52 +102,52 @@ class Part:
         self.met: list[int] = []
         """How many states had been visited when each value was first seen."""
         self.numbers: dict[Hashable, int] = {}
-        self.looks: list[int] = []
+        self.lookups: list[int] = []
         self.room = (0, 0, 0)
         """Where the answers to all looks at it begin, and for how many looks and values there is room."""
         self.is_sparse = False
-        """Whether there are so many looks and values that most of the room would stay empty; see ``Model.pairs``."""
+        """Whether there are so many looks and values that a dense table is mostly empty; see ``TransitionTables.pairs``."""
 
 
-class Model:
+class TransitionTables:
     """The parts of a system, and its answers so far. Only ``ask`` adds to them."""
 
     def __init__(self) -> None:
         self.parts: list[Part] = []
-        self.layout = Layout.of([])
-        self.now = 0
+        self.layout = RowLayout.of([])
+        self.visited = 0
         """How many states were visited so far."""
         self.journal: list[tuple[int, int, int]] = []
         """Every question, in order, with how many states were visited then. ``replay`` makes the same tables of it."""
-        self.ask_elsewhere: Callable[[list[Question]], None] | None = None
+        self.evaluate_together: Callable[[list[Query]], None] | None = None
         """Where several processes need the same tables: has them all ask some questions, this one too."""
-        self.meet: Callable[[], object] = lambda: None
+        self.barrier: Callable[[], object] = lambda: None
         """Where several processes search: waits until all have come as far, and answers their questions meanwhile.
         Otherwise these would wait for the end of the block. All must call this equally often."""
         self.memory = MemoryBudget()
         self.fan_out = 4
         """For so many steps out of each state there is room from the start, as nothing is done twice then."""
-        self.made = [Move()]
+        self.move_list = [TableMove()]
         """All moves; 0 stands for none."""
         self.actions: list[Any] = [None]
         """The action of each."""
         self._runs = [0]
-        self._asks: list[Callable[[int], int]] = [lambda value: 0]
-        self._looked_at, self._firsts = [0], [0]
+        self._evaluators: list[Callable[[int], int]] = [lambda value: 0]
+        self._part_of, self._firsts = [0], [0]
         self._journaled: list[Callable[[int], object]] = []
         self._sets: weakref.WeakSet[RowSet] = weakref.WeakSet()
         self._is_settled = False
 
         # What the kernel reads; ``settle`` brings it up to date.
-        self.looks, self.moves, self.puts = Growing(LOOK), Growing(MOVE), Growing(np.int32)
-        self.deltas = Growing(np.int64, 1)
+        self.lookups, self.moves, self.puts = GrowingArray(LOOKUP), GrowingArray(MOVE), GrowingArray(np.int32)
+        self.deltas = GrowingArray(np.int64, 1)
         """What each move adds to a row."""
-        self._differences = Growing(np.int64, 3)
+        self._differences = GrowingArray(np.int64, 3)
         """The same in any layout: a move, a part, and what is added to its number."""
-        self.answers = Growing(np.int32)
-        self.pairs, self.of_pairs = RowSet(1), Growing(np.int32)
+        self.entries = GrowingArray(np.int32)
+        self.sparse_keys, self.sparse_entries = RowSet(1), GrowingArray(np.int32)
         """The questions about sparse parts that have an answer, and these answers."""
-        self._new_pairs: dict[int, int] = {}
+        self._new_sparse_entries: dict[int, int] = {}
 
     # Parts.
 
@@ -258,9 +163,9 @@ class Model:
         number = held.numbers.setdefault(value, len(held.values))
         if number == len(held.values):
             held.values.append(value)
-            held.met.append(self.now)
+            held.met.append(self.visited)
             self._is_settled = False
-            if number >= held.room[2] and held.looks and not held.is_sparse:
+            if number >= held.room[2] and held.lookups and not held.is_sparse:
                 self._make_room(held)
         elif held.is_checked:
             refuse_difference(held.values[number], value, f"the variable {held.name}")
@@ -268,88 +173,90 @@ class Model:
 
     def _make_room(self, part: Part) -> None:
         """See that there is room for an answer to every look at a part, for each of its values."""
-        first, looks, values = part.room
-        old = self.answers.read(slice(first, first + looks * values)).reshape(looks, values)
-        more_looks = looks if len(part.looks) <= looks else max(4, 2 * looks)
+        first, lookups, values = part.room
+        old = self.entries.read(slice(first, first + lookups * values)).reshape(lookups, values)
+        more_looks = lookups if len(part.lookups) <= lookups else max(4, 2 * lookups)
         more_values = values if len(part.values) <= values else max(4, 2 * values, len(part.values))
-        begin, size = self.answers.count, more_looks * more_values
-        if size > MOST_ROOM:
-            look, value = np.nonzero(old)
-            pairs = np.array(part.looks, np.int64)[look] << 32 | value
-            self._new_pairs.update(zip(pairs.tolist(), old[look, value].tolist(), strict=True))
+        begin, size = self.entries.count, more_looks * more_values
+        if size > MAX_DENSE_ENTRIES:
+            lookup, value = np.nonzero(old)
+            sparse_keys = np.array(part.lookups, np.int64)[lookup] << 32 | value
+            self._new_sparse_entries.update(
+                zip(sparse_keys.tolist(), old[lookup, value].tolist(), strict=True)
+            )
             part.is_sparse, part.room = True, (SPARSE, 0, 0)
         else:
             new = np.zeros((more_looks, more_values), np.int32)
-            new[:looks, :values] = old
-            self.answers.add(new.ravel())
+            new[:lookups, :values] = old
+            self.entries.add(new.ravel())
             part.room = (begin, more_looks, more_values)
-        for line, number in enumerate(part.looks):
+        for line, number in enumerate(part.lookups):
             self._firsts[number] = part.room[0] + line * part.room[2]
-        self.looks.count = min(self.looks.count, part.looks[0])  # the others are written anew
+        self.lookups.count = min(self.lookups.count, part.lookups[0])  # the others are written anew
 
     # Looks and moves.
 
-    def look(self, part: int, ask: Callable[[int], int]) -> int:
-        """Return a look at a part; ``ask`` answers for one of its values, by ``offer`` or ``look_further``."""
-        held, number = self.parts[part], len(self._asks)
-        self._asks.append(ask)
-        self._looked_at.append(part)
-        self._firsts.append(held.room[0] + len(held.looks) * held.room[2])
-        held.looks.append(number)
+    def add_lookup(self, part: int, evaluate: Callable[[int], int]) -> int:
+        """Return a look at a part; ``ask`` answers for one of its values, by ``offer`` or ``continue_with``."""
+        held, number = self.parts[part], len(self._evaluators)
+        self._evaluators.append(evaluate)
+        self._part_of.append(part)
+        self._firsts.append(held.room[0] + len(held.lookups) * held.room[2])
+        held.lookups.append(number)
         self._is_settled = False
-        if len(held.looks) > held.room[1] and not held.is_sparse:
+        if len(held.lookups) > held.room[1] and not held.is_sparse:
             self._make_room(held)
         return number
 
-    def offer(self, *moves: Move) -> int:
+    def add_moves(self, *moves: TableMove) -> int:
         """Return the answer that these moves can be made: the number of the first, or 0 if there are none."""
         if not moves:
             return 0
         if len(moves) == 1 and moves[0].then and not moves[0].changes and not moves[0].puts:
-            return look_further(moves[0].then)
-        self.made += moves
+            return continue_with(moves[0].then)
+        self.move_list += moves
         self.actions += [move.action for move in moves]
         self._runs += [len(moves)] * len(moves)
-        return len(self.made) - len(moves)
+        return len(self.move_list) - len(moves)
 
     # Questions.
 
-    def ask(self, questions: list[Question]) -> None:
+    def evaluate(self, questions: list[Query]) -> None:
         """Ask the model some questions, and keep its answers.
 
-        Raises ``OutgrownError`` if a value that is new has no room in a row.
+        Raises ``RowOverflowError`` if a value that is new has no room in a row.
         """
-        if self.ask_elsewhere is not None:
-            self.ask_elsewhere(questions)
+        if self.evaluate_together is not None:
+            self.evaluate_together(questions)
         else:
-            for some in stretches(len(questions), ASKED_AT_ONCE):
-                self.replay([(*question, self.now) for question in questions[some]])
-                self.memory.claim((some.stop - some.start) * BYTES_OF_AN_ANSWER)
-        self.settle()
+            for some in slices(len(questions), QUERIES_PER_MEMORY_CHECK):
+                self.replay([(*question, self.visited) for question in questions[some]])
+                self.memory.claim((some.stop - some.start) * BYTES_PER_ENTRY)
+        self.sync()
 
     def journaled(self, do: Callable[[int], object]) -> Callable[..., None]:
         """Return a function that does the same for each of its arguments, as questions: for whatever adds to the tables
         and is no look."""
         self._journaled.append(do)
         number = -len(self._journaled)
-        return lambda *arguments: self.ask([(number, argument) for argument in arguments])
+        return lambda *arguments: self.evaluate([(number, argument) for argument in arguments])
 
     def replay(self, journal: Iterable[Sequence[int]]) -> None:
         """Ask the questions of a journal, so that this model has the same tables as the one that wrote it.
 
         Raises ``LookupError`` if the protocol does not answer as it did then.
         """
-        for what, about, self.now in journal:
+        for what, about, self.visited in journal:
             self._is_settled = False
             if what < 0:
                 self._journaled[-1 - what](about)
             else:
-                answer = self._asks[what](about) ^ FLIPPED
+                answer = self._evaluators[what](about) ^ KNOWN_BIT
                 if self._firsts[what] == SPARSE:
-                    self._new_pairs[what << 32 | about] = answer
+                    self._new_sparse_entries[what << 32 | about] = answer
                 else:
-                    self.answers.items[self._firsts[what] + about] = answer
-            self.journal.append((what, about, self.now))
+                    self.entries.items[self._firsts[what] + about] = answer
+            self.journal.append((what, about, self.visited))
 
     # Rows.
 
@@ -358,54 +265,56 @@ class Model:
         self._sets.add(rows := RowSet(self.layout.words))
         return rows
 
-    def wider(self) -> Rewriting:
-        """Return the way to a layout in which every value has room; ``lay_out`` takes it."""
-        return Rewriting(self.layout, Layout.of([len(part.values) for part in self.parts], self.layout.words))
+    def wider(self) -> LayoutChange:
+        """Return the way to a layout in which every value has room; ``change_layout`` takes it."""
+        return LayoutChange(
+            self.layout, RowLayout.of([len(part.values) for part in self.parts], self.layout.words)
+        )
 
-    def lay_out(self, rewritten: Rewriting) -> None:
+    def change_layout(self, rewritten: LayoutChange) -> None:
         """Change to another layout."""
         self.layout, self._is_settled = rewritten.new, False
-        self.looks.count, self.deltas = 0, Growing(np.int64, self.layout.words)
+        self.lookups.count, self.deltas = 0, GrowingArray(np.int64, self.layout.words)
         for rows in self._sets:
             rows.rewrite(rewritten)
 
-    def settle(self) -> None:
+    def sync(self) -> None:
         """Bring what the kernel reads up to date.
 
-        Raises ``OutgrownError`` if a value has no room in a row.
+        Raises ``RowOverflowError`` if a value has no room in a row.
         """
         if self._is_settled:
             return
         word, shift, mask, words = self.layout
         if len(self.parts) > len(mask) or (mask + 1 < [len(part.values) for part in self.parts]).any():
-            raise OutgrownError
-        if (first := self.looks.count) < len(self._asks):
-            parts = np.array(self._looked_at[first:])
-            new = np.zeros(len(parts), LOOK)
+            raise RowOverflowError
+        if (first := self.lookups.count) < len(self._evaluators):
+            parts = np.array(self._part_of[first:])
+            new = np.zeros(len(parts), LOOKUP)
             new["number"], new["part"], new["first"] = (
                 first + np.arange(len(parts)),
                 parts,
                 self._firsts[first:],
             )
             new["word"], new["shift"], new["mask"] = word[parts], shift[parts], mask[parts]
-            self.looks.add(new)
-        if (first := self.deltas.count) < len(self.made):
+            self.lookups.add(new)
+        if (first := self.deltas.count) < len(self.move_list):
             known = self._differences.count if first else 0
             self._write_moves()
             move, part, difference = self._differences.items[known:].T
-            self.deltas.add(np.zeros((len(self.made) - first, words), np.int64))
+            self.deltas.add(np.zeros((len(self.move_list) - first, words), np.int64))
             np.add.at(self.deltas.items, (move, word[part]), difference << shift[part])
-        if self._new_pairs:
-            _, fresh = self.pairs.add(np.array(list(self._new_pairs))[:, None])
-            self.of_pairs.add(np.array(list(self._new_pairs.values()))[fresh])
-            self._new_pairs = {}
+        if self._new_sparse_entries:
+            _, fresh = self.sparse_keys.add(np.array(list(self._new_sparse_entries))[:, None])
+            self.sparse_entries.add(np.array(list(self._new_sparse_entries.values()))[fresh])
+            self._new_sparse_entries = {}
         self._is_settled = True
 
     def _write_moves(self) -> None:
         """Write the records of the moves that are new."""
         records, all_puts, differences = [], list[int](), []
-        for number in range(self.moves.count, len(self.made)):
-            action, changes, puts, then, awaits, is_cut = self.made[number]
+        for number in range(self.moves.count, len(self.move_list)):
+            action, changes, puts, then, awaits, is_cut = self.move_list[number]
             own = [(number, part, after - before) for part, before, after in changes if after != before]
             run, put = self._runs[number], self.puts.count + len(all_puts)
             if action is None:

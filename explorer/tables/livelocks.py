@@ -11,20 +11,21 @@ from attrs import evolve
 from everyway.language.components import components_of
 from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS, is_sign_of_life
 
+from .arrays import NONE, RowSet, slices
 from .kernel import Mask, Numbers, Rows
-from .states import NONE, RowSet, Store, stretches
+from .states import Store
 
 if TYPE_CHECKING:
     from .expansion import Expander
     from .symmetry import Symmetry
 
-AT_ONCE = 1 << 13
+BLOCK_SIZE = 1 << 13
 """Number of states expanded at once."""
-LONGEST_WAY = 100
+MAX_PROBE_STEPS = 100
 """Number of steps in which most systems come to an end when they are left to themselves."""
 
 
-class RoundTable:
+class LivelockTable:
     """The rounds that were found so far, but for those in which nothing happens.
 
     What observers remember plays no part, so it is blank in these rows.
@@ -98,7 +99,7 @@ class RoundTable:
             self._passed = self._model.row_set()
         rows = rows[(self._passed.find(rows) < 0) & (self._states.find(rows) < 0)]
         way, origins = [rows], [np.arange(len(rows))]
-        while len(way[-1]) and len(way) <= LONGEST_WAY:
+        while len(way[-1]) and len(way) <= MAX_PROBE_STEPS:
             steps = self._expander.own_steps(way[-1])
             last = np.full(len(way[-1]), NONE)
             last[steps.at] = np.arange(len(steps))
@@ -126,13 +127,13 @@ class RoundTable:
 
         Raises ``OutgrownError`` if rows must be written anew.
         """
-        self._model.settle()  # after that has been done, too, nothing else would
+        self._model.sync()  # after that has been done, too, nothing else would
         rows = self._blank(rows)
         ahead = RowSet(rows.shape[1])
         ahead.add(rows[self._states.find(rows) < 0])
         edges, done = [], 0
         while done < min(ahead.count, most):
-            numbers = np.arange(done, int(min(done + AT_ONCE, ahead.count, most)))
+            numbers = np.arange(done, int(min(done + BLOCK_SIZE, ahead.count, most)))
             self._tables.time_limit.check()
             steps = self._expander.own_steps(ahead.rows[numbers])
             edges.append((numbers[steps.at], ahead.add(steps.rows)[0], steps.moves))
@@ -170,7 +171,7 @@ class RoundTable:
         position, layout = self._tables.system.roster.position, self._tables.system.roster.layout
         for one, move in set(zip(rounds.tolist(), moves.tolist(), strict=True)):
             action = model.actions[move]
-            is_changed = any(part < nodes and was != now for part, was, now in model.made[move].changes)
+            is_changed = any(part < nodes and was != now for part, was, now in model.move_list[move].changes)
             if is_sign_of_life(action, is_changed=is_changed):
                 heard[one, position[action.node], position[action.envelope.sender]] = True
             for entry in action.writes:
@@ -189,8 +190,8 @@ class RoundTable:
         self.is_anybody_first = np.append(self.is_anybody_first, np.zeros(count, np.bool_))
         changing, is_lasting = [], []
         is_due = False  # also if it changes nothing, for it is counted
-        for start in range(0, len(rows), AT_ONCE):
-            block, mine = rows[start : start + AT_ONCE], rounds[start : start + AT_ONCE]
+        for start in range(0, len(rows), BLOCK_SIZE):
+            block, mine = rows[start : start + BLOCK_SIZE], rounds[start : start + BLOCK_SIZE]
             steps = self._expander.timeouts(block, self._tables.late)
             steps = steps.only(~self._expander.hears(steps, mine[steps.at]))
             is_due |= len(steps) > 0
@@ -211,7 +212,7 @@ def on_cycles(store: Store) -> Numbers:
     leave by their first step. Each is shortened as it is followed, until that state leads to itself.
     """
     found = [np.zeros(0, np.int64)]
-    for some in stretches(store.count):
+    for some in slices(store.count):
         origins, reached = np.arange(some.start, some.stop), store.read("onward", some)
         while len(origins):
             found.append(origins[reached == origins])

@@ -1,0 +1,106 @@
+"""The table engine: layout."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from .kernel import Numbers, Rows
+
+BITS_PER_WORD = 63
+"""Bits of a word that are used for parts; the sign is not."""
+
+
+class RowOverflowError(Exception):
+    """A part has more values than its bits can tell apart, or is new: rows must be written anew."""
+
+
+class RowLayout(NamedTuple):
+    """Where each part lies in a row: in which word, how far from its end, and in which bits."""
+
+    word: Numbers
+    shift: Numbers
+    mask: Numbers
+    words: int
+
+    @classmethod
+    def of(cls, sizes: Sequence[int], least_words: int = 1) -> RowLayout:
+        """Return a layout for parts with so many values: the widest first, with spare bits to grow into."""
+        bits = [(size - 1).bit_length() for size in sizes]
+        words = [list[int]() for _ in range(least_words)]
+        free = [BITS_PER_WORD] * least_words
+        for part in sorted(range(len(bits)), key=lambda part: -sizes[part]):
+            if max(free) < bits[part]:
+                words.append([])
+                free.append(BITS_PER_WORD)
+            at = free.index(max(free))
+            words[at].append(part)
+            free[at] -= bits[part]
+        word, shift = np.zeros((2, len(bits)), np.int64)
+        for at, parts in enumerate(words):
+            for part in (3 * [part for part in parts if bits[part]] + parts)[: free[at]]:
+                bits[part] += 1
+            word[parts], shift[parts] = at, np.cumsum([0] + [bits[part] for part in parts])[:-1]
+        return cls(word, shift, (1 << np.array(bits, np.int64)) - 1, len(words))
+
+    @property
+    def is_sound(self) -> bool:
+        """Whether all parts lie within a row."""
+        places = map(self.place, range(len(self.word)))
+        return all(
+            0 <= word < self.words and 0 <= shift <= BITS_PER_WORD and 0 <= mask << shift < 1 << BITS_PER_WORD
+            for word, shift, mask in places
+        )
+
+    def place(self, part: int) -> tuple[int, int, int]:
+        """Return the word, shift and mask of a part; if it is newer than the layout, all 0."""
+        if part >= len(self.mask):
+            return 0, 0, 0
+        return self.word.item(part), self.shift.item(part), self.mask.item(part)
+
+    def column(self, rows: Rows, part: int) -> Numbers:
+        """Return the number of a part's value in each row."""
+        word, shift, mask = self.place(part)
+        return rows[:, word] >> shift & mask
+
+    def bits_of(self, parts: Iterable[int]) -> Rows:
+        """Return a row in which all bits of some parts are set."""
+        row = [0] * self.words
+        for word, shift, mask in map(self.place, parts):
+            row[word] |= mask << shift
+        return np.array([row], np.int64)
+
+    def unpacked(self, rows: Rows) -> list[list[int]]:
+        """Return the numbers of all parts in each row."""
+        numbers: list[list[int]] = (rows.take(self.word, 1) >> self.shift & self.mask).tolist()
+        return numbers
+
+    def packed(self, numbers: Sequence[Sequence[int]]) -> Rows:
+        """Return the rows of some states, given for each the numbers of its parts; those left out are 0."""
+        parts = len(self.word)
+        filled = np.array([[*some, *[0] * (parts - len(some))] for some in numbers], np.int64)
+        shifted = filled.reshape(len(numbers), parts) << self.shift
+        return np.stack([shifted[:, self.word == word].sum(1) for word in range(self.words)], 1)
+
+
+class LayoutChange:
+    """Writes rows of one layout in another; parts that are new have their first value there."""
+
+    def __init__(self, old: RowLayout, new: RowLayout) -> None:
+        self.new = new
+        self._together: dict[tuple[int, int, int], int] = {}
+        """The bits that move together: from which word, to which, and how far."""
+        for part in range(len(old.word)):
+            (word, shift, mask), (to, there, _) = old.place(part), new.place(part)
+            way = word, to, there - shift
+            self._together[way] = self._together.get(way, 0) | mask << shift
+
+    def __call__(self, rows: Rows) -> Rows:
+        """Return some rows in the new layout."""
+        written = np.zeros((len(rows), self.new.words), np.int64)
+        for (word, to, far), bits in self._together.items() if len(rows) else ():
+            moved = rows[:, word] & bits
+            written[:, to] |= moved << far if far >= 0 else moved >> -far
+        return written
