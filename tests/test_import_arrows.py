@@ -1,4 +1,4 @@
-"""Imports point one way, and the front door stays light."""
+"""Imports point one way, and importing everyway loads no heavy library."""
 
 from __future__ import annotations
 
@@ -6,43 +6,52 @@ import ast
 import subprocess
 import sys
 from collections.abc import Iterator
+from functools import cache
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 import pytest
 
 ROOT = Path(__file__).resolve().parent.parent
-FOLDERS = {
-    "everyway.language": "language",
-    "everyway.claims": "models/claims",
-    "everyway.models": "models",
-    "everyway.cli.proofs": "proofs/commands",
-    "everyway.proofs.language": "proofs/language",
-    "everyway.proofs": "proofs",
-    "everyway.invariants": "invariants",
-    "everyway.explorer": "explorer",
-    "everyway.counterexamples": "counterexamples",
-    "everyway.docs": "docs",
-    "everyway": "everyway",
-}
-"""Where each package lies; a package that lies in another one comes before it."""
+TOP_FOLDERS = ("language", "invariants", "explorer", "counterexamples", "models", "proofs", "docs")
 
+_BASE = {"language", "invariants"}
+_ENGINE = {*_BASE, "explorer", "counterexamples"}
+_API = {*_ENGINE, "api", "deprecated"}
+_REPORTS = {*_API, "reports", "models", "proofs", "proofs.language", "claims"}
 MAY_IMPORT = {
-    "everyway.language": set(),
-    "everyway.invariants": {"everyway.language"},
-    "everyway.models": {"everyway.language", "everyway.invariants"},
-    "everyway.explorer": {"everyway.language", "everyway.invariants"},
-    "everyway.counterexamples": {"everyway.language", "everyway.invariants"},
-    "everyway.proofs.language": {"everyway.language"},
-    "everyway.proofs": {
-        "everyway.proofs.language",
-        "everyway.language",
-        "everyway.invariants",
-        "everyway.models",
-        "everyway.explorer",
-        "everyway.counterexamples",
-    },
+    "language": set(),
+    "invariants": {"language"},
+    "explorer": _BASE,
+    "counterexamples": _BASE,
+    "models.claims": {"claims"},  # a released path, which only re-exports
+    "models": _BASE,
+    "proofs.language": {"language"},
+    "proofs": {*_ENGINE, "models", "proofs.language"},
+    "code": _BASE,
+    "deprecated": _ENGINE,
+    "api": _API,
+    "claims": {*_API, "models"},
+    "reports": _REPORTS,
+    "live": {*_REPORTS, "code", "testing"},
+    "testing": {*_REPORTS, "conforms"},
+    "conforms": _REPORTS,
+    "pytest_plugin": {*_REPORTS, "testing", "live"},
+    "json_report": _REPORTS,
+    "checking": _API,
+    "": _API,
+    "cli": {*_REPORTS, "", "code", "live"},
+    "__main__": {"cli"},
+    "docs": {*_REPORTS, "", "cli"},
 }
-"""The front door may import all of them. So may the commands that stand with what they command."""
+"""For each layer below ``everyway``, the other layers that it may import. "" is ``everyway/__init__.py``."""
+
+LAZY_BACK_EDGES = {
+    ("everyway.api.report", "everyway.reports.run_page"),  # Report.draw and Report._repr_html_
+    ("everyway.counterexamples.trace", "everyway.counterexamples.svg"),  # Trace._repr_svg_
+    ("everyway.invariants.property", "everyway.invariants.temporal"),  # the operators &, | and ~
+}
+"""Imports inside methods of public classes, which are exempt from both rules."""
 
 HEAVY = {
     "graphviz",
@@ -58,23 +67,38 @@ HEAVY = {
 }
 
 
-def package_of(module: str) -> str | None:
-    """Return the package of ours that a module belongs to; the innermost one."""
-    return next((package for package in FOLDERS if f"{module}.".startswith(f"{package}.")), None)
+def module_name(path: Path) -> str:
+    parts = path.relative_to(ROOT).with_suffix("").parts
+    return ".".join(parts if parts[0] == "everyway" else ["everyway", *parts]).removesuffix(".__init__")
 
 
-def files_of(package: str) -> Iterator[tuple[Path, str]]:
-    """Yield the files of a package, those of its subfolders too, each with the full name of its module."""
-    folder = ROOT / FOLDERS[package]
-    for path in sorted(folder.rglob("*.py")):
-        inside = path.relative_to(folder).with_suffix("").parts
-        module = ".".join([package, *inside]).removesuffix(".__init__")
-        if package_of(module) == package:
-            yield path, module
+FILES = {
+    module_name(path): path
+    for folder in ("everyway", *TOP_FOLDERS)
+    for path in sorted((ROOT / folder).rglob("*.py"))
+    if path.resolve() == path
+}
+
+
+def layer_of(module: str) -> str:
+    name = module.removeprefix("everyway").removeprefix(".")
+    return next(layer for layer in MAY_IMPORT if f"{name}.".startswith(f"{layer}."))
+
+
+@cache
+def imports_of(module: str) -> set[str]:
+    """Return everyway's modules that a module imports anywhere, also lazily or for type checking."""
+    path = FILES[module]
+    package = module if path.name == "__init__.py" else module.rpartition(".")[0]
+    names = list(imported(path.read_text(encoding="utf-8"), package))
+    # A top-level folder can be imported by its bare name in this repository, but not once it is installed.
+    assert not [name for name in names if name.partition(".")[0] in TOP_FOLDERS], module
+    targets = {name if name in FILES else name.rpartition(".")[0] for name in names}
+    return {target for target in targets & FILES.keys() - {module} if (module, target) not in LAZY_BACK_EDGES}
 
 
 def statements(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the statements in a node, at any depth; what is in expressions is no import."""
+    """Yield the statements in a node, at any depth."""
     for inner in ast.iter_child_nodes(node):
         if isinstance(inner, (ast.stmt, ast.excepthandler, ast.match_case)):
             yield inner
@@ -88,9 +112,9 @@ def imported(source: str, package: str) -> Iterator[str]:
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
             start = package.split(".")[: len(package.split(".")) + 1 - node.level] if node.level else []
-            whence = ".".join([*start, *filter(None, [node.module])])
-            # ``from everyway import models`` names a package, ``from everyway import check`` the front door.
-            yield from (f"{whence}.{alias.name}" for alias in node.names)
+            origin = ".".join([*start, *filter(None, [node.module])])
+            # ``from everyway import models`` names a module, ``from everyway import check`` a function.
+            yield from (f"{origin}.{alias.name}" for alias in node.names)
 
 
 @pytest.mark.parametrize(
@@ -105,24 +129,23 @@ def imported(source: str, package: str) -> Iterator[str]:
         ("def late():\n from everyway import check", "everyway.models", ["everyway.check"]),
     ],
 )
-def test_every_way_to_import_is_understood(line: str, package: str, names: list[str]) -> None:
+def test_every_form_of_import_is_resolved(line: str, package: str, names: list[str]) -> None:
     assert list(imported(line, package)) == names
 
 
-@pytest.mark.parametrize("package", FOLDERS)
-def test_a_package_imports_only_what_lies_below_it(package: str) -> None:
-    files = list(files_of(package))
-    assert files
-    allowed = {None, package, *MAY_IMPORT.get(package, FOLDERS)}
-    # By the name of its folder a package could be imported in this repository, and nowhere else.
-    folders = {folder.partition("/")[0] for folder in FOLDERS.values()} - {"everyway"}
-    for path, module in files:
-        parent = module if path.name == "__init__.py" else module.rpartition(".")[0]
-        names = imported(path.read_text(encoding="utf-8"), parent)
-        wrong = [
-            name for name in names if package_of(name) not in allowed or name.partition(".")[0] in folders
-        ]
-        assert not wrong, f"{path.relative_to(ROOT)} imports {wrong}"
+def test_a_layer_imports_only_the_layers_below_it() -> None:
+    wrong = [
+        f"{module} imports {target}"
+        for module in FILES
+        for target in sorted(imports_of(module))
+        if layer_of(target) not in {layer_of(module), *MAY_IMPORT[layer_of(module)]}
+    ]
+    assert wrong == []
+
+
+def test_there_is_no_import_cycle() -> None:
+    graph = {module: imports_of(module) for module in FILES}
+    assert len(list(TopologicalSorter(graph).static_order())) == len(FILES)
 
 
 def test_importing_everyway_is_light() -> None:
@@ -134,17 +157,15 @@ def test_importing_everyway_is_light() -> None:
     assert not HEAVY & loaded
 
 
-def test_every_folder_is_linked_and_says_what_is_in_it() -> None:
-    # Where links are not to be had, editors are blind, but nothing else; see docs/decisions/0001-folders.md.
-    for package, folder in FOLDERS.items():
-        link = ROOT / "everyway" / folder
-        if link.is_file():  # git on Windows writes a link's target into a plain file
-            assert link.read_text(encoding="utf-8") == f"../{folder}"
-        elif "/" not in folder and package != "everyway":
-            assert link.resolve() == ROOT / folder
-        for path, _ in files_of(package):
-            if path.name == "__init__.py":
-                docstring = ast.get_docstring(ast.parse(path.read_text(encoding="utf-8")))
-                assert docstring, f"{path.relative_to(ROOT)} has no docstring"
-            else:
-                assert (path.parent / "__init__.py").exists(), f"{path.parent} has no __init__.py"
+@pytest.mark.parametrize("folder", TOP_FOLDERS)
+def test_every_top_level_folder_is_linked(folder: str) -> None:
+    link = ROOT / "everyway" / folder
+    if link.is_file():  # git on Windows writes a link's target into a plain file
+        assert link.read_text(encoding="utf-8") == f"../{folder}"
+    else:
+        assert link.resolve() == ROOT / folder
+
+
+def test_every_module_is_in_a_documented_package() -> None:
+    for folder in {path.parent for path in FILES.values()}:
+        assert ast.get_docstring(ast.parse((folder / "__init__.py").read_text(encoding="utf-8"))), folder

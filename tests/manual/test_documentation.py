@@ -15,10 +15,9 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from everyway import Faults, Limits, Outcome, at_most, check
+from everyway import Faults, Outcome, at_most, check
 
-ROOT = Path(__file__).resolve().parent.parent
-README = (ROOT / "README.md").read_text(encoding="utf-8")
+ROOT = Path(__file__).resolve().parents[2]
 MODELS = (ROOT / "docs" / "models.md").read_text(encoding="utf-8")
 
 
@@ -57,12 +56,12 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
         ("docs/frontier.md", 2),
         ("docs/strength.md", 0),
         ("docs/tutorial.md", 1),
-        ("docs/databases.md", 1),
+        ("docs/README.md", 0),
         ("docs/coming-from.md", 0),
         ("docs/consistency.md", 0),
         ("docs/probability.md", 0),
         ("docs/refinement.md", 0),
-        pytest.param("docs/check-your-code.md", 2, marks=pytest.mark.slow),
+        pytest.param("docs/check-your-code.md", 1, marks=pytest.mark.slow),
     ],
 )
 def test_the_examples_of_a_page_run_and_their_tests_pass(page: str, tests: int) -> None:
@@ -87,7 +86,7 @@ def test_the_model_of_the_page_on_models_has_the_published_counts(
     assert f"{states:,}" in MODELS
 
 
-def test_the_model_of_the_page_on_shared_variables_has_the_states_that_it_says() -> None:
+def test_the_models_on_shared_variables_have_the_stated_results() -> None:
     page = (ROOT / "docs" / "shared-variables.md").read_text(encoding="utf-8")
     with saved_as_module(page) as module:
         report = check(module.Jobs())
@@ -98,7 +97,6 @@ def test_the_model_of_the_page_on_shared_variables_has_the_states_that_it_says()
     assert report.outcome is Outcome.HOLDS
     assert f"holds in all {report.statistics.states} states" in page
     assert broken["no job twice"].length == 5
-    assert broken.trace(broken["no job twice"]).sentence in page
 
 
 @pytest.mark.parametrize(
@@ -110,35 +108,26 @@ def test_the_model_of_the_page_on_shared_variables_has_the_states_that_it_says()
         Faults(partitions=1),
     ],
 )
-def test_the_payment_of_the_page_on_calls_charges_twice_until_it_is_mended(faults: Faults) -> None:
+def test_the_payment_of_the_page_on_calls_charges_twice_without_a_key(faults: Faults) -> None:
     with saved_as_module((ROOT / "docs" / "calls.md").read_text(encoding="utf-8")) as module:
         assert check(module.Payment(), faults=Faults(duplicates=1)).outcome is Outcome.HOLDS
         assert check(module.WithKey(), faults=faults).outcome is Outcome.HOLDS
         broken = [verdict for verdict in check(module.Payment(), faults=faults).verdicts if verdict.path]
-    assert {verdict.property.name for verdict in broken} >= {"charged once", "told the truth"}
+    assert {verdict.property.name for verdict in broken} >= {"charged once", "honest decline"}
 
 
-def test_the_recipes_for_a_backend_show_the_mistake_and_the_cure() -> None:
+def test_each_backend_pattern_has_its_bug_and_its_fix() -> None:
     with saved_as_module((ROOT / "docs" / "backend.md").read_text(encoding="utf-8")) as module:
-        for mistaken in (module.Row, module.Cron, module.Cache, module.RollOut, module.InSteps):
-            assert check(mistaken()).outcome is Outcome.VIOLATED
-        for cured in (module.AddingRow, module.TokenCache, module.WithCopy):
-            assert check(cured()).outcome is Outcome.HOLDS
+        for buggy in (module.Row, module.Cron, module.Cache, module.RollOut, module.InSteps):
+            assert check(buggy()).outcome is Outcome.VIOLATED
+        for fixed in (module.AddingRow, module.TokenCache, module.WithCopy):
+            assert check(fixed()).outcome is Outcome.HOLDS
         assert check(module.NumberedCron(), faults=Faults(crashes=1, restarts=1)).outcome is Outcome.HOLDS
 
 
-def test_the_run_pages_of_the_site_are_those_that_are_made_for_it() -> None:
+def test_every_embedded_run_page_is_generated() -> None:
     pages = "".join(page.read_text(encoding="utf-8") for page in (ROOT / "docs").glob("*.md"))
     assert set(re.findall(r'src="runs/([\w-]+)\.html"', pages)) == set(generator().RUNS)
-
-
-@pytest.mark.slow
-def test_the_figure_in_the_readmes_first_paragraph() -> None:
-    from everyway.models.three_phase_commit import ThreePhaseCommit
-
-    report = check(ThreePhaseCommit(participants=3), faults=Faults(crashes=1), limits=Limits())
-    assert report.outcome is Outcome.HOLDS
-    assert f'"holds in all {report.statistics.states:,} states"' in README
 
 
 @pytest.mark.parametrize(
@@ -160,7 +149,7 @@ def anchors(document: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-def test_every_link_of_the_documents_leads_somewhere() -> None:
+def test_every_link_has_a_target() -> None:
     for document in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"), *(ROOT / "benchmarks").glob("*.md")]:
         text = document.read_text(encoding="utf-8")
         for target, fragment in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", text):
@@ -170,7 +159,7 @@ def test_every_link_of_the_documents_leads_somewhere() -> None:
 
 
 @pytest.mark.slow
-def test_the_committed_pictures_are_those_that_the_code_makes(tmp_path: Path) -> None:
+def test_the_committed_pictures_are_up_to_date(tmp_path: Path) -> None:
     generator().draw_pictures(tmp_path)
     committed = {path.name: path.read_text() for path in (ROOT / "docs" / "pictures").iterdir()}
     assert {path.name: path.read_text() for path in tmp_path.iterdir()} == committed

@@ -1,0 +1,157 @@
+"""Every command in the manual runs, and gives the verdict, figures and output that the text states for it."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from attrs import frozen
+
+ROOT = Path(__file__).resolve().parents[2]
+GENERATED = {"claims.md", "library.md"}
+PAGES = [ROOT / "README.md", *sorted(page for page in ROOT.glob("docs/*.md") if page.name not in GENERATED)]
+BLOCK = re.compile(r"^```(\w*)\n(.*?)^```\n", re.S | re.M)
+INLINE = re.compile(r"`(everyway [^`]+)`")
+PLACEHOLDER = re.compile(r"\b(?:MODEL|DIR|NAME|FILE|LOG|COMMAND)\b|\.\.\.|dask://")
+NEEDS_A_CLIENT = {"explore", "mcp"}
+NEEDS_NO_ARGUMENT = {"list", "learn", "doctor"}
+SMALLER = {"--managers 10": "--managers 4"}
+"""Commands that only illustrate options run on a smaller instance."""
+BOUNDS = re.compile(
+    r" --(?!variant|report|diagram|graph|json|brief|within|on\b|property|strict|checkpoint)\w"
+)
+
+
+@frozen
+class Command:
+    words: str
+    code: str
+    """The Python examples that precede it on its page."""
+    claim: str = ""
+    """The rest of its sentence, or its comment."""
+    output: tuple[str, ...] = ()
+
+
+def console_commands(block: str, code: str) -> Iterator[Command]:
+    block = block.replace("\\\n", " ")
+    if block.startswith("$ "):
+        for session in block.removeprefix("$ ").split("\n$ "):
+            words, *output = session.splitlines()
+            yield Command(words, code, output=tuple(output))
+    else:
+        for line in block.splitlines():
+            words, _, comment = line.partition("#")
+            yield Command(words.strip(), code, comment)
+
+
+def inline_commands(text: str, code: str) -> Iterator[Command]:
+    _, *parts = INLINE.split(text)
+    for words, rest in zip(parts[::2], parts[1::2], strict=True):
+        yield Command(" ".join(words.split()), code, re.split(r"[.:]\s|\|\n", rest)[0])
+
+
+def commands(page: Path) -> list[Command]:
+    found, code = [], ""
+    parts = BLOCK.split(page.read_text(encoding="utf-8"))
+    for text, language, block in zip(parts[::3], [*parts[1::3], ""], [*parts[2::3], ""], strict=True):
+        found += inline_commands(text, code)
+        if language == "python":
+            code += block + "\n"
+        elif language == "console":
+            found += console_commands(block, code)
+    return [command for command in found if is_complete(command)]
+
+
+def is_complete(command: Command) -> bool:
+    """Return whether a reader can type the command as it is, as opposed to a mention or a synopsis."""
+    if not command.words.startswith("everyway ") or PLACEHOLDER.search(command.words):
+        return False
+    _, name, *arguments = command.words.split()
+    has_target = bool(arguments) and not arguments[0].startswith("-")
+    return name not in NEEDS_A_CLIENT and (has_target or name in NEEDS_NO_ARGUMENT)
+
+
+def is_open_ended(words: str) -> bool:
+    """Return whether a command searches for as long as it is allowed to."""
+    name = words.split()[1]
+    is_automatic = name == "check" and not BOUNDS.search(words)
+    return is_automatic or name in ("compare", "strength")
+
+
+def run(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
+    words = command.words
+    for large, small in SMALLER.items():
+        words = words.replace(large, small)
+    if is_open_ended(words) and not command.output and not re.search(r"\d", command.claim):
+        words += " --within 2s --on 1"
+    arguments = shlex.split(words)[1:]
+    for position, argument in enumerate(arguments):
+        file = argument.partition(":")[0]
+        if "/" in file and (ROOT / file).exists():
+            arguments[position] = str(ROOT / argument)
+        elif file.endswith(".py") and arguments[position - 1] != "--as-test":
+            (folder / file).write_text(command.code, encoding="utf-8")
+    environment = {
+        **os.environ,
+        "COLUMNS": "80",
+        "NO_COLOR": "1",
+        "PYTHONUTF8": "1",
+        "PYTHONDONTWRITEBYTECODE": "1",
+    }
+    return subprocess.run(
+        [sys.executable, "-m", "everyway", *arguments],
+        cwd=folder,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        encoding="utf-8",
+    )
+
+
+def expected_exit_codes(command: Command) -> set[int]:
+    if re.search(r"\b(violated|refute[ds])\b", command.claim):
+        return {1}
+    if re.search(r"\b(holds|prove[ds])\b", command.claim):
+        return {0}
+    return {0, 1, 3}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "page", [page for page in PAGES if commands(page)], ids=lambda page: page.relative_to(ROOT).as_posix()
+)
+def test_the_commands_of_a_page_do_what_it_says(page: Path, tmp_path: Path) -> None:
+    for command in commands(page):
+        if "--on mpi" in command.words:
+            pytest.importorskip("mpi4py")
+        done = run(command, tmp_path)
+        context = f"{command.words}\n{done.stdout}{done.stderr}"
+        assert done.returncode in expected_exit_codes(command), context
+        printed = " ".join(done.stdout.split())
+        for figure in re.findall(r"\d[\d,]* (?:states|steps|zones)", " ".join(command.claim.split())):
+            assert re.search(rf"(?<![\d,]){figure}", printed), context
+        for line in command.output:
+            for piece in line.split("..."):
+                assert " ".join(piece.split()) in printed, context
+
+
+def test_commands_are_found_in_text_tables_and_blocks(tmp_path: Path) -> None:
+    page = tmp_path / "page.md"
+    page.write_text(
+        "`everyway check MODEL` is a synopsis, and `everyway check` a mention.\n"
+        "```python\nx = 1\n```\n"
+        "`everyway check a.py` holds in 3 states. More text.\n"
+        "| `everyway check 2pc` | violated |\n"
+        "```console\n$ everyway show 2pc\nroles\n```\n"
+    )
+    assert commands(page) == [
+        Command("everyway check a.py", "x = 1\n\n", " holds in 3 states"),
+        Command("everyway check 2pc", "x = 1\n\n", " | violated "),
+        Command("everyway show 2pc", "x = 1\n\n", output=("roles",)),
+    ]
