@@ -87,13 +87,16 @@ def climb(
     from everyway.explorer.frontier.frontier import frontier_of
     from everyway.explorer.frontier.journal import Journal
 
-    begun = time.monotonic()
-    with _begun(subject, properties, options, within, workers, on_progress, max_memory) as (asked, settings):
-        made = Climb(*asked, **settings)
+    started = time.monotonic()
+    with _prepared(subject, properties, options, within, workers, on_progress, max_memory) as (
+        asked,
+        settings,
+    ):
+        search = Climb(*asked, **settings)
         if checkpoints is not None:
-            made.journal = Journal(Path(checkpoints), made.check, resumes, request or {})
-        made.run()
-    return attrs.evolve(frontier_of(made), seconds=time.monotonic() - begun, is_strict=strict)
+            search.journal = Journal(Path(checkpoints), search.check, resumes, request or {})
+        search.run()
+    return attrs.evolve(frontier_of(search), seconds=time.monotonic() - started, is_strict=strict)
 
 
 @forbid_exit()
@@ -127,32 +130,39 @@ def strength(
     """
     from everyway.explorer.mutation.strength import MutationRun
 
-    begun = time.monotonic()
+    started = time.monotonic()
     broken = None if frontier is None else {one.verdict.property.name: None for one in frontier.mistakes}
-    with _begun(subject, properties, options, within, workers, on_progress, max_memory) as (asked, settings):
+    with _prepared(subject, properties, options, within, workers, on_progress, max_memory) as (
+        asked,
+        settings,
+    ):
         found = MutationRun(*asked, broken=None if broken is None else list(broken), **settings).run()
-    return attrs.evolve(found, seconds=time.monotonic() - begun)
+    return attrs.evolve(found, seconds=time.monotonic() - started)
 
 
 def survival(
-    subject: Any, properties: Properties, most: Faults, within: Duration, **options: Unpack[ClimbOptions]
+    subject: Any,
+    properties: Properties,
+    max_faults: Faults,
+    within: Duration,
+    **options: Unpack[ClimbOptions],
 ) -> Frontier:
     """Return which combinations of faults, up to some, a model stands with its parameters; ``is_done`` tells whether
     that is known of all. It runs in this process, as tests often do so beside others."""
-    from everyway.explorer.frontier.axes import box, top_of
+    from everyway.explorer.frontier.axes import fault_axes, highest_configurations
     from everyway.explorer.frontier.climb import Climb
     from everyway.explorer.frontier.extent import Extent
     from everyway.explorer.frontier.frontier import frontier_of
 
-    with _begun(subject, properties, options, within, 1, None, None) as ((model, template, _), settings):
-        axes = box(as_system(model), most)
-        least, goals = Faults(heals=most.heals), top_of(axes)
-        made = Climb(model, template, least, axes=axes, max_raises=math.inf, goals=goals, **settings)
-        made.run()
-    found = frontier_of(made, [kind for kind, budget in most if budget])
-    extent = Extent(made, found.impossible)
+    with _prepared(subject, properties, options, within, 1, None, None) as ((model, template, _), settings):
+        axes = fault_axes(as_system(model), max_faults)
+        least, goals = Faults(heals=max_faults.heals), highest_configurations(axes)
+        search = Climb(model, template, least, axes=axes, max_raises=math.inf, goals=goals, **settings)
+        search.run()
+    found = frontier_of(search, [kind for kind, budget in max_faults if budget])
+    extent = Extent(search, found.impossible)
     return attrs.evolve(
-        found, is_done=all(extent.holds(name, top) for name in made.properties for top in goals)
+        found, is_done=all(extent.holds(name, top) for name in search.properties for top in goals)
     )
 
 
@@ -183,7 +193,7 @@ def _replay(found: Break) -> Trace | None:
 
 
 @contextmanager
-def _begun(
+def _prepared(
     subject: Any,
     properties: Properties,
     options: ClimbOptions,
@@ -213,7 +223,7 @@ def _begun(
         workers = parse_count(workers, "workers")
     workers, memory = plan_workers(workers, parse_size(max_memory, "max_memory"))
     try:
-        with _watched(on_progress) as watch, executor_at(workers, (model, template)) as executor:
+        with _with_interrupt(on_progress) as watch, executor_at(workers, (model, template)) as executor:
             left = deadline - time.monotonic()
             yield (
                 (model, template, options.get("faults")),
@@ -224,15 +234,15 @@ def _begun(
 
 
 @contextmanager
-def _watched(on_progress: Callable[[Any], None] | None) -> Iterator[Callable[[Any], None]]:
+def _with_interrupt(on_progress: Callable[[Any], None] | None) -> Iterator[Callable[[Any], None]]:
     """Yield a progress callback that also ends what it reports on, once Ctrl-C was pressed."""
     with interruptible() as stop_on_signal:
-        heed = stop_on_signal(None)
+        check_interrupt = stop_on_signal(None)
 
         def watch(climb: Any) -> None:
             if on_progress is not None:
                 on_progress(climb)
-            if heed is not None:
-                heed(Statistics(), 0)
+            if check_interrupt is not None:
+                check_interrupt(Statistics(), 0)
 
         yield watch

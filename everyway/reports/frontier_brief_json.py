@@ -24,16 +24,16 @@ if TYPE_CHECKING:
     from everyway.explorer.mutation.strength import Strength
 
 
-def frontier_in_brief(frontier: Frontier, model: Sequence[str], worth: Strength | None) -> dict[str, Any]:
-    """Return what matters of a climb."""
+def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Strength | None) -> dict[str, Any]:
+    """Return the brief JSON of an automatic search; ``model`` has the arguments that name the model."""
     from everyway.api.frontier import trace_of
 
     from .frontier_json import exit_code as of_climb
     from .frontier_wording import commands, describe_standing, extent_sections, impossible_faults
 
     extent, noticed = extent_sections(frontier), None
-    if worth is not None and (tried := len(worth.noticed) + len(worth.unnoticed)):
-        noticed = f"{len(worth.noticed)} of {tried} put into the code"
+    if strength is not None and (tried := len(strength.noticed) + len(strength.unnoticed)):
+        noticed = f"{len(strength.noticed)} of {tried} put into the code"
     traces = [trace_of(one) for one in frontier.mistakes[:1]]
     return without_empty(
         {
@@ -64,7 +64,7 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], worth: Strength 
 
 
 def strength_in_brief(found: Strength) -> dict[str, Any]:
-    """Return which mistakes no promise notices, each with what else happens than before."""
+    """Return the brief JSON of mutation testing: the undetected mutants, and how each behaves differently."""
     return without_empty(
         {
             "schema": SCHEMA,

@@ -1,4 +1,4 @@
-"""The frontier of a climb as JSON, for scripts; ``docs/json.md`` describes every field."""
+"""JSON for the automatic search, comparisons and mutation testing; ``docs/json.md`` describes every field."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ BASE_CHECK_KEYS = (
 
 
 def exit_code(frontier: Frontier) -> int:
-    """Return the exit code of a climb: 0 no mistake found, 1 a promise is broken, 3 unknown, 130 interrupted."""
+    """Return the exit code of an automatic search: 0 no bug found, 1 a bug, 3 unknown, 130 interrupted."""
     return exit_code_of(frontier.outcome, is_interrupted=frontier.is_interrupted)
 
 
 def as_json(frontier: Frontier) -> dict[str, Any]:
-    """Return a frontier as values that ``json.dumps`` takes."""
+    """Return a frontier as JSON-serialisable data."""
     asked = frontier.check.as_json()
     return {
         "schema": SCHEMA,
@@ -64,13 +64,13 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
 
 
 def base_check_as_json(report: Report) -> dict[str, Any]:
-    """Return the fields that the JSON of a climb takes from its base check, the single check where it begins."""
+    """Return the fields that the JSON of a frontier takes from the base check, the one with the default bounds."""
     values = report_as_json(report)
     return {key: values[key] for key in BASE_CHECK_KEYS}
 
 
 def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
-    """Return a comparison as values that ``json.dumps`` takes."""
+    """Return a comparison as JSON-serialisable data."""
     return {
         "schema": COMPARISON_SCHEMA,
         "models": list(comparison.names),
@@ -119,7 +119,7 @@ def _combination(combination: Combination) -> dict[str, Any]:
 
 
 def strength_as_json(found: Strength) -> dict[str, Any]:
-    """Return what promises are worth as values that ``json.dumps`` takes."""
+    """Return the result of mutation testing as JSON-serialisable data."""
     return {
         "schema": STRENGTH_SCHEMA,
         "model": found.check.as_json()["model"],

@@ -1,4 +1,4 @@
-"""The page of a climb: which faults each promise survives, as a picture, and a diagram of each run that breaks it."""
+"""The HTML page of an automatic search: a table of the faults that each promise survives, and its counterexamples."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from everyway.language.naming import counted, enumerated
 from .frontier_wording import cause, describe_standing, extent_sections, impossible_faults, survived
 from .wording import subject
 
-MOST_FAULTS = 3
-"""So many faults of each kind are told apart."""
+MAX_FAULTS = 3
+"""The number of columns of the table: up to this many faults of each kind."""
 _CELLS = {
     "holds": ("✓", "survives"),
     "broken": ("✗", "is broken by"),
@@ -31,7 +31,7 @@ _CELLS = {
     "unknown": ("", "not decided:"),
     "unused": ("–", "never occurred:"),
 }
-"""What stands in a cell, and how it reads."""
+"""The mark and the description of each kind of cell."""
 
 _STYLE = """
 body { max-width: 60rem } h1 { font-size: 1.5rem; margin-bottom: 0 }
@@ -57,7 +57,7 @@ Runs = Mapping[int, str]
 
 
 def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) -> Runs:
-    """Draw the counterexamples, mistakes first, until ``must_abort`` returns true."""
+    """Draw the counterexamples, bugs first, until ``must_abort`` returns true."""
     runs = {}
     for one in (*frontier.mistakes, *(one for standing in frontier.standings for one in standing.breaks)):
         trace = None if id(one) in runs else trace_of(one, must_abort)
@@ -67,11 +67,11 @@ def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) 
 
 
 def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = None) -> str:
-    """Return the page of a frontier, as HTML that needs nothing else.
+    """Return the page of a frontier as self-contained HTML.
 
     Args:
-        frontier: what a climb found out.
-        command: how it was asked for, to stand at the end of the page.
+        frontier: the result of the search.
+        command: the command line, which is shown at the end of the page.
         runs: the result of ``draw_runs``; by default all runs are drawn.
     """
     runs = draw_runs(frontier) if runs is None else runs
@@ -93,7 +93,7 @@ def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = 
             '<p class="soft">✓ holds in all states · <span class="bad">✗</span> broken · ✗ broken, but not meant '
             "to survive that · – that many never occurred · empty: not decided</p>",
             *_caveats(frontier),
-            *(line for standings in _alike(frontier) for line in _article(frontier, standings, runs)),
+            *(line for standings in _group(frontier) for line in _article(frontier, standings, runs)),
             *_extent(frontier),
             f'<p class="soft"><code>{escaped(command)}</code></p>' if command else "",
         ],
@@ -122,11 +122,13 @@ def _extent(frontier: Frontier) -> Iterator[str]:
         yield "</article>"
 
 
-def _alike(frontier: Frontier) -> list[list[Standing]]:
-    """Return the promises of which the same is known together."""
+def _group(frontier: Frontier) -> list[list[Standing]]:
+    """Return the promises in groups with identical results."""
     found: dict[Any, list[Standing]] = {}
     for standing in frontier.standings:
-        cells = [known(standing, kind, count + 1) for kind in frontier.kinds for count in range(MOST_FAULTS)]
+        cells = [
+            cell_state(standing, kind, count + 1) for kind in frontier.kinds for count in range(MAX_FAULTS)
+        ]
         lines = (*describe_standing(frontier, standing), *cells)
         found.setdefault((standing.property.kind is PropertyKind.POSSIBLE, lines), []).append(standing)
     return list(found.values())
@@ -139,7 +141,7 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
         if standing.property.promise:
             yield f'<p class="soft">{escaped(standing.property.promise)}</p>'
     if frontier.kinds and first.property.kind is not PropertyKind.POSSIBLE:
-        numbers = "".join(f'<th scope="col">{count}</th>' for count in range(1, MOST_FAULTS + 1))
+        numbers = "".join(f'<th scope="col">{count}</th>' for count in range(1, MAX_FAULTS + 1))
         yield f'<table><caption class="unseen">{escaped(enumerated(names))}, by the number of faults</caption>'
         yield f"<tr><td></td>{numbers}</tr>"
         yield from (_row(frontier, first, kind) for kind in frontier.kinds)
@@ -159,14 +161,14 @@ def _row(frontier: Frontier, standing: Standing, kind: str) -> str:
     """Return the row of one kind of fault; that of restarts is about crashes after which the node restarts."""
     labels = {"crashes": "crashes without restart", "restarts": "crashes with restart"}
     if kind in frontier.impossible:
-        cells = f'<td class="impossible" colspan="{MOST_FAULTS}">cannot occur</td>'
+        cells = f'<td class="impossible" colspan="{MAX_FAULTS}">cannot occur</td>'
     else:
-        cells = "".join(_cell(standing, kind, count) for count in range(1, MOST_FAULTS + 1))
+        cells = "".join(_cell(standing, kind, count) for count in range(1, MAX_FAULTS + 1))
     return f'<tr><th scope="row">{labels.get(kind) or plural(kind)}</th>{cells}</tr>'
 
 
 def _cell(standing: Standing, kind: str, count: int) -> str:
-    state = known(standing, kind, count)
+    state = cell_state(standing, kind, count)
     mark, words = _CELLS[state]
     text = f"{words} {Combination(_budgets(kind, count)).describe(' without restart')}"
     shown = f'<span aria-hidden="true">{mark}</span><span class="unseen">{text}</span>'
@@ -177,7 +179,7 @@ def _budgets(kind: str, count: int) -> Counts:
     return {"crashes": count, kind: count} if kind == "restarts" else {kind: count}
 
 
-def known(standing: Standing, kind: str, count: int) -> str:
+def cell_state(standing: Standing, kind: str, count: int) -> str:
     """Return what is known of a promise in a cell: "holds", "broken", "unmeant", "unused" or "unknown"."""
     budgets = _budgets(kind, count)
 
@@ -203,7 +205,7 @@ def _run(found: Break, svg: str | None) -> Iterator[str]:
     if trace is None or svg is None:
         yield f"<p>{words}</p>"
         return
-    # As an image, so that the pictures' own names and styles do not meet.
+    # Embed it as an image, so that the ids and styles of different diagrams cannot collide.
     data = base64.b64encode(svg.encode()).decode()
     yield (
         f'<details><summary>{words}</summary><div class="picture" tabindex="0"><img loading="lazy" '

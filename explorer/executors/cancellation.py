@@ -27,12 +27,12 @@ def abort_condition(max_memory: int | None) -> Callable[[], bool] | None:
 
 
 def set_cancel_condition(is_cancelled: Callable[[], bool]) -> None:
-    """Let all checks of this process end as soon as a function says so."""
+    """Set the function that says whether the running task of this process is cancelled."""
     global _is_cancelled
     _is_cancelled = is_cancelled
 
 
 def raise_if_cancelled(*_: object) -> None:
-    """Progress callback that ends what runs here once the process was told to end."""
+    """Progress callback that raises ``KeyboardInterrupt`` if the running task is cancelled."""
     if _is_cancelled():
         raise KeyboardInterrupt

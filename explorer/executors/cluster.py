@@ -1,4 +1,7 @@
-"""Other machines: a Dask cluster, or the processes of an MPI program. They need everyway, and get the model sent."""
+"""Remote executors: a Dask cluster, or the ranks of an MPI program.
+
+The workers must have everyway installed. The source of the model is sent with each task.
+"""
 
 from __future__ import annotations
 
@@ -18,17 +21,17 @@ from attrs import frozen
 
 from everyway.language import UsageError
 
-Answer = TypeVar("Answer")
+Result = TypeVar("Answer")
 
-PATIENCE = "10s"
-"""How long a scheduler may take to answer."""
+CONNECT_TIMEOUT = "10s"
+"""The timeout for connecting to a Dask scheduler."""
 
 
 @contextmanager
 def connect(address: str) -> Iterator[Executor]:
-    """Yield what runs tasks at an address: ``dask://host:8786``, or ``mpi`` in a program that MPI has started.
+    """Yield an executor for an address: ``dask://host:8786``, or ``mpi`` in a program started by MPI.
 
-    Raises ``UsageError`` if nobody is there, or what is needed is not installed.
+    Raises ``UsageError`` if the address is invalid or unreachable, or the package for it is not installed.
     """
     kind, _, place = address.partition("://")
     if kind == "dask" and place:
@@ -49,15 +52,17 @@ def _dask(place: str) -> Iterator[Executor]:
         raise UsageError("Dask is not installed: pip install distributed.") from None
     untyped: Any = distributed
     try:
-        client = untyped.Client(f"tcp://{place}", timeout=PATIENCE)
+        client = untyped.Client(f"tcp://{place}", timeout=CONNECT_TIMEOUT)
     except (OSError, ValueError) as error:
         raise UsageError(f"no Dask scheduler answers at {place}: {error}") from error
     with client:
-        yield client.get_executor(pure=False)  # or it would not run the same again after an error
+        yield client.get_executor(
+            pure=False
+        )  # otherwise Dask would return the cached error of an identical task
 
 
 def has_killed_workers(error: Exception) -> bool:
-    """Return whether Dask gave a task up, as one worker after the other died of it."""
+    """Return whether Dask gave up on a task because it killed several workers in a row."""
     untyped: Any = sys.modules.get("distributed")
     return untyped is not None and isinstance(error, untyped.KilledWorker)
 
@@ -79,27 +84,27 @@ def _mpi() -> Iterator[Executor]:
 
 @frozen
 class RemoteExecutor(Executor):
-    """An executor whose tasks take the model's source along.
+    """An executor that sends the model's source files with each task.
 
     Args:
-        executor: where they run. Everyway must be installed there, in the same version.
-        model: an object of the model.
+        executor: runs the tasks. Its workers need the same version of everyway.
+        model: an instance of the model.
     """
 
     executor: Executor
     model: Any
 
-    def submit(self, fn: Callable[..., Answer], /, *args: Any, **kwargs: Any) -> Future[Answer]:
-        """Run a function there."""
+    def submit(self, fn: Callable[..., Result], /, *args: Any, **kwargs: Any) -> Future[Result]:
+        """Run a function on a remote worker."""
         return self.executor.submit(
             run_with_sources, sources_of(type(self.model)), pickle.dumps((fn, args, kwargs))
         )
 
 
 def sources_of(kind: type) -> Mapping[str, str]:
-    """Return the source of each module that lies beside a model, by the place where Python finds it.
+    """Return the source of each imported module in the model's folder, by its relative path.
 
-    Everyway, the standard library and installed packages are never sent, so nothing is for a model among them.
+    Everyway, the standard library and installed packages are never sent. For a model among them it is empty.
     """
     module = sys.modules.get(kind.__module__)
     file = getattr(module, "__file__", None)
@@ -133,29 +138,29 @@ def _installation_folders() -> set[Path]:
 
 
 def run_with_sources(sources: Mapping[str, str], call: bytes) -> Any:
-    """Run a call that was sent here with the source of its model."""
-    _unpack(sources)
+    """Make the sources importable, then run a pickled call."""
+    _install(sources)
     function, arguments, named = pickle.loads(call)
     return function(*arguments, **named)
 
 
-_there: dict[str, Mapping[str, str]] = {}
-"""The folder from which this process imports models that were sent, with the sources in it; at most one."""
+_installed: dict[str, Mapping[str, str]] = {}
+"""The temporary folder with the sources that were received last, and these sources; at most one entry."""
 
 
-def _unpack(sources: Mapping[str, str]) -> None:
-    """Let this process import some modules: from files, as errors and the check for pure handlers read these.
+def _install(sources: Mapping[str, str]) -> None:
+    """Make modules importable. They are written to files, because error messages and the purity test read the source.
 
-    A worker outlives its tasks, and a model may have been edited since the last one: then it is imported anew.
+    A worker outlives its tasks, so a model that was edited since the last task is imported again.
     """
-    if not sources or sources in _there.values():
+    if not sources or sources in _installed.values():
         return
     folder = Path(tempfile.mkdtemp(prefix="everyway-"))
     for place, source in sources.items():
         (folder / place).parent.mkdir(parents=True, exist_ok=True)
         (folder / place).write_text(source, encoding="utf-8")
         sys.modules.pop(place.removesuffix(".py").removesuffix("/__init__").replace("/", "."), None)
-    sys.path[:] = [str(folder), *(place for place in sys.path if place not in _there)]
-    _there.clear()
-    _there[str(folder)] = sources
+    sys.path[:] = [str(folder), *(place for place in sys.path if place not in _installed)]
+    _installed.clear()
+    _installed[str(folder)] = sources
     importlib.invalidate_caches()

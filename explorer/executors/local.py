@@ -1,4 +1,4 @@
-"""Processes for a climb: one for each core, which have the model as this one has it."""
+"""Local worker processes, forked from this one so that they inherit the imported model."""
 
 from __future__ import annotations
 
@@ -61,21 +61,21 @@ def _cpu_quotas(root: Path) -> Iterator[float]:
 
 @contextmanager
 def processes(number: int, shared: Any) -> Iterator[Executor | None]:
-    """Yield where checks can run at the same time; None if they had better run here, one after the other.
+    """Yield a process pool, or None if the tasks must run in this process.
 
-    The processes are forks of this one, so they know a model however it was imported.
+    The workers are forked, so they have the model however it was imported.
 
     Args:
-        number: how many processes.
-        shared: what every task holds; if it cannot be sent to another process, as a class that was defined within a
-            function, there are none.
+        number: the number of workers.
+        shared: the data in every task, the model first. If it cannot be pickled, like a class defined in a function,
+            there is no pool.
     """
-    if number < 2 or "fork" not in get_all_start_methods() or not can_be_sent(shared):
+    if number < 2 or "fork" not in get_all_start_methods() or not is_picklable(shared):
         yield None
         return
     context = get_context("fork")
     ended = context.RawValue(ctypes.c_bool, False)  # no lock, which a killed worker could leave held
-    pool = ProcessPoolExecutor(number, context, _begin, (ended, os.getpid()))
+    pool = ProcessPoolExecutor(number, context, _init_worker, (ended, os.getpid()))
     workers: list[Any] = []
     try:
         others = set(context.active_children())
@@ -101,8 +101,8 @@ def _kill(workers: list[Any]) -> None:
             worker.kill()
 
 
-def can_be_sent(shared: Any) -> bool:
-    """Return whether another process could read what this one has, the model first, and send back states of it."""
+def is_picklable(shared: Any) -> bool:
+    """Return whether ``shared``, whose first item is the model, and the states of that model can be pickled."""
     model = shared[0]
     try:
         # The nodes may hold production code, which is sent by its name.
@@ -113,8 +113,8 @@ def can_be_sent(shared: Any) -> bool:
         return False
 
 
-def _begin(ended: Any, parent: int) -> None:
-    """Leave Ctrl-C to the process that started this one; it ends all checks."""
+def _init_worker(ended: Any, parent: int) -> None:
+    """Initialise a worker. It ignores Ctrl-C, because the parent handles that and cancels all tasks."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     set_cancel_condition(lambda: bool(ended.value))

@@ -1,5 +1,4 @@
-"""Where independent checks run: here, in processes of this machine (``processes.py``), or on others
-(``cluster.py``)."""
+"""Runs independent tasks in this process, in local workers (``local.py``) or on a cluster (``cluster.py``)."""
 
 from __future__ import annotations
 
@@ -22,22 +21,24 @@ Task = TypeVar("Task")
 Result = TypeVar("Answer")
 
 PROGRESS_INTERVAL_SECONDS = 0.1
-"""Seconds between two reports of progress while others work."""
+"""The interval of progress callbacks while waiting for a worker."""
 QUEUE_DEPTH = 64
-"""So many tasks may be given before the first answer is looked at, if others work on them."""
+"""How many tasks to submit to an executor before waiting for the first result."""
 MIN_WORKER_BYTES = 256 << 20
 """Under a memory limit, fewer processes are started so that each has at least this much."""
 
 Place = Executor | str | int | None
-"""Where to work: a number of processes, by default one for each core; a cluster, such as ``"dask://host:8786"`` or
-``"mpi"``; or any executor."""
+"""Where tasks run: a number of local processes (None for one per core), an executor, or the address of a cluster.
+
+An address is ``"dask://host:8786"`` or ``"mpi"``.
+"""
 
 
 def plan_workers(place: Place, max_memory: int | None) -> tuple[Place, int | None]:
-    """Return where to work, and the memory limit of each process in bytes.
+    """Return where tasks run, and the memory limit of each process in bytes.
 
-    Processes of this machine share the limit, by default most of the free memory. Any other executor gets the given
-    limit for each of its workers.
+    Local processes share the limit, which defaults to most of the free memory. Each worker of any other executor gets
+    the whole limit.
     """
     from .local import cores
 
@@ -52,21 +53,21 @@ def plan_workers(place: Place, max_memory: int | None) -> tuple[Place, int | Non
 
 @contextmanager
 def executor_at(place: Place, shared: Any) -> Iterator[Executor | None]:
-    """Yield what works at a place; None if it is all done here, one task after the other.
+    """Yield the executor for a place; None if the tasks run in this process, one at a time.
 
     Args:
-        place: the place.
-        shared: what every task holds, the model first.
+        place: where the tasks run.
+        shared: the data in every task, the model first.
 
-    Raises ``UsageError`` if there is nobody, or the model cannot be sent there.
+    Raises ``UsageError`` if the cluster is unreachable, or the model cannot be sent to it.
     """
-    from .local import can_be_sent, cores, processes
+    from .local import cores, is_picklable, processes
 
     if isinstance(place, ThreadPoolExecutor | ProcessPoolExecutor):  # on this machine, with the same modules
         yield place
         return
     kind = type(shared[0])
-    if isinstance(place, Executor | str) and (kind.__module__ == "__main__" or not can_be_sent(shared)):
+    if isinstance(place, Executor | str) and (kind.__module__ == "__main__" or not is_picklable(shared)):
         raise UsageError(
             f"{kind.__name__} cannot be sent to other machines: define it in a module of its own, not in the program "
             f"that is run or within a function, and name its promises."
@@ -83,31 +84,31 @@ def executor_at(place: Place, shared: Any) -> Iterator[Executor | None]:
 
 @frozen(eq=False)
 class Job(Generic[Task, Result]):
-    """A task that somebody works on."""
+    """A submitted task and the future of its result."""
 
     task: Task
     future: Future[Result]
 
     @classmethod
     def done(cls, task: Task, result: Result) -> Job[Task, Result]:
-        """Return a task whose answer is known."""
+        """Return a job whose result is already known."""
         future: Future[Result] = Future()
         future.set_result(result)
         return cls(task, future)
 
     def result_if_ready(self) -> Result | None:
-        """Return the answer without waiting; None if there is none."""
+        """Return the result without waiting; None if there is none yet, or the task failed."""
         is_ready = self.future.done() and not self.future.cancelled() and self.future.exception() is None
         return self.future.result() if is_ready else None
 
 
 class Workers(Generic[Task, Result]):
-    """Lets a function work on one task after the other.
+    """Applies a function to tasks, on an executor or in this process.
 
     Args:
-        work: the function; without an executor it also gets a progress callback.
-        executor: where it runs; None for here, at the moment when the task is given.
-        report: called several times a second; it may end the work by raising ``KeyboardInterrupt``.
+        work: the function. In this process it gets ``report`` as a second argument.
+        executor: runs the tasks; with None, each runs in this process when it is submitted.
+        report: called several times a second; it may stop the work by raising ``KeyboardInterrupt``.
     """
 
     def __init__(
@@ -117,15 +118,15 @@ class Workers(Generic[Task, Result]):
 
     @property
     def queue_depth(self) -> int:
-        """How many tasks to give before the first answer is looked at."""
+        """How many tasks to submit before waiting for the first result."""
         return 1 if self._executor is None else QUEUE_DEPTH
 
     def worker_deadline(self, deadline: float) -> float:
-        """Return a deadline as the workers can use it; infinity if they may have another clock."""
+        """Return a deadline that the workers can use: infinity for remote ones, whose clocks differ."""
         return math.inf if isinstance(self._executor, RemoteExecutor) else deadline
 
     def submit(self, task: Task) -> Job[Task, Result]:
-        """Begin to work on a task."""
+        """Start a task."""
         if self._executor is not None:
             with suppress(BrokenExecutor):
                 return Job(task, self._executor.submit(self._work, task))
@@ -133,9 +134,9 @@ class Workers(Generic[Task, Result]):
         return Job.done(task, self._work(task, self._report))
 
     def result(self, job: Job[Task, Result], deadline: float = math.inf) -> Result:
-        """Return the answer; if its worker died, as for lack of memory, it is worked out here.
+        """Wait for the result of a job. If its local worker died, for example out of memory, run the task here.
 
-        Raises ``AbortedError`` if there is none by the deadline, a value of ``time.monotonic()``.
+        Raises ``AbortedError`` if there is no result by the deadline, a value of ``time.monotonic()``.
         """
         while True:
             self._report()

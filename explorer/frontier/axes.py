@@ -1,4 +1,4 @@
-"""What a climb can raise: the parameters of a model, and the budget of each kind of fault that concerns it."""
+"""The axes of the automatic search: a model's parameters, and the budget of each fault that applies to it."""
 
 from __future__ import annotations
 
@@ -14,23 +14,23 @@ from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import Process
 
 FAULTS = ("losses", "duplicates", "crashes", "restarts", "partitions", "premature", "suspicions")
-"""The kinds of faults that are raised; partitions may heal as often as they like."""
-MOST_MORE = 3
-"""By how much each is raised at most."""
+"""The fault budgets that the search raises. Heals are not among them: they are unlimited by default."""
+MAX_INCREASE = 3
+"""How far an axis extends above its default level."""
 
 
 @frozen
 class Axis:
-    """One thing that a climb can raise, level by level."""
+    """A parameter or a fault budget, with the values that the search may give it. A level is an index into these."""
 
     name: str
     values: tuple[Any, ...]
     usual: int = 0
-    """The level at which the climb begins."""
+    """The default level, at which the search starts."""
     least: int = 0
-    """The lowest level that makes sense."""
+    """The lowest level that the search tries."""
     kind: str = "fault"
-    """``fault``, ``size`` (how many nodes there are), or as ``parameter`` says ``wider``, ``helps`` or ``narrows``."""
+    """``fault``; ``size`` for a number of nodes; or ``wider``, ``helps`` or ``narrows``, as in ``parameter(more=)``."""
     is_bounded: bool = False
     """Whether the last value is the largest that the model allows."""
 
@@ -47,30 +47,30 @@ class Axis:
 
 
 def axes_of(system: Any) -> tuple[Axis, ...]:
-    """Return what can be raised from a system, whose parameters and faults are the usual ones."""
+    """Return the axes of a system. Its own parameters and faults are the default levels."""
     if isinstance(system, System):
-        return (*_parameters(system.protocol), *_faults(system))
-    return tuple(_parameters(system)) if isinstance(system, Model) else ()
+        return (*_parameter_axes(system.protocol), *_applicable_fault_axes(system))
+    return tuple(_parameter_axes(system)) if isinstance(system, Model) else ()
 
 
-def _parameters(model: Model) -> Iterator[Axis]:
+def _parameter_axes(model: Model) -> Iterator[Axis]:
     for parameter in type(model).parameters():
         least, most = parameter.bounds
         if least is not None and least == most:
-            continue  # it has only one value, as a deprecated parameter has
+            continue  # a single value, as for a deprecated parameter
         usual = getattr(model, parameter.name)
         if isinstance(usual, bool) and usual and parameter.more == "helps":
-            continue  # there is no more of it
+            continue  # it is on already, and such a parameter is never lowered
         if isinstance(usual, bool):
             yield Axis(parameter.name, (usual, not usual), kind=parameter.more or "wider", is_bounded=True)
         elif isinstance(usual, int):
-            yield _number(model, parameter, usual)
+            yield _integer_axis(model, parameter, usual)
 
 
-def _number(model: Model, parameter: Parameter, usual: int) -> Axis:
+def _integer_axis(model: Model, parameter: Parameter, usual: int) -> Axis:
     least, most = parameter.bounds
     first = min(usual, 0 if least is None else int(least))
-    last = usual + MOST_MORE if most is None else max(usual, min(usual + MOST_MORE, int(most)))
+    last = usual + MAX_INCREASE if most is None else max(usual, min(usual + MAX_INCREASE, int(most)))
     kind: str = parameter.more or ("size" if _counts_nodes(model, parameter.name, usual) else "wider")
     at = usual - first
     floor = at if kind in ("helps", "narrows") else 0
@@ -80,17 +80,17 @@ def _number(model: Model, parameter: Parameter, usual: int) -> Axis:
 
 
 def _counts_nodes(model: Model, name: str, usual: int) -> bool:
-    """Return whether there are more nodes if there is more of a parameter; yes if that cannot be told."""
+    """Return whether a parameter changes the number of nodes; true if the model rejects both neighbouring values."""
     for other in (usual + 1, usual - 1):
         try:
             one, another = as_system(model), as_system(evolve(model, **{name: other}))
-        except Exception:  # the model may not be made for it
+        except Exception:  # the model may not support this value
             continue
         return not isinstance(one, System) or len(one.roster.names) != len(another.roster.names)
     return True
 
 
-def _faults(system: System) -> Iterator[Axis]:
+def _applicable_fault_axes(system: System) -> Iterator[Axis]:
     if not any(kind.can_fail for kind in system.node_classes):
         return
 
@@ -98,8 +98,8 @@ def _faults(system: System) -> Iterator[Axis]:
         return any(handlers_for(kind, occasion) for kind in system.node_classes)
 
     has_calls = any(issubclass(kind, Process) for kind in system.node_classes)
-    concerns: Mapping[str, bool] = {
-        # On a set network every message may be lost and repeated anyway, but calls do not travel on it.
+    applies: Mapping[str, bool] = {
+        # A set network already loses and duplicates any message, but calls do not use that network.
         "losses": has_calls or system.networks != {Network.SET},
         "duplicates": has_calls or not system.networks <= {Network.SET, Network.CONNECTION},
         "premature": system.timeouts is Timeouts.LATE and handles(Occasion.TIMEOUT),
@@ -107,24 +107,23 @@ def _faults(system: System) -> Iterator[Axis]:
     }
     for kind in FAULTS:
         budget: Budget = getattr(system.faults, kind)
-        if concerns.get(kind, True):
-            levels = range(budget.count + MOST_MORE + 1)
+        if applies.get(kind, True):
+            levels = range(budget.count + MAX_INCREASE + 1)
             yield Axis(
                 kind, tuple(evolve(budget, count=count) for count in levels), budget.count, budget.count
             )
 
 
-def box(system: Any, most: Faults) -> tuple[Axis, ...]:
-    """Return what can be raised if only some faults may happen, and the parameters stay as they are.
+def fault_axes(system: Any, max_faults: Faults) -> tuple[Axis, ...]:
+    """Return one axis for each fault budget in ``max_faults``, from 0 up to that budget, and none for parameters.
 
     Raises ``UsageError`` if the system has no nodes.
     """
     if not isinstance(system, System):
         raise UsageError("faults are for protocols with nodes.")
-    # Nobody comes up again who did not crash.
-    budgets = dict(
-        evolve(most, restarts=evolve(most.restarts, count=min(most.restarts.count, most.crashes.count)))
-    )
+    # Each restart needs a crash.
+    restarts = min(max_faults.restarts.count, max_faults.crashes.count)
+    budgets = dict(evolve(max_faults, restarts=evolve(max_faults.restarts, count=restarts)))
     return tuple(
         Axis(kind, tuple(evolve(budget, count=count) for count in range(budget.count + 1)))
         for kind, budget in budgets.items()
@@ -132,7 +131,7 @@ def box(system: Any, most: Faults) -> tuple[Axis, ...]:
     )
 
 
-def top_of(axes: Sequence[Axis]) -> list[tuple[int, ...]]:
-    """Return the highest levels of all axes, once for each number of restarts, as fewer can break a promise too."""
+def highest_configurations(axes: Sequence[Axis]) -> list[tuple[int, ...]]:
+    """Return the highest configuration, once for each number of restarts: fewer restarts can break a promise too."""
     levels = [range(len(axis.values)) if axis.name == "restarts" else [len(axis.values) - 1] for axis in axes]
     return list(itertools.product(*levels))

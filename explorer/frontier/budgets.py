@@ -35,7 +35,7 @@ class CheckedBudget:
         needed = {**wanted, "restarts": min(wanted.get("restarts", 0), crashes)}
         if any(n > self.counts.get(kind, 0) and kind not in self.unlimited for kind, n in needed.items()):
             return False
-        # More restarts than crashes are never used, so they repair no more than as many.
+        # More restarts than crashes are never used, so only the first ``crashes`` of them can repair a run.
         return not restarts_repair or min(restarts, crashes) <= needed["restarts"]
 
 
@@ -96,7 +96,7 @@ class Survival:
 
 
 def is_within(one: Counts, other: Counts) -> bool:
-    """Return whether no number of one is larger than that of the other."""
+    """Return whether no count in ``one`` exceeds that in ``other``."""
     return all(count <= other.get(kind, 0) for kind, count in one.items())
 
 

@@ -1,8 +1,8 @@
-"""Checks of one model under ever other fault budgets, with what the model answered kept from one to the next.
+"""Checks of one model under different fault budgets, on shared transition tables.
 
-Nearly all of the time of a small check goes into asking the model. What a node does depends on its state and on the
-message alone, and which faults may still strike is a part of the state like any other. So one set of tables, made for
-every kind of fault, serves all budgets: a check is a search that begins with another budget.
+A small check spends nearly all its time calling the model. A node's response depends only on its state and the message,
+and the remaining fault budget is an ordinary part of the state. So one set of tables, built with every kind of fault
+enabled, serves all budgets: each check just starts from a state with another budget.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
 from .coverage import Coverage, measure_coverage, with_budgets
 
 UNLIMITED_WIDTH = 1 << 40
-"""More states than a level can have."""
+"""A beam width that no level reaches."""
 
 
 @frozen
@@ -37,9 +37,9 @@ class Violation:
     """A run that breaks a promise."""
 
     path: Path | None
-    """None for something that should be possible, and never happens."""
+    """None for a ``possible`` promise that is never satisfied."""
     loop: int | None = None
-    """For a promise over time: from which position on the run repeats for ever."""
+    """For a liveness property: the position in the path at which the loop starts."""
     is_shortest: bool = True
 
     @property
@@ -48,27 +48,27 @@ class Violation:
         return 0 if self.path is None else len(self.path) - 1
 
 
-def _coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | None:
+def _load_coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | None:
     return Coverage(**stored) if isinstance(stored, Mapping) else stored
 
 
 @frozen
 class Result:
-    """What one check showed."""
+    """The result of one check."""
 
     states: int
     is_complete: bool
     """Whether every state was visited."""
     is_cut: bool
-    """Whether states were left out, for lack of width, time or memory; not if all was decided before."""
+    """Whether the beam width or a limit left states unexplored; false if the search ended as all was decided."""
     stopped_by: str
     """What stopped the search, as in ``Report.stopped_by``."""
     broken: dict[str, Violation]
     """The promises that are broken, by name."""
     held: frozenset[str]
-    """The names of those that hold in all states."""
-    coverage: Coverage | None = field(default=None, converter=_coverage, eq=False)
-    """What happened in the check; None if that is not known, as in a journal that does not record it."""
+    """The names of the promises that hold in all states."""
+    coverage: Coverage | None = field(default=None, converter=_load_coverage, eq=False)
+    """The coverage of the check; None if it comes from a journal that does not record it."""
     inputs: Mapping[str, str] = field(factory=dict, eq=False)
     """Digests of the files and environment variables that the model read."""
     stuck_call: str = field(default="", eq=False)
@@ -76,12 +76,12 @@ class Result:
 
     @classmethod
     def aborted(cls, stopped_by: str) -> Result:
-        """Return the result of a check that showed nothing, because a limit ended it."""
+        """Return the result of a check that a limit ended before it had any results."""
         return cls(0, False, True, stopped_by, {}, frozenset())
 
 
 class _Search(TableSearch):
-    """A search that begins with a fault budget of its own, whatever that of the system is."""
+    """A search that starts with the given fault budget instead of the system's."""
 
     order: Beam
 
@@ -95,17 +95,17 @@ class _Search(TableSearch):
 
 
 class CachedChecker:
-    """The checks of one model with certain parameters.
+    """Runs the checks of one model with fixed parameters, and caches the model's responses between them.
 
     Args:
-        check: what is asked of it; its faults are those of the first check.
-        tests_purity: whether to verify that the model's answers depend on the state alone.
+        check: the system and the properties. Its fault budgets are replaced in each run.
+        tests_purity: whether to verify that the model's responses depend only on the state.
     """
 
     def __init__(self, check: Check, *, tests_purity: bool = True) -> None:
         self.properties = check.properties
-        self._system = _under_every_fault(check.system) if isinstance(check.system, System) else check.system
-        self._known: Any = None
+        self._system = _with_every_fault(check.system) if isinstance(check.system, System) else check.system
+        self._worker: Any = None
         self._tests_purity = tests_purity
         self._is_sampled = False
         """Whether the predicates were tested for purity. Handlers are tested after every check."""
@@ -119,46 +119,46 @@ class CachedChecker:
         limits: Limits | None = None,
         on_progress: ProgressCallback | None = None,
     ) -> Result:
-        """Decide all promises but those that are skipped; stop as soon as all are decided.
+        """Search until every promise that is not skipped is decided.
 
-        Symmetry is left out: asking the model about other names takes longer than these small spaces do.
+        Symmetry reduction is off: in small state spaces it costs more than it saves.
 
         Args:
-            faults: what may fail.
-            skipped: the names of the promises that are not asked.
-            width: how many states of each level are expanded at most; see ``Beam``.
-            limits: when to stop although states are left.
+            faults: the fault budgets.
+            skipped: the names of the promises that are not checked.
+            width: the maximum number of states expanded at each depth; see ``Beam``.
+            limits: the limits of the search.
             on_progress: called several times a second.
 
-        Raises ``ModelError`` if the model fails on the way.
+        Raises ``ModelError`` if the model raises an exception or is impure.
         """
-        asked = [prop for prop in self.properties if prop.name not in skipped]
+        properties = [prop for prop in self.properties if prop.name not in skipped]
         system = with_budgets(self._system, faults)
-        purity = Purity(system, asked) if self._tests_purity else None
+        purity = Purity(system, properties) if self._tests_purity else None
         search = _Search(
             budget_of(faults) if isinstance(self._system, System) else None,
             self._system,
-            asked,
+            properties,
             width=width,
             limits=limits,
             on_progress=on_progress,
             stop_when_decided=True,
-            known=self._known,
+            known=self._worker,
         )
         search.run()
-        self._known = search.worker
+        self._worker = search.worker
         broken: dict[str, Violation] = {}
         held: set[str] = set()
         with search.time_limit.extended(), suppress(SearchAborted, MemoryError):
-            for prop in asked:
+            for prop in properties:
                 found = _decide(search, prop)
                 if isinstance(found, Violation):
                     broken[prop.name] = found
                 elif found is Outcome.HOLDS:
                     held.add(prop.name)
-        is_pure = purity is None or search.time_limit.completes(lambda: self._confirm(purity, search))
+        is_pure = purity is None or search.time_limit.completes(lambda: self._confirm_purity(purity, search))
         stopped_by = search.stopped_by
-        needed = {prop.name for prop in asked if prop.kind is not PropertyKind.POSSIBLE}
+        needed = {prop.name for prop in properties if prop.kind is not PropertyKind.POSSIBLE}
         if not is_pure or (search.is_complete and not needed <= {*held, *broken}):
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
@@ -169,25 +169,27 @@ class CachedChecker:
             stopped_by,
             broken,
             frozenset(held if is_pure else ()),
-            measure_coverage(system, asked, search.statistics, actions, purity.findings() if purity else ()),
+            measure_coverage(
+                system, properties, search.statistics, actions, purity.findings() if purity else ()
+            ),
             stuck_call=search.time_limit.stuck_call,
         )
 
-    def _confirm(self, purity: Purity, search: _Search) -> None:
-        """Raise ``ModelError`` if the model's answers depend on anything but the state."""
+    def _confirm_purity(self, purity: Purity, search: _Search) -> None:
+        """Raise ``ModelError`` if the model's responses depend on anything but the state."""
         # Without a sample it still repeats the handler calls and detects changed globals.
         purity.confirm(search.limits, 0 if self._is_sampled else search.statistics.states)
         self._is_sampled = True
 
 
 def budget_of(faults: Faults) -> tuple[int, ...]:
-    """Return how many faults of each kind there may be, as worlds keep it."""
+    """Return the fault budgets in the form of ``World.left``."""
     budgets: Sequence[Budget | None] = [getattr(faults, kind) for kind in FAULT_KINDS]
     return tuple(0 if budget is None else budget.count for budget in budgets)
 
 
-def _under_every_fault(system: System) -> System:
-    """Return the system with every kind of fault that may concern it, each restricted as before."""
+def _with_every_fault(system: System) -> System:
+    """Return the system with a budget of at least 1 for every applicable fault, keeping the restrictions."""
     faults = {
         kind: evolve(budget, count=max(1, budget.count))
         for kind, budget in system.faults
@@ -203,17 +205,17 @@ def _under_every_fault(system: System) -> System:
 
 
 def _decide(search: _Search, prop: Property) -> Violation | Outcome:
-    """Return how a promise is broken; otherwise whether it holds or is unknown."""
+    """Return the violation of a promise; without one, whether the promise holds or is unknown."""
     if prop.kind is PropertyKind.TEMPORAL:
         verdict = decide_temporal(search, prop, [])
         is_broken = verdict.outcome is Outcome.VIOLATED
         return Violation(verdict.path, verdict.loop, is_shortest=False) if is_broken else verdict.outcome
     holds = prop in search.found if prop.kind is PropertyKind.POSSIBLE else search.is_complete
-    return _violation(search, prop) or (Outcome.HOLDS if holds else Outcome.UNKNOWN)
+    return _non_temporal_violation(search, prop) or (Outcome.HOLDS if holds else Outcome.UNKNOWN)
 
 
-def _violation(search: _Search, prop: Property) -> Violation | None:
-    """Return how a promise that is not temporal is broken, if it is."""
+def _non_temporal_violation(search: _Search, prop: Property) -> Violation | None:
+    """Return the violation of a promise that is not temporal, if there is one."""
     if prop.kind is PropertyKind.POSSIBLE:
         is_exhaustive = search.is_complete and not search.statistics.pruned
         return Violation(None) if is_exhaustive and prop not in search.found else None
@@ -233,8 +235,10 @@ def _violation(search: _Search, prop: Property) -> Violation | None:
 
 
 def normalize_path(system: Any, path: Path) -> Path:
-    """Return a path as the system has it whose budget it began with: where no node can crash, starts are not told
-    apart."""
+    """Convert a path on the shared tables to a path of the system with the check's own fault budgets.
+
+    A system without crashes does not record which initial state a run started from.
+    """
     if not isinstance(system, System) or system.faults.crashes:
         return path
     worlds: list[Any] = [visit.state for visit in path]

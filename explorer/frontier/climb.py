@@ -37,25 +37,25 @@ from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Failure, Task, run
 Configuration = tuple[int, ...]
 """A level of each axis."""
 
-UNIT = 2_500
+WARM_CHECK_STATES = 2_500
 """What a check costs however small it is, in states: measured, 30 ms."""
-COLD = 10_000
+COLD_CHECK_STATES = 10_000
 """The same where the model was not asked yet with these parameters."""
-FIRST_WIDTH, GROWTH, LARGEST_WIDTH = 250, 6, 2_000_000
+FIRST_WIDTH, WIDTH_FACTOR, MAX_WIDTH = 250, 6, 2_000_000
 """Of each level of a rung so many states are expanded, and later again more, until none is left out."""
-LEVELS = 40
+TYPICAL_DEPTH = 40
 """Levels that a space usually has, to foretell what a search of some width costs."""
-MOST_LEVELS = 200
+MAX_DEPTH = 200
 """A search ends after so many levels of its width: some spaces have no end."""
-RARER = math.log(4)
+RAISE_PENALTY = math.log(4)
 """How much rarer a mistake is that needs one thing more."""
-EASIER = 0.75
+COST_EXPONENT = 0.75
 """How much is to be expected of more states: as many times more is worth a little less than as many times the time."""
-UNMEANT = 1.5
+OUTSIDE_ASSUMPTIONS_PENALTY = 1.5
 """So many things more a rung counts if no promise is meant to be kept there: what breaks there is no mistake."""
 MAX_RAISES = 3
 """The climb ends when all rungs with at most so many things more than usual are done."""
-AHEAD = 6
+QUEUE_DEPTH = 6
 """How many rungs are chosen before the first of them is known, however many workers there are."""
 REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
 """The promises that a restart can save; others that break under fewer faults break under more."""
@@ -114,7 +114,7 @@ class Climb:
         """Where each promise is broken."""
         self.held: dict[str, set[Configuration]] = {}
         """Where each promise holds in all states."""
-        self.whole: dict[Configuration, Coverage | None] = {}
+        self.complete: dict[Configuration, Coverage | None] = {}
         """The rungs whose states were all visited, with what happened there if that is known."""
         self.coverage = TotalCoverage()
         self.stopped_by: set[str] = set()
@@ -123,7 +123,7 @@ class Climb:
         """Says which function of the model did not return before the time limit; empty if all did."""
         self.journal: Journal | None = None
         """Has the results of an earlier climb, and keeps those of this one."""
-        self._meet(self.check.properties)
+        self._add_properties(self.check.properties)
         self._max_raises, self._on_progress = max_raises, on_progress
         self._workers: Workers[Task, Result | Failure] = Workers(run, executor, self._report)
         self._sizes: dict[Configuration, int] = {}
@@ -133,7 +133,7 @@ class Climb:
         """The rungs that were checked again for the implicit promises alone."""
         self._cut: set[Configuration] = set()
         """The rungs of which states were left out."""
-        self._asked: set[Configuration] = set()
+        self._warm_parameters: set[Configuration] = set()
         """The parameters with which the model was asked already."""
         self._seen: set[Configuration] = set()
         self._heap: list[tuple[float, int, Configuration, int]] = []
@@ -143,17 +143,17 @@ class Climb:
 
     def run(self) -> None:
         """Climb. Ctrl-C ends it; what is known by then is kept."""
-        begun = time.monotonic()
-        self._deadline = begun + self.within
+        started = time.monotonic()
+        self._deadline = started + self.within
         running: deque[tuple[Configuration, Job[Task, Result | Failure]]] = deque()
-        self._reach(self.usual)
-        self._reach(tuple(axis.least if axis.kind == "wider" else axis.usual for axis in self.axes))
+        self._enqueue(self.usual)
+        self._enqueue(tuple(axis.least if axis.kind == "wider" else axis.usual for axis in self.axes))
         try:
-            while self._heap or running or self._reach_goals():
-                while self._heap and len(running) < AHEAD and time.monotonic() < self._deadline:
+            while self._heap or running or self._enqueue_goals():
+                while self._heap and len(running) < QUEUE_DEPTH and time.monotonic() < self._deadline:
                     _, _, config, width = heapq.heappop(self._heap)
                     if (task := self._task(config, width)) is not None:
-                        running.append((config, self._given(config, task)))
+                        running.append((config, self._submit(config, task)))
                 if not running:
                     if self._heap:
                         break
@@ -164,31 +164,31 @@ class Climb:
                 except AbortedError:
                     job.future.cancel()
                     result = Result.aborted(StopReason.MAX_SECONDS)
-                self.seconds = time.monotonic() - begun
+                self.seconds = time.monotonic() - started
                 if self.journal is not None and isinstance(result, Result):
-                    self.journal.note(_key(self.current, job.task), result)
-                self._learn(self.current, job.task.width, result)
+                    self.journal.record(_key(self.current, job.task), result)
+                self._record(self.current, job.task.width, result)
             self.is_done = not self._heap and not self.stopped_by
         except KeyboardInterrupt:
             self.is_interrupted = True
         finally:
             for _, job in running:
                 job.future.cancel()
-            self.seconds = time.monotonic() - begun
+            self.seconds = time.monotonic() - started
             if self.journal is not None:
                 self.journal.close()
 
-    def _reach_goals(self) -> bool:
+    def _enqueue_goals(self) -> bool:
         """Queue the goals that the climb has not reached by itself; return whether there are any."""
         for config in self._goals:
-            self._reach(config)
+            self._enqueue(config)
         return bool(self._heap)
 
     def _report(self, *_: object) -> None:
         if self._on_progress is not None:
             self._on_progress(self)
 
-    def _given(self, config: Configuration, task: Task) -> Job[Task, Result | Failure]:
+    def _submit(self, config: Configuration, task: Task) -> Job[Task, Result | Failure]:
         """Begin a check, unless its result is known."""
         known = None if self.journal is None else self.journal.recall(_key(config, task))
         if known is None or self._is_outdated(known, config):
@@ -208,7 +208,7 @@ class Climb:
             return None
         if self._adds_nothing(config, asked):
             if width == FIRST_WIDTH:
-                self._reach_other_parameters(config)
+                self._enqueue_larger_parameters(config)
             return None
         parameters, faults = self.subject(config)
         if self.undeclared is not None and faults is not None and faults.crashes:
@@ -217,9 +217,7 @@ class Climb:
             model = evolve(self.model, **parameters)
         except EverywayError:
             return None
-        limits = Limits(
-            None, width * MOST_LEVELS, max(0, self._deadline - time.monotonic()), self._max_memory
-        )
+        limits = Limits(None, width * MAX_DEPTH, max(0, self._deadline - time.monotonic()), self._max_memory)
         deadline, records_inputs = self._workers.worker_deadline(self._deadline), self.journal is not None
         return Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs)
 
@@ -237,7 +235,7 @@ class Climb:
 
     def cannot_strike(self, kind: str, config: Configuration) -> bool:
         """Return whether a fault is known to find no message to strike in the states of a rung."""
-        coverage = self.whole.get(config)
+        coverage = self.complete.get(config)
         if kind not in MESSAGE_FAULTS or coverage is None:
             return False
         return self.coverage.cannot_strike(kind, coverage, self.parameters_of(config))
@@ -276,9 +274,9 @@ class Climb:
 
     # What a result tells.
 
-    def _learn(self, config: Configuration, width: int, result: Result | Failure) -> None:
+    def _record(self, config: Configuration, width: int, result: Result | Failure) -> None:
         if isinstance(result, Failure):
-            self._refuse(config, result)
+            self._record_failure(config, result)
             return
         if result.stopped_by == StopReason.INTERRUPT:
             raise KeyboardInterrupt
@@ -287,7 +285,7 @@ class Climb:
             self.stuck_call = self.stuck_call or result.stuck_call
             if not result.states:
                 return
-        self._asked.add(self.parameters_of(config))
+        self._warm_parameters.add(self.parameters_of(config))
         self.checks += 1
         self.states += result.states
         if result.coverage is not None:
@@ -295,7 +293,7 @@ class Climb:
                 result.coverage, self.subject(config)[1], self.parameters_of(config), result.is_complete
             )
         if not {*result.broken, *result.held} <= self.properties.keys():
-            self._meet(self.check_at(config).properties)
+            self._add_properties(self.check_at(config).properties)
         for name, violation in result.broken.items():
             if self._is_implied(name, config):
                 continue  # it was only met here
@@ -304,21 +302,21 @@ class Climb:
                 violation, known, key=lambda one: (one.length, not one.is_shortest)
             )
             for lower in self._lower(config):
-                self._reach(lower, is_urgent=True)
+                self._enqueue(lower, is_urgent=True)
         for name in result.held:
             self.held[name].add(config)
         self._sizes[config] = max(self._sizes.get(config, 1), result.states * (2 if result.is_cut else 1))
         if result.is_cut:
             self._cut.add(config)
-            if width < LARGEST_WIDTH and result.stopped_by not in (
+            if width < MAX_WIDTH and result.stopped_by not in (
                 StopReason.MAX_SECONDS,
                 StopReason.MAX_MEMORY,
             ):
-                self._push(config, width * GROWTH)
+                self._push(config, width * WIDTH_FACTOR)
         else:
             self._cut.discard(config)
         if result.is_complete:
-            self.whole[config] = result.coverage
+            self.complete[config] = result.coverage
         elif (
             result.stopped_by == StopReason.DECIDED
             and not result.is_cut
@@ -326,31 +324,31 @@ class Climb:
         ):
             self._repeated.add(config)
             self._push(config, width)
-        if width == FIRST_WIDTH and not self._is_idle(config):
-            for next_one in self._next(config, is_cut=result.is_cut):
-                self._reach(next_one)
+        if width == FIRST_WIDTH and not self._raise_had_no_effect(config):
+            for next_one in self._successors(config, is_cut=result.is_cut):
+                self._enqueue(next_one)
         elif width == FIRST_WIDTH and self._unused_faults(config):
-            self._reach_other_parameters(config)
+            self._enqueue_larger_parameters(config)
 
     def _lacks_implicit(self, config: Configuration, result: Result) -> bool:
         """Return whether a check ended before it had decided the implicit promises."""
         implicit = {name for name, prop in self.properties.items() if is_implicit(prop)}
         return config not in self._repeated and not implicit <= result.broken.keys()
 
-    def _reach_other_parameters(self, config: Configuration) -> None:
+    def _enqueue_larger_parameters(self, config: Configuration) -> None:
         """Try a fault that did not strike with larger parameters, where it may."""
         for d, axis in enumerate(self.axes):
             if axis.kind not in ("fault", "narrows") and config[d] + 1 < len(axis.values):
-                self._reach(moved(config, d, 1))
+                self._enqueue(moved(config, d, 1))
 
     def _unused_faults(self, config: Configuration) -> set[str]:
         """Return the raised faults that never occurred in the complete check of a rung."""
-        coverage = self.whole.get(config)
+        coverage = self.complete.get(config)
         raised = zip(self.axes, config, strict=True)
         kinds = {axis.name for axis, level in raised if axis.is_fault and level > axis.usual}
         return set() if coverage is None else kinds.difference(coverage.struck)
 
-    def _meet(self, properties: Sequence[Property]) -> None:
+    def _add_properties(self, properties: Sequence[Property]) -> None:
         """Take note of promises; some are made only with certain parameters."""
         for prop in properties:
             self.properties.setdefault(prop.name, prop)
@@ -362,14 +360,14 @@ class Climb:
         parameters, faults = self.subject(config)
         return self.template.check(evolve(self.model, **parameters), faults)
 
-    def _refuse(self, config: Configuration, failure: Failure) -> None:
+    def _record_failure(self, config: Configuration, failure: Failure) -> None:
         """Note that a check failed.
 
         Raises the error if it shows a mistake in the model: it arose with the usual parameters.
         """
         if failure.is_undeclared:
             self.undeclared = failure.error
-        elif failure.is_late:
+        elif failure.is_during_search:
             if self.is_usual(config):
                 raise failure.error
             self.failures[config] = failure.error
@@ -387,7 +385,7 @@ class Climb:
             if config[d] > axis.usual and axis.kind != "narrows":
                 yield moved(config, d, -1)
 
-    def _next(self, config: Configuration, *, is_cut: bool) -> Iterator[Configuration]:
+    def _successors(self, config: Configuration, *, is_cut: bool) -> Iterator[Configuration]:
         """Yield the rungs that a rung leads to: if it has too many states, first of all itself with less to happen."""
         narrowed = tuple(
             axis.usual + 1 if axis.kind == "narrows" else level
@@ -402,21 +400,21 @@ class Climb:
             if is_cut and axis.kind == "size" and axis.least < config[d] <= axis.usual:
                 yield moved(config, d, -1)
 
-    def _is_idle(self, config: Configuration) -> bool:
+    def _raise_had_no_effect(self, config: Configuration) -> bool:
         """Return whether the last raise changed nothing, so that whatever it leads to is reached without it."""
-        if config not in self.whole:
+        if config not in self.complete:
             return False
         return bool(self._unused_faults(config)) or any(
             axis.kind != "narrows"
             and level > (axis.usual if axis.kind != "wider" else axis.least)
-            and moved(config, d, -1) in self.whole
+            and moved(config, d, -1) in self.complete
             and self._sizes[moved(config, d, -1)] == self._sizes[config]
             for d, (axis, level) in enumerate(zip(self.axes, config, strict=True))
         )
 
     # In which order.
 
-    def _reach(self, config: Configuration, *, is_urgent: bool = False) -> None:
+    def _enqueue(self, config: Configuration, *, is_urgent: bool = False) -> None:
         if self._level("restarts", config) > max(
             self._level("crashes", config), self._level("restarts", self.usual)
         ):
@@ -426,7 +424,7 @@ class Climb:
             self._push(config, FIRST_WIDTH, is_urgent=is_urgent)
 
     def _push(self, config: Configuration, width: int, *, is_urgent: bool = False) -> None:
-        states = min(self._foretold(config), width * LEVELS)
+        states = min(self._estimate_states(config), width * TYPICAL_DEPTH)
         rarity = self.raises(config) + 0.5 * self._lowered(config)
         if config == self.usual:
             rarity -= 1  # whether it holds with nothing failing is what everybody wants to know first
@@ -436,10 +434,12 @@ class Climb:
             if config not in violations and not self._is_implied(name, config)
         ]
         if not any(self.is_within_assumptions(name, config) for name in unknown):
-            rarity += UNMEANT
-        asking = UNIT if self.parameters_of(config) in self._asked else COLD
-        price = EASIER * math.log(asking + states) + RARER * rarity
-        heapq.heappush(self._heap, (0.0 if is_urgent else price, next(self._order), config, width))
+            rarity += OUTSIDE_ASSUMPTIONS_PENALTY
+        asking = (
+            WARM_CHECK_STATES if self.parameters_of(config) in self._warm_parameters else COLD_CHECK_STATES
+        )
+        priority = COST_EXPONENT * math.log(asking + states) + RAISE_PENALTY * rarity
+        heapq.heappush(self._heap, (0.0 if is_urgent else priority, next(self._order), config, width))
 
     def raises(self, config: Configuration) -> int:
         """Return how many things a rung has more than usual. A restart is none: what crashes may come up again."""
@@ -456,7 +456,7 @@ class Climb:
             if level < axis.usual
         )
 
-    def _foretold(self, config: Configuration) -> float:
+    def _estimate_states(self, config: Configuration) -> float:
         """Return how many states a rung is likely to have: as many times more than without its last raise as that made
         a difference elsewhere."""
         if config in self._sizes:
@@ -472,7 +472,7 @@ class Climb:
                 if other and e != d and {moved(config, e, -1), moved(below, e, -1)} <= self._sizes.keys()
             ]
             guesses.append(self._sizes[below] * max(ratios, default=4.0))
-        return max(guesses, default=4.0 * COLD)
+        return max(guesses, default=4.0 * COLD_CHECK_STATES)
 
     # What rungs are.
 

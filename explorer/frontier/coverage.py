@@ -69,7 +69,7 @@ class Coverage:
     findings: tuple[Finding, ...] = field(converter=_findings)
     """The findings of this check as a single check."""
     code_findings: tuple[Finding, ...] = field(converter=_findings)
-    """Those that are about the code and cannot be derived from the other fields."""
+    """The findings about the code itself, which cannot be derived from the other fields."""
 
 
 def measure_coverage(
@@ -163,7 +163,7 @@ class TotalCoverage:
         self._notices: set[Finding] = set()
         """The notices of complete checks. An incomplete check can refute a notice, but cannot establish one."""
         self._immune: dict[str, dict[Hashable, set[tuple[Any, ...]]]] = defaultdict(dict)
-        """By kind of fault and parameters: the traffic that the fault was seen to leave alone."""
+        """For each kind of fault and set of parameters: the traffic that the fault was seen not to affect."""
 
     def add(self, coverage: Coverage, faults: Faults | None, parameters: Hashable, is_complete: bool) -> None:
         """Record a check, with its fault budgets and a key for its parameters."""
@@ -179,7 +179,7 @@ class TotalCoverage:
             self._immune[kind].setdefault(parameters, set()).update(coverage.traffic)
 
     def cannot_strike(self, kind: str, coverage: Coverage, parameters: Hashable) -> bool:
-        """Return whether a fault is known to find nothing to strike in the states of a complete check."""
+        """Return whether a fault is known to affect no message in the states of a complete check."""
         immune = self._immune[kind]
         if kind in coverage.struck or not immune:
             return False
@@ -220,9 +220,8 @@ class TotalCoverage:
             if self._is_established(one) and one not in of_code and one.code != UNUSED_BUDGET
         ]
         first, *others = self._checks
-        if (
-            START_OUTSIDE_BOUNDARY in first.findings
-        ):  # the statements of a frontier are about the first parameters
+        # Only the first check counts, because a frontier makes its statements about the default parameters.
+        if START_OUTSIDE_BOUNDARY in first.findings:
             found.append(START_OUTSIDE_BOUNDARY)
         common = set(first.code_findings).intersection(*(each.code_findings for each in others))
         found += [one for one in first.code_findings if one in common and self._has_complete_check]

@@ -18,16 +18,16 @@ from .climb import REPAIRABLE, Climb, Configuration, is_below, moved
 
 
 class Extent:
-    """What follows from the complete checks of a climb.
+    """The conclusions that follow from the complete checks of a search.
 
     Args:
-        climb: the climb, after it has ended.
+        climb: the search.
         impossible: the kinds of faults that never occurred.
     """
 
     def __init__(self, climb: Climb, impossible: Collection[str]) -> None:
         self._climb, self._impossible = climb, impossible
-        self._checked = {config: self._checked_budget(config) for config in climb.whole}
+        self._checked = {config: self._checked_budget(config) for config in climb.complete}
         self._survivals: dict[tuple[str, Configuration], Survival] = {}
         self._decided: dict[Configuration, bool] = {}
         self._crashable: dict[Configuration, int | None] = {}
@@ -36,7 +36,7 @@ class Extent:
         ]
 
     def survival(self, name: str, config: Configuration) -> Survival:
-        """Return the fault budgets under which a promise holds with the parameters of a rung."""
+        """Return the fault budgets under which a promise holds with the parameters of a configuration."""
         climb, parameters = self._climb, self._climb.parameters_of(config)
         if (name, parameters) not in self._survivals:
             held = sorted(climb.held[name] & self._checked.keys())
@@ -48,14 +48,14 @@ class Extent:
         return self._survivals[name, parameters]
 
     def holds(self, name: str, config: Configuration) -> bool:
-        """Return whether a promise is known to hold at a rung."""
+        """Return whether a promise is known to hold in a configuration."""
         if self._climb.properties[name].kind is PropertyKind.POSSIBLE:
             return self._climb.usual in self._climb.held[name]
         return self.survival(name, config).holds(self._counts(config))
 
     @cached_property
     def independent_kinds(self) -> tuple[str, ...]:
-        """The kinds of faults that occur with the usual parameters, without any other fault having been raised."""
+        """The kinds of faults that can occur with the default parameters and no other additional fault."""
         climb = self._climb
         return tuple(
             axis.name
@@ -65,7 +65,7 @@ class Extent:
         )
 
     def _max_down(self, config: Configuration) -> int | None:
-        """Return how many nodes can crash with the parameters of a rung; None if the model refuses these."""
+        """Return how many nodes can crash with a configuration's parameters; None if the model rejects these."""
         climb, parameters = self._climb, self._climb.parameters_of(config)
         if parameters not in self._crashable:
             self._crashable[parameters] = None
@@ -94,7 +94,7 @@ class Extent:
 
     def _checked_budget(self, config: Configuration) -> CheckedBudget:
         climb, counts = self._climb, self._counts(config)
-        coverage = climb.whole[config]
+        coverage = climb.complete[config]
         if coverage is None:
             return CheckedBudget(counts, {k: n for k, n in counts.items() if k not in self._impossible})
         unlimited = {kind for kind in counts if kind not in coverage.exhausted or kind not in coverage.struck}
@@ -107,20 +107,20 @@ class Extent:
         return CheckedBudget(counts, occurred, frozenset(unlimited))
 
     def _most_used(self, kind: str, config: Configuration) -> int:
-        """Return the largest budget of a kind that a check with at most the faults of a rung used up; at least 1."""
+        """Return the largest budget of a kind that was used up in a configuration or below it; at least 1."""
         climb = self._climb
         used = (
             self._counts(other).get(kind, 0)
-            for other, coverage in climb.whole.items()
+            for other, coverage in climb.complete.items()
             if coverage is not None and kind in coverage.exhausted
             if is_below(other, config) and climb.parameters_of(other) == climb.parameters_of(config)
         )
         return max([1, *used])
 
-    # What all promises have in common.
+    # The extent over all promises.
 
     def covered(self) -> list[Configuration]:
-        """Return the rungs at which every promise is decided: the largest of each axis, then the largest of all."""
+        """Return the largest configurations in which every promise is decided: on each axis alone, then mixed."""
         usual = self._climb.usual
         configs = [
             config
@@ -139,7 +139,7 @@ class Extent:
         return list(dict.fromkeys(found)) or ([usual] if self._is_decided(usual) else [])
 
     def not_covered(self) -> list[Configuration]:
-        """Return the smallest rungs at which a promise is not decided; a level may be one beyond its axis."""
+        """Return the smallest configurations with an undecided promise. A level may be one beyond its axis."""
         climb = self._climb
         if not self._names:
             return []
@@ -168,7 +168,7 @@ class Extent:
                     yield above
 
     def _can_crash(self, config: Configuration) -> bool:
-        """Return whether each restart of a rung has a crash, and each crash without restart a node of its own."""
+        """Return whether there is a crash for each restart, and a separate node for each crash without restart."""
         counts = self._counts(config)
         down = counts.get("crashes", 0) - counts.get("restarts", 0)
         if down <= 1:
@@ -177,7 +177,7 @@ class Extent:
         return most is None or down <= most
 
     def _is_valid(self, config: Configuration) -> bool:
-        """Return whether the model accepts the parameters of a rung."""
+        """Return whether the model accepts the parameters of a configuration."""
         try:
             self._model_at(config)
         except (EverywayError, ValueError):
@@ -185,7 +185,7 @@ class Extent:
         return True
 
     def _is_decided(self, config: Configuration) -> bool:
-        """Return whether each promise is known to hold at a rung, or to be broken there or by less."""
+        """Return whether each promise is known to hold in a configuration, or to be violated in it or below it."""
         if config not in self._decided:
             self._decided[config] = bool(self._names) and all(
                 self.holds(name, config) or self._is_broken(name, config) or self._is_absent(name, config)
@@ -205,16 +205,16 @@ class Extent:
         )
 
     def _is_absent(self, name: str, config: Configuration) -> bool:
-        """Return whether the model does not make a promise with the parameters of a rung."""
+        """Return whether the model omits a promise with the parameters of a configuration."""
         climb, parameters = self._climb, self._climb.parameters_of(config)
         if name in {prop.name for prop in climb.check.properties}:
             return False
-        is_checked = any(climb.parameters_of(one) == parameters for one in climb.whole)
+        is_checked = any(climb.parameters_of(one) == parameters for one in climb.complete)
         met = (*climb.held[name], *climb.violations[name])
         return is_checked and not any(climb.parameters_of(one) == parameters for one in met)
 
     def _is_raised(self, config: Configuration) -> bool:
-        """Return whether a rung has more than usual of something, and less of nothing."""
+        """Return whether a configuration is above the default on some axis, below it on none, and not narrowed."""
         at = zip(self._climb.axes, config, strict=True)
         is_narrowed = any(axis.kind == "narrows" and level != axis.usual for axis, level in at)
         return config != self._climb.usual and self._climb.is_usual(config) and not is_narrowed

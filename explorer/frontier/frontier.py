@@ -1,4 +1,4 @@
-"""The frontier: for each promise the fewest faults that break it, and the most under which it was seen to hold."""
+"""The result of an automatic search: for each promise, the fewest faults that break it and the most it survives."""
 
 from __future__ import annotations
 
@@ -39,36 +39,36 @@ def counted_faults(count: int, kind: str) -> str:
 
 
 def plural(kind: str) -> str:
-    """Return what several faults of a kind are called."""
+    """Return the plural name of a kind of fault."""
     return kind if kind in ("losses", "crashes") else f"{SINGULAR[kind]}s"
 
 
 def cannot_occur(kinds: Collection[str], reason: str) -> str:
-    """Return the sentence that some kinds of faults never struck."""
+    """Return the sentence that reports faults that never occurred."""
     return f"{enumerated([plural(kind) for kind in kinds])} cannot occur in this model: {reason}"
 
 
 @frozen
 class Combination:
-    """Some faults and parameters; the other parameters are as usual, and no other faults happen."""
+    """Fault budgets and parameter values. Other parameters have their defaults, and no other faults occur."""
 
     faults: Mapping[str, int]
-    """How many of each kind that there may be."""
+    """The budget of each kind of fault."""
     parameters: Mapping[str, Any] = field(factory=dict)
 
     @property
     def size(self) -> int:
-        """How many things are unlike usual."""
+        """The number of faults plus the number of changed parameters."""
         return sum(self.faults.values()) + len(self.parameters)
 
     def __str__(self) -> str:
         return self._with_parameters([counted_faults(count, kind) for kind, count in self.faults.items()])
 
     def describe(self, staying_down: str = "") -> str:
-        """Return it in words in which a crash with restart is one fault.
+        """Return a description in which a crash with restart counts as one fault.
 
         Args:
-            staying_down: what follows the number of crashes that have no restart, such as " without restart".
+            staying_down: the text after the number of crashes without restart, such as " without restart".
 
         >>> Combination({"crashes": 2, "restarts": 1}).describe()
         '1 crash + 1 crash with restart'
@@ -92,17 +92,17 @@ class Combination:
 
 @frozen
 class Break:
-    """One of the smallest combinations that break a promise."""
+    """A minimal combination of faults and parameters that breaks a promise, with its counterexample."""
 
     combination: Combination
     check: Check
-    """The single check that shows it."""
+    """The single check that reproduces it."""
     verdict: Verdict
-    """The counterexample, the shortest one unless it says otherwise."""
+    """The counterexample; ``is_shortest`` says whether it is known to be a shortest one."""
     is_mistake: bool
-    """Whether the promise should have been kept: the protocol does not assume these faults away."""
+    """True for a bug. False for a known limit, which needs faults that the protocol's assumptions exclude."""
     replays: list[Any] = field(factory=list, init=False, eq=False, repr=False)
-    """Cache of ``climbing.trace_of``: empty, or the trace, or None if there was no time to replay it."""
+    """Cache of ``trace_of``: empty, or the trace, or None if there was no time to replay it."""
 
     @property
     def length(self) -> int:
@@ -112,51 +112,52 @@ class Break:
 
 @frozen
 class Standing:
-    """How far one promise is kept."""
+    """The result for one promise."""
 
     property: Property
     outcome: Outcome
-    """``violated`` if there is a mistake; ``holds`` if it was seen to hold in all states at least with nothing
-    failing; else ``unknown``."""
+    """``violated`` if there is a bug; ``holds`` if it held in all states of the first check; else ``unknown``."""
     breaks: tuple[Break, ...]
-    """The smallest combinations that break it, those that are mistakes first, then by length."""
+    """The minimal combinations that break it: bugs first, then by size and length."""
     survived: tuple[Combination, ...]
-    """The largest ones, with the usual parameters, under which it holds in all states. Only faults that occurred count.
-    A promise that restarts can repair may need exactly these restarts; ``budgets`` tells."""
+    """The largest fault budgets under which it holds with the default parameters, counting only faults that occurred.
+
+    A liveness property may need exactly these restarts; see ``budgets``.
+    """
     any_of: tuple[int, tuple[str, ...]]
-    """A number, and kinds of faults: it holds under all combinations of that many of them, with any restarts."""
+    """A number n and kinds of faults: it holds under every combination of n of these faults, with any restarts."""
     budgets: Survival = field(factory=Survival, repr=False)
     """Answers for any fault budgets whether the promise is known to hold under them."""
 
 
 @frozen
 class Frontier:
-    """How far a protocol keeps its promises, as far as there was time to see."""
+    """The result of an automatic search."""
 
     check: Check
-    """The first check, with the usual parameters."""
+    """The first check, with the default parameters."""
     standings: tuple[Standing, ...]
     """One for each promise."""
     checks: int
-    """How many single checks it took."""
+    """The number of checks that ran."""
     states: int
-    """How many states they visited together."""
+    """The total number of states that they visited."""
     seconds: float
     is_done: bool
-    """Whether all that was worth a look was looked at, before the time was up."""
+    """Whether the search checked every configuration that it planned, before any limit ended it."""
     is_interrupted: bool
     kinds: tuple[str, ...]
-    """The kinds of faults that concern the model."""
+    """The kinds of faults that apply to the model."""
     grown: Mapping[str, Any]
-    """The greatest value of each parameter, raised alone, at which every state was visited with nothing failing."""
+    """The largest value of each parameter, raised alone and without faults, for which all promises hold."""
     notices: tuple[str, ...] = ()
     """What could not be tried and why, and what never happened: the texts of the notices among ``findings``."""
     findings: tuple[Finding, ...] = ()
     """The notices and assumptions of all checks together."""
     impossible: Mapping[str, str] = field(factory=dict)
-    """The kinds of faults that were allowed but never struck, each with the reason."""
+    """The kinds of faults that were allowed but never occurred, each with the reason."""
     covered: tuple[Combination, ...] = ()
-    """The largest combinations for which every promise is decided: of each parameter and fault alone, then mixed."""
+    """The largest combinations in which every promise is decided: each parameter and fault alone, then mixed."""
     not_covered: tuple[Combination, ...] = ()
     """The smallest combinations for which a promise is not decided, in the same order."""
     is_out_of_memory: bool = False
@@ -168,12 +169,12 @@ class Frontier:
 
     @property
     def assumptions(self) -> tuple[str, ...]:
-        """What the results take for granted."""
+        """The assumptions on which the results depend."""
         return tuple(one.text for one in self.findings if one.is_assumption)
 
     @property
     def fails_on_notices(self) -> bool:
-        """Whether it is strict and has notices."""
+        """Whether the search fails because it is strict and has notices."""
         return (
             self.is_strict and not self.is_interrupted and any(not one.is_assumption for one in self.findings)
         )
@@ -187,12 +188,12 @@ class Frontier:
 
     @property
     def mistakes(self) -> tuple[Break, ...]:
-        """What breaks a promise although the protocol should stand it; what takes the least comes first."""
+        """The bugs: violations within the protocol's assumptions, those with the fewest faults and steps first."""
         found = [one for standing in self.standings for one in standing.breaks if one.is_mistake]
         return tuple(sorted(found, key=lambda one: (one.combination.size, one.length)))
 
     def __getitem__(self, name: str) -> Standing:
-        """Return how the promise of this name stands."""
+        """Return the result for the promise with this name."""
         from everyway.explorer.check import find_property
 
         properties = [standing.property for standing in self.standings]
@@ -200,12 +201,12 @@ class Frontier:
 
 
 def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
-    """Return what a climb found out.
+    """Return the result of a search.
 
     Args:
-        climb: the climb, after it has ended.
-        required: the kinds of faults that the user asked for, besides those of the first check. It is a notice if one
-            of them cannot occur.
+        climb: the search, after it has ended.
+        required: the kinds of faults that the user asked for, besides those of the first check. Each one that cannot
+            occur produces a notice.
     """
     breaks = {name: _breaks(climb, prop) for name, prop in climb.properties.items()}
     breaking = {kind for some in breaks.values() for one in some for kind in one.combination.faults}
@@ -274,7 +275,8 @@ def _restrictions(climb: Climb) -> Iterator[Finding]:
 
 def _breaks(climb: Climb, prop: Property) -> tuple[Break, ...]:
     breaks = [
-        _break(climb, prop, config, climb.violations[prop.name][config]) for config in _least(climb, prop)
+        _break(climb, prop, config, climb.violations[prop.name][config])
+        for config in _minimal_violations(climb, prop)
     ]
     return tuple(sorted(breaks, key=lambda one: (not one.is_mistake, one.combination.size, one.length)))
 
@@ -293,13 +295,13 @@ def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break,
     return Standing(prop, outcome, breaks, survived, budgets.any_of(extent.independent_kinds), budgets)
 
 
-# What breaks a promise.
+# Violations.
 
 
-def _least(climb: Climb, prop: Property) -> Iterator[Configuration]:
-    """Yield the rungs with the fewest faults and the smallest sizes that break a promise.
+def _minimal_violations(climb: Climb, prop: Property) -> Iterator[Configuration]:
+    """Yield the minimal configurations that break a promise.
 
-    Where it breaks only since a parameter is lower than usual, that is no fault of the protocol.
+    A violation that needs a parameter below its default, such as fewer retries, is not reported.
     """
     best: dict[Configuration, Configuration] = {}
     for config in climb.violations[prop.name]:
@@ -344,7 +346,7 @@ def _reason(prop: Property, path: Any) -> Any:
 
 
 def combination(climb: Climb, config: Configuration) -> Combination:
-    """Return a rung in terms of the model."""
+    """Return a configuration as fault budgets and parameter values."""
     at = list(zip(climb.axes, config, strict=True))
     return Combination(
         {axis.name: level for axis, level in at if axis.is_fault and level},
@@ -353,7 +355,7 @@ def combination(climb: Climb, config: Configuration) -> Combination:
 
 
 def _grown(climb: Climb) -> dict[str, Any]:
-    """Return for each parameter the greatest value at which every promise holds in all states with nothing failing."""
+    """Return the largest value of each parameter for which every promise holds without additional faults."""
     found = {}
     asked = [
         held for name, held in climb.held.items() if climb.properties[name].kind is not PropertyKind.POSSIBLE

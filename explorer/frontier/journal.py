@@ -1,7 +1,7 @@
-"""The journal of a climb: what its checks have shown, on disk, so that it goes on after Ctrl-C, a kill or a power cut.
+"""The journal of an automatic search: its results on disk, so that it can be resumed after Ctrl-C or a crash.
 
-Which check comes next depends on the results of those before, and on nothing else. So a climb that begins anew with
-the results that it had is soon where it was. Only checks that broke a promise are run again, for their counterexamples.
+The next check depends only on the results of earlier ones. A resumed search therefore starts from the beginning and
+takes each result from the journal. Checks that found a violation run again, because counterexamples are not stored.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ FORMAT = "everyway-climb/2"
 READABLE = (FORMAT, "everyway-climb/1")
 """The formats that can be continued. Format 1 has only the sources of its provenance."""
 NAME = "climb.jsonl"
-"""The file. Its first line says what is climbed; each other line is the result of a check, or inputs that it read."""
-BY_CHANCE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)
-"""What stops a check at another state each time, so that its result is not kept."""
+"""The journal file. Its first line describes the search; every other line has a result, or the inputs of a check."""
+NOT_REPRODUCIBLE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)
+"""Stop reasons that are not reproducible. Such results are not stored."""
 RERUN_STATES, RERUN_STATES_AFTER_UPGRADE = 5_000, 50_000
 """On resuming, the smallest stored checks run again, up to this many states in all, to compare their results."""
 RERUN_SECONDS = 10
@@ -46,9 +46,9 @@ _KEY = re.compile(r"(\(.*?\)) (\d+) (\[.*\])", re.DOTALL)
 
 
 def requested(folder: Path) -> Mapping[str, Any] | None:
-    """Return how the climb was asked for that is kept in a folder; None if there is none.
+    """Return the stored request of the search in a folder; None if the folder has no journal.
 
-    Raises ``UsageError`` if that cannot be read.
+    Raises ``UsageError`` if the journal cannot be read.
     """
     if not (folder / NAME).exists():
         return None
@@ -58,16 +58,16 @@ def requested(folder: Path) -> Mapping[str, Any] | None:
 
 @define
 class Journal:
-    """Where the results of a climb are kept. Nobody else keeps any there until it is closed.
+    """Stores the results of a search in a folder, which stays locked until the journal is closed.
 
     Args:
-        folder: the folder; it is made if there is none.
-        check: the first check of the climb.
-        resumes: go on with the climb that is kept there, rather than begin one.
-        request: how the climb was asked for, in the words of whoever did; given back by ``requested``.
+        folder: the folder, which is created if necessary.
+        check: the first check of the search.
+        resumes: continue the search in the folder instead of starting a new one.
+        request: any JSON data that describe how the search was started; ``requested`` returns them.
 
-    Raises ``UsageError`` if the folder cannot be written to, or is not empty; or if there is nothing to go on with, it
-    is another climb, or its model has changed since.
+    Raises ``UsageError`` if the folder is not writable, or not empty for a new search. When resuming, raises it if the
+    folder has no journal, the journal is of another search, or the model has changed.
     """
 
     folder: Path
@@ -86,7 +86,7 @@ class Journal:
         self._axes = axes_of(self.check.system)
         if self.resumes:
             self.folder = _current_folder(self.folder)
-        self._take_folder()
+        self._lock_folder()
         try:
             self._open()
         except OSError as error:
@@ -96,7 +96,7 @@ class Journal:
             self.close()
             raise
 
-    def _take_folder(self) -> None:
+    def _lock_folder(self) -> None:
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
         except OSError as error:
@@ -107,10 +107,10 @@ class Journal:
         return UsageError(f"cannot keep checkpoints in {self.folder}: {error.strerror}.")
 
     def _open(self) -> None:
-        asked = self.check.as_json()
+        settings = self.check.as_json()
         head = {
             "format": FORMAT,
-            "of": {name: asked[name] for name in ("model", "bounds")},
+            "of": {name: settings[name] for name in ("model", "bounds")},
             "promises": [prop.name for prop in self.check.properties],
             "axes": [[axis.name, len(axis.values), axis.usual] for axis in self._axes],
             "request": dict(self.request),
@@ -119,26 +119,26 @@ class Journal:
             written, *lines = _read(self.folder)
             head["request"] = written.get("request", {})
             try:
-                self._recall(written, lines, head)
+                self._load(written, lines, head)
             except OutdatedError as reason:
                 self.problem, self._results = announce_restart(self.folder, reason), {}
                 self.close()
                 self.folder /= RESTARTED
-                self._take_folder()
+                self._lock_folder()
         elif any(path.name != LOCK for path in self.folder.iterdir()):
             raise UsageError(
                 f"{self.folder} is not empty. Go on with the check in it by `everyway resume {self.folder}`, or "
                 f"choose another folder."
             )
         head["provenance"] = asdict(self._provenance)
-        # Written anew, without a last line that was cut off.
+        # Rewrite the file, which removes a truncated last line.
         part = self.folder / f"{NAME}.part"
         results = ([key, _stored(result)] for key, result in self._results.items())
         part.write_text("".join(map(_line, [head, *results])), encoding="utf-8")
         os.replace(part, self.folder / NAME)
 
-    def _recall(self, written: Mapping[str, Any], lines: Sequence[Any], head: Mapping[str, Any]) -> None:
-        """Take over the stored results that are still valid. Raises ``UsageError`` or ``OutdatedError``."""
+    def _load(self, written: Mapping[str, Any], lines: Sequence[Any], head: Mapping[str, Any]) -> None:
+        """Load the stored results that are still valid. Raises ``UsageError`` or ``OutdatedError``."""
         if written["format"] not in READABLE:
             raise OutdatedError(f"it has the format {written['format']} of another version of everyway")
         try:
@@ -190,7 +190,7 @@ class Journal:
         return evolve(system.faults, **raised) if isinstance(system, System) else Faults()
 
     def _drop_corrected(self, revision: int, levels: Mapping[str, Sequence[int]]) -> None:
-        """Forget the results under faults whose semantics has been corrected; the climb repeats those checks."""
+        """Drop the results under faults whose semantics has since been corrected; the search repeats those checks."""
         reasons = {}
         for key, level in levels.items():
             faults = self._faults_at(level)
@@ -216,7 +216,7 @@ class Journal:
                     result = checker.run(self._faults_at(levels), skipped, width, limits)
                 except EverywayError:
                     result = None
-                if result is not None and result.stopped_by in BY_CHANCE:
+                if result is not None and result.stopped_by in NOT_REPRODUCIBLE:
                     break
                 if (
                     result is None
@@ -231,7 +231,7 @@ class Journal:
         self._provenance.add_inputs(inputs)
 
     def _smallest(self, states: int) -> Iterator[str]:
-        """Yield the smallest checks with the usual parameters: at least one, and more within a budget of states."""
+        """Yield the smallest checks with the default parameters: at least one, and more within a budget of states."""
         for key in sorted(self._results, key=lambda key: self._results[key].states):
             at = zip(self._axes, _parse(key)[0], strict=True)
             if states > 0 and all(axis.is_fault or level == axis.usual for axis, level in at):
@@ -239,15 +239,19 @@ class Journal:
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too
 
     def recall(self, key: str) -> Result | None:
-        """Return what a check has shown; None if that is not known."""
+        """Return the stored result of a check; None if there is none."""
         return self._results.get(key)
 
-    def note(self, key: str, result: Result) -> None:
-        """Keep what a check has shown, and what it has read: later checks reuse its answers without reading again."""
+    def record(self, key: str, result: Result) -> None:
+        """Store the result of a check. Its inputs are always stored, since later checks reuse its cached responses."""
         lines: list[Any] = []
         if inputs := self._provenance.add_inputs(result.inputs):
             lines.append({"inputs": inputs})
-        if self._results.get(key) is not result and not result.broken and result.stopped_by not in BY_CHANCE:
+        if (
+            self._results.get(key) is not result
+            and not result.broken
+            and result.stopped_by not in NOT_REPRODUCIBLE
+        ):
             self._results[key] = result
             lines.append([key, _stored(result)])
         if lines:
@@ -258,12 +262,12 @@ class Journal:
                 self.problem = f"not all results could be written to {self.folder}: {error.strerror}"
 
     def close(self) -> None:
-        """Let others have the folder."""
+        """Unlock the folder."""
         self._lock.release()
 
 
 def _current_folder(folder: Path) -> Path:
-    """Return where the climb of a folder continues: in a subfolder, if it had to start again."""
+    """Return the folder in which a search continues: a subfolder, if it had to restart."""
     while (folder / RESTARTED / NAME).exists():
         folder /= RESTARTED
     return folder
@@ -289,7 +293,7 @@ def _line(values: Any) -> str:
 
 
 def _read(folder: Path) -> Sequence[Any]:
-    """Return the lines of a journal; after a kill the last one may be cut off."""
+    """Return the parsed lines of a journal, without a last line that a kill has truncated."""
     lines = []
     try:
         for line in (folder / NAME).read_text(encoding="utf-8").splitlines():

@@ -1,4 +1,4 @@
-"""Single checks of a climb, wherever they run: in this process, or in another that has imported the model."""
+"""One check of the automatic search, as a task that can run in this process or in a worker."""
 
 from __future__ import annotations
 
@@ -23,27 +23,27 @@ from everyway.language.errors import UndeclaredFieldError, forbid_exit
 from .cached_checker import CachedChecker, Result
 
 MAX_CACHED_CHECKERS = 12
-"""For so many combinations of parameters the tables are kept."""
+"""How many combinations of parameters keep their transition tables in each process."""
 ABORT_AFTER_SECONDS = 0.7
 """A check that is still running this long after its time limit is aborted, and its results are lost."""
 
 
 @frozen
 class CheckTemplate:
-    """What a climb asks of a model, whatever its parameters and the faults are."""
+    """The properties and options that all checks of a search share, whatever the parameters and faults."""
 
     properties: tuple[Any, ...] | None
     """Properties, or names of promises; None for all."""
     options: tuple[tuple[str, Any], ...]
     """The other options of ``Check.of``, such as the kind of network."""
     excluded: frozenset[str] = frozenset()
-    """The names of properties that are not decided, although they are among the others or implicit."""
+    """The names of properties that are not checked, even if they are listed or implicit."""
     tests_purity: bool = True
 
     def check(self, model: Any, faults: Faults | None) -> Check:
-        """Return the check of a model under some faults; None if it has no nodes.
+        """Return the check of a model under fault budgets, which are None for a model without nodes.
 
-        Raises ``EverywayError`` if they make no sense together.
+        Raises ``EverywayError`` if the options, the model and the faults are incompatible.
         """
         options: Any = dict(self.options)
         check = Check.of(model, self.properties, faults=faults, stop_when_decided=True, **options)
@@ -53,39 +53,39 @@ class CheckTemplate:
 
 @frozen
 class Task:
-    """One check of a climb."""
+    """One check of the automatic search."""
 
     template: CheckTemplate
     model: Any
     """The model with its parameters."""
     faults: Faults | None
     skipped: frozenset[str]
-    """The promises that need not be asked."""
+    """The names of the promises that need not be checked."""
     width: int
-    """How many states of each level are expanded at most; see ``BeamSearch``."""
+    """The maximum number of states expanded at each depth; see ``Beam``."""
     limits: Limits
     deadline: float = math.inf
-    """When the climb ends, by ``time.monotonic()``; infinite on another machine, whose clock is different."""
+    """When the whole search ends, by ``time.monotonic()``; infinite on another machine, which has its own clock."""
     records_inputs: bool = False
     """Whether the result lists the files and environment variables that the model read."""
 
 
 @frozen
 class Failure:
-    """Why a check could not be made."""
+    """The error that prevented or ended a check."""
 
     error: EverywayError
     is_undeclared: bool = False
-    """Whether the model only does not say what survives a crash."""
-    is_late: bool = False
-    """Whether it arose during the search, rather than because the parameters make no sense together."""
+    """Whether the only problem is that the model does not declare which fields survive a crash."""
+    is_during_search: bool = False
+    """Whether it was raised during the search, rather than by an invalid combination of parameters."""
 
 
 _checkers: OrderedDict[tuple[CheckTemplate, Any], CachedChecker] = OrderedDict()
 
 
 def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Failure:
-    """Make one check; ``on_progress`` is called several times a second and may raise ``KeyboardInterrupt``."""
+    """Run one check. ``on_progress`` is called several times a second and may raise ``KeyboardInterrupt``."""
     seconds = seconds_left(task.limits.max_seconds, task.deadline)
     if seconds <= 0:
         return Result.aborted(StopReason.MAX_SECONDS)
@@ -131,5 +131,5 @@ def _checker(task: Task) -> CachedChecker:
 
 
 def clear_cache() -> None:
-    """Let go of all tables."""
+    """Discard the cached transition tables of this process."""
     _checkers.clear()

@@ -1,6 +1,6 @@
-"""Mutants of a model: each has one small mistake in its code, of a kind that people make.
+"""Mutants of a model: each has one small change to its code that imitates a common bug.
 
-Promises that no mutant breaks promise little (DeMillo, Lipton and Sayward, "Hints on test data selection", 1978).
+Promises that no mutant violates are weak (DeMillo, Lipton and Sayward, "Hints on test data selection", 1978).
 """
 
 from __future__ import annotations
@@ -28,25 +28,25 @@ from everyway.language.model_code import ModelCode
 from everyway.language.node import SURVIVES, survives
 from everyway.language.shared import Shared
 
-LONGEST = 60
-"""Characters of the model's own code that are quoted."""
+MAX_QUOTE_LENGTH = 60
+"""The maximum length of quoted source code."""
 SWAPPED: dict[type[ast.cmpop], type[ast.cmpop]] = {
     ast.Lt: ast.LtE,
     ast.LtE: ast.Lt,
     ast.Gt: ast.GtE,
     ast.GtE: ast.Gt,
 }
-"""Comparisons that are taken for each other."""
+"""The replacement for each comparison operator."""
 
 
 @frozen
 class Mutant:
-    """A model with one mistake in its code."""
+    """One change to the code of a model."""
 
     words: str
-    """What is wrong, e.g. "does not write voted_for"."""
+    """A description of the change, e.g. "does not write voted_for"."""
     method: str
-    """Where, e.g. "Server.vote"."""
+    """The changed method, e.g. "Server.vote"."""
     file: str
     line: int
     _change: Callable[[], Callable[[], object] | None]
@@ -57,25 +57,25 @@ class Mutant:
         return f"{Path(self.file).name}:{self.line}"
 
     @contextmanager
-    def alive(self) -> Iterator[bool]:
-        """Let the model have the mistake for a while; yields whether it can."""
+    def applied(self) -> Iterator[bool]:
+        """Apply the change for the duration of the context; yield whether it could be applied."""
         undo = self._change()
-        _forget_answers(self.file)
+        _clear_caches(self.file)
         try:
             yield undo is not None
         finally:
             if undo is not None:
                 undo()
-            _forget_answers(self.file)
+            _clear_caches(self.file)
 
 
 @lru_cache(maxsize=4)
 def mutants_of(model: Model) -> tuple[Mutant, ...]:
-    """Return the mutants of a model, in the order of its code.
+    """Return the mutants of a model, in source order.
 
-    They are mutants of its nodes and of the production code that these run, or of its actions on shared variables.
+    They change its nodes and the production code that these run, or its actions on shared variables.
 
-    Raises ``ModelError`` if the model breaks a rule of the language.
+    Raises ``ModelError`` if the model is invalid.
     """
     system = as_system(model)
     kinds = system.node_classes if isinstance(system, System) else (type(model),)
@@ -88,17 +88,19 @@ def mutants_of(model: Model) -> tuple[Mutant, ...]:
             key = mutant.file, mutant.line, mutant.method.rpartition(".")[2], mutant.words
             found.setdefault(key, mutant)
     for kind in kinds:
-        if issubclass(kind, Node) and not kind.__module__.startswith(_OURS):
+        if issubclass(kind, Node) and not kind.__module__.startswith(_FRAMEWORK_MODULES):
             found |= {
-                (kind, field.name): _forgetful(kind, field) for field in attrs.fields(kind) if survives(field)
+                (kind, field.name): _volatile_mutant(kind, field)
+                for field in attrs.fields(kind)
+                if survives(field)
             }
     return tuple(found.values())
 
 
 def _methods(kind: type) -> Iterator[FunctionType]:
-    """Yield the methods and properties of a class that are written in the model."""
+    """Yield the methods and properties of a class, except those inherited from everyway."""
     for base in reversed(kind.__mro__):
-        if base in (object, Node, Shared, Model) or base.__module__.startswith(_OURS):
+        if base in (object, Node, Shared, Model) or base.__module__.startswith(_FRAMEWORK_MODULES):
             continue
         for name, value in vars(base).items():
             function = value.fget if isinstance(value, property) else value
@@ -107,7 +109,7 @@ def _methods(kind: type) -> Iterator[FunctionType]:
                 yield function
 
 
-_OURS = ("everyway.language", "everyway.code")
+_FRAMEWORK_MODULES = ("everyway.language", "everyway.code")
 
 
 def _production_code(system: System) -> Iterable[FunctionType]:
@@ -134,7 +136,7 @@ def _mutants_in(name: str, function: FunctionType) -> Iterator[Mutant]:
         yield Mutant(words, name, file, node.lineno, change)
 
 
-def _forgetful(kind: type[Node], field: attrs.Attribute[Any]) -> Mutant:
+def _volatile_mutant(kind: type[Node], field: attrs.Attribute[Any]) -> Mutant:
     """Return the mutant that loses a field in a crash."""
     fields = attrs.fields(kind)
 
@@ -152,11 +154,11 @@ def _forgetful(kind: type[Node], field: attrs.Attribute[Any]) -> Mutant:
 # Changes to the code.
 
 _Edit = tuple[Any, str, str, Any]
-"""A node of the syntax tree, what changes in words, and an attribute of the node with its new value."""
+"""A node of the syntax tree, a description of the change, and the attribute to change with its new value."""
 
 
 def _edits(definition: ast.AST) -> Iterator[_Edit]:
-    """Yield the mistakes that can be made in a function."""
+    """Yield all mutations of a function."""
     for node in ast.walk(definition):
         match node:
             case ast.Call(func=ast.Attribute(attr="become"), keywords=written):
@@ -165,27 +167,27 @@ def _edits(definition: ast.AST) -> Iterator[_Edit]:
                         left = [other for other in written if other is not one]
                         yield node, f"does not write {one.arg}", "keywords", left
             case ast.Call(func=ast.Attribute(attr="send"), args=[_, message]):
-                nobody = ast.copy_location(ast.Tuple([], ast.Load()), node)
-                yield node, f"does not send {_quoted(message)}", "args", [nobody, message]
+                no_receivers = ast.copy_location(ast.Tuple([], ast.Load()), node)
+                yield node, f"does not send {_quoted(message)}", "args", [no_receivers, message]
             case ast.Expr(value=ast.Await(value=call)):
                 yield node, f"leaves out {_quoted(call)}", "value", _constant(None, call)
             case ast.Assign(targets=[(ast.Attribute() | ast.Subscript()) as target]):
-                yield node, f"does not write {_quoted(target)}", "value", _as_it_is(target)
+                yield node, f"does not write {_quoted(target)}", "value", _current_value(target)
             case ast.Assign(targets=[ast.Tuple(elts=targets)], value=ast.Tuple(elts=values) as value):
                 for place, variable in enumerate(targets):
                     if isinstance(variable, ast.Attribute | ast.Subscript):
-                        others = [*values[:place], _as_it_is(variable), *values[place + 1 :]]
+                        others = [*values[:place], _current_value(variable), *values[place + 1 :]]
                         yield value, f"does not write {_quoted(variable)}", "elts", others
             case ast.AugAssign(op=ast.Add() | ast.Sub(), target=target):
                 yield node, f"does not write {_quoted(target)}", "value", _constant(0, node)
             case ast.If(test=test) | ast.IfExp(test=test):
-                for taken in (True, False):
-                    yield node, _taken(test, taken), "test", _constant(taken, test)
+                for constant in (True, False):
+                    yield node, _describe_constant(test, constant), "test", _constant(constant, test)
             case ast.BoolOp(op=op, values=values):
                 for place, part in enumerate(values):
-                    taken = isinstance(op, ast.And)  # what makes no difference to the others
-                    others = [*values[:place], _constant(taken, part), *values[place + 1 :]]
-                    yield node, _taken(part, taken), "values", others
+                    constant = isinstance(op, ast.And)  # the neutral element, so the other operands decide
+                    others = [*values[:place], _constant(constant, part), *values[place + 1 :]]
+                    yield node, _describe_constant(part, constant), "values", others
             case ast.Compare(ops=[op], left=left, comparators=[right]) if type(op) in SWAPPED:
                 swapped = SWAPPED[type(op)]()
                 now = ast.Compare(left, [swapped], [right])
@@ -194,14 +196,14 @@ def _edits(definition: ast.AST) -> Iterator[_Edit]:
                 yield node, f"takes {_quoted(node.left)} for {_quoted(node)}", "right", _constant(0, right)
 
 
-def _as_it_is(target: ast.Attribute | ast.Subscript) -> ast.expr:
-    """Return the value of what is written to."""
+def _current_value(target: ast.Attribute | ast.Subscript) -> ast.expr:
+    """Return an expression that reads an assignment target, which makes the assignment a no-op."""
     value = copy.deepcopy(target)
     value.ctx = ast.Load()
     return value
 
 
-def _taken(test: ast.expr, value: bool) -> str:
+def _describe_constant(test: ast.expr, value: bool) -> str:
     return f"takes {_quoted(test)} for {str(value).lower()}"
 
 
@@ -211,7 +213,7 @@ def _constant(value: Any, place: ast.expr | ast.stmt) -> ast.Constant:
 
 def _quoted(node: ast.AST) -> str:
     text = " ".join(ast.unparse(node).split())
-    return f"'{text if len(text) <= LONGEST else text[: LONGEST - 3] + '...'}'"
+    return f"'{text if len(text) <= MAX_QUOTE_LENGTH else text[: MAX_QUOTE_LENGTH - 3] + '...'}'"
 
 
 @cache
@@ -233,7 +235,7 @@ def _definition(tree: ast.Module, code: CodeType) -> ast.FunctionDef | ast.Async
 
 @lru_cache(maxsize=64)
 def _edited(file: str, code: CodeType, number: int) -> CodeType | None:
-    """Return the code of a function after one of its edits; None if it cannot take the place of the function's."""
+    """Return a function's code with one edit applied; None if it is not compatible with the function's closure."""
     tree = _parsed(file)
     definition = tree and _definition(tree, code)
     if tree is None or definition is None:
@@ -247,18 +249,18 @@ def _edited(file: str, code: CodeType, number: int) -> CodeType | None:
         setattr(node, name, before)
     if found is None or found.co_freevars != code.co_freevars:
         return None
-    # Under another name it is not taken for the code in the file, which would be called again to compare the answers.
+    # Rename it, or the purity test would compare its results with those of the unchanged source.
     return found.replace(co_name=f"{code.co_name} (changed)")
 
 
-def _forget_answers(file: str) -> None:
-    """Let the functions of a model's file forget what they returned before, if they keep that."""
-    for function in _that_remember(file):
+def _clear_caches(file: str) -> None:
+    """Clear the caches of the memoised functions in a model's file."""
+    for function in _memoised_functions(file):
         function.cache_clear()
 
 
 @cache
-def _that_remember(file: str) -> tuple[Any, ...]:
+def _memoised_functions(file: str) -> tuple[Any, ...]:
     modules = [module for module in list(sys.modules.values()) if getattr(module, "__file__", None) == file]
     return tuple(
         value

@@ -1,8 +1,7 @@
-"""The strength of promises: how many small mistakes in a model's code they notice.
+"""Mutation testing: how many small bugs in a model's code its promises detect.
 
-Each mutant (``mutants.py``) is climbed like any protocol, until a promise breaks or enough was looked at. If none does,
-the mutant is compared with the model itself, step by step: either there is a run that shows what is different, or the
-change makes no difference that could be noticed.
+Each mutant (``mutants.py``) gets a short automatic search. If that finds no violation, the mutant is compared with the
+original, step by step. Either a run shows a difference, and the mutant is undetected, or it counts as equivalent.
 """
 
 from __future__ import annotations
@@ -38,60 +37,60 @@ from everyway.language.world import World
 
 from .mutants import Mutant, mutants_of
 
-CHECKS, STATES = 16, 40_000
-"""A mutant is climbed for so many checks, or so many states."""
-MOST_COMPARED = 2_000
-"""So many states of a mutant are compared with the model's, under each kind of fault."""
+MAX_CHECKS, MAX_STATES = 16, 40_000
+"""The search of a mutant ends after this many checks or states."""
+MAX_COMPARED_STATES = 2_000
+"""How many states of a mutant are compared with the original, for each kind of fault."""
 MUTANT_TIME_SHARE, MIN_MUTANT_SECONDS = 0.25, 2.0
-"""One mutant may take this share of the time, or these seconds; its state space may be infinite and slow to search."""
+"""A mutant gets this share of the time, but at least these seconds. Its state space may be infinite."""
 
 
 @frozen
 class Difference:
-    """The shortest run on which a mutant does something else than the model."""
+    """The shortest run on which a mutant behaves differently from the original."""
 
     steps: tuple[str, ...]
-    """What happens until then."""
+    """The steps that both have in common."""
     words: str
-    """What is different after one more step."""
+    """A description of the next step, in which they differ."""
 
 
 @frozen
 class MutantResult:
-    """One mutant, and whether a promise notices the mistake."""
+    """The result for one mutant."""
 
     words: str
-    """What is wrong in its code."""
+    """A description of the change."""
     method: str
     place: str
     """The file and the line."""
     noticed_by: str = ""
-    """The promise that breaks; "an error" if the code fails; empty if nobody notices."""
+    """The violated promise; "an error" if the mutant raises an exception; empty if it was not detected."""
     combination: Combination | None = None
-    """Under which faults it breaks."""
+    """The faults under which the promise is violated."""
     length: int = 0
-    """After how many steps."""
+    """The number of steps of the counterexample."""
     difference: Difference | None = None
-    """For a mistake that nobody notices, how it shows; None if no difference was found."""
+    """For an undetected mutant, how it differs from the original; None if no difference was found."""
 
     @property
     def is_mistake(self) -> bool:
-        """Whether the change makes a difference at all, as far as was seen."""
+        """Whether the change was seen to affect the behaviour."""
         return bool(self.noticed_by) or self.difference is not None
 
 
 @frozen
 class Strength:
-    """What the promises of a model are worth."""
+    """The result of mutation testing."""
 
     check: Check
-    """What was asked, with nothing failing."""
+    """The first check of the unchanged model."""
     attempts: tuple[MutantResult, ...]
     """The mutants that were tried."""
     left: int
-    """The number of those for which there was no time or memory."""
+    """The number of mutants for which there was no time or memory."""
     broken: tuple[str, ...]
-    """Promises that the model itself breaks, and that were not asked therefore."""
+    """The promises that were not checked, because the unchanged model violates them."""
     seconds: float
     is_interrupted: bool = False
 
@@ -102,12 +101,12 @@ class Strength:
 
     @property
     def noticed(self) -> tuple[MutantResult, ...]:
-        """The mistakes that a promise notices."""
+        """The mutants that a promise detects."""
         return tuple(one for one in self.attempts if one.noticed_by)
 
     @property
     def unnoticed(self) -> tuple[MutantResult, ...]:
-        """Those that nobody notices."""
+        """The mutants that behave differently but violate no promise."""
         return tuple(one for one in self.attempts if one.difference is not None)
 
 
@@ -117,27 +116,27 @@ class _Task:
     model: Model
     faults: Faults | None
     number: int
-    """Which of the mutants is meant; a mutant itself cannot be sent to another process."""
+    """The index of the mutant, which cannot be pickled itself."""
     seconds: float
     deadline: float
-    """As in ``rungs.Task``."""
+    """As in ``tasks.Task``."""
     max_memory: int | None
 
 
 class MutationRun:
-    """Tries all mutants of a model.
+    """Tests all mutants of a model.
 
     Args:
-        model: the model with its usual parameters.
-        question: what is asked of it.
-        faults: what may fail at least; by default nothing.
-        broken: the promises that the model breaks as it is; None if that is not known.
-        within: seconds after which it ends with what it knows.
+        model: the unchanged model.
+        template: the properties and options of each check.
+        faults: the fault budgets at which each search starts; by default none.
+        broken: the promises that the unchanged model violates; with None, a short search finds them.
+        within: the time limit in seconds.
         max_memory: the memory limit of each process, in bytes.
-        executor: where they are tried; by default here.
-        on_progress: called several times a second; it may end the trial by raising ``KeyboardInterrupt``.
+        executor: runs the searches; by default they run in this process.
+        on_progress: called several times a second; it may stop the run by raising ``KeyboardInterrupt``.
 
-    Raises ``ModelError`` if the model breaks a rule of the language.
+    Raises ``ModelError`` if the model is invalid.
     """
 
     def __init__(
@@ -152,22 +151,22 @@ class MutationRun:
         executor: Executor | None = None,
         on_progress: Callable[[MutationRun], None] | None = None,
     ) -> None:
-        self.within, self._begun = within, time.monotonic()
+        self.within, self._started = within, time.monotonic()
         self.attempts: list[MutantResult] = []
         self.check = template.check(model, faults)
         self.mutants = mutants_of(model)
         self._model, self._template, self._faults, self._known = model, template, faults, broken
         self._on_progress, self._max_memory = on_progress, max_memory
         self._workers: Workers[_Task, MutantResult | AbortedError | None] = Workers(
-            attempt, executor, self._report
+            run_mutant, executor, self._report
         )
 
     def run(self) -> Strength:
-        """Try them, some of every method first, so that they speak for all if there is no time for the others."""
-        waiting = deque(_mixed(self.mutants))
+        """Test the mutants. The methods take turns, so that a partial result is representative."""
+        waiting = deque(_interleave(self.mutants))
         running: deque[Job[_Task, MutantResult | AbortedError | None]] = deque()
         broken: tuple[str, ...] = ()
-        deadline, aborted = self._begun + self.within, 0
+        deadline, aborted = self._started + self.within, 0
         try:
             broken = tuple(self._known) if self._known is not None else run_until(deadline, self._broken)
             if _are_all_broken(self.check, broken):
@@ -193,7 +192,7 @@ class MutationRun:
             _broken_under.cache_clear()
             for job in running:
                 job.future.cancel()
-        # Answers are taken in order, so some may be waiting behind a slow one.
+        # Results are taken in order, so some may be waiting behind a slow one.
         late = [found for job in running if isinstance(found := job.result_if_ready(), MutantResult)]
         self.attempts += late
         is_interrupted = bool(waiting or running) and not self._is_over
@@ -204,16 +203,16 @@ class MutationRun:
 
     @property
     def seconds(self) -> float:
-        """For how many seconds it runs."""
-        return time.monotonic() - self._begun
+        """The time since the start."""
+        return time.monotonic() - self._started
 
     @property
     def _is_over(self) -> bool:
         return self.seconds >= self.within
 
     def _broken(self) -> tuple[str, ...]:
-        """Return the promises that the model breaks as it is."""
-        mistakes = _climbed(
+        """Return the promises that the unchanged model violates."""
+        mistakes = _short_search(
             self._model, self._template, self._faults, self._report, self._max_memory
         ).mistakes
         return tuple(dict.fromkeys(one.verdict.property.name for one in mistakes))
@@ -226,11 +225,11 @@ class MutationRun:
 
 
 def _are_all_broken(check: Check, broken: Sequence[str]) -> bool:
-    """Return whether no promise is left to notice a mutant, other than implicit ones."""
+    """Return whether only implicit promises are left to detect a mutant."""
     return all(prop.name in broken for prop in check.properties if not is_implicit(prop))
 
 
-def _mixed(mutants: Sequence[Mutant]) -> list[int]:
+def _interleave(mutants: Sequence[Mutant]) -> list[int]:
     """Return the numbers of all mutants: the first of each method, then the second of each, and so on."""
     turns: dict[str, int] = {}
     order = []
@@ -240,7 +239,7 @@ def _mixed(mutants: Sequence[Mutant]) -> list[int]:
     return [number for _, number in sorted(order)]
 
 
-def attempt(
+def run_mutant(
     task: _Task, on_progress: Callable[..., None] | None = None
 ) -> MutantResult | AbortedError | None:
     """Try one mutant; return None if its code cannot be run, and the error if it ran out of time or memory."""
@@ -248,7 +247,7 @@ def attempt(
     try:
         return run_until(
             deadline,
-            lambda: _attempt(task, on_progress or raise_if_cancelled),
+            lambda: _run_mutant(task, on_progress or raise_if_cancelled),
             abort_condition(task.max_memory),
         )
     except AbortedError:
@@ -258,15 +257,15 @@ def attempt(
     return AbortedError()
 
 
-def _attempt(task: _Task, on_progress: Callable[..., None]) -> MutantResult | None:
+def _run_mutant(task: _Task, on_progress: Callable[..., None]) -> MutantResult | None:
     mutant = mutants_of(task.model)[task.number]
     untried, template = MutantResult(mutant.words, mutant.method, mutant.place), task.template
     while True:
-        with mutant.alive() as is_alive:
-            if not is_alive:
+        with mutant.applied() as is_applied:
+            if not is_applied:
                 return None
             try:
-                found = _climbed(
+                found = _short_search(
                     task.model,
                     template,
                     task.faults,
@@ -295,15 +294,15 @@ def _is_broken_anyway(task: _Task, found: Break) -> bool:
 
 @lru_cache(maxsize=64)
 def _broken_under(template: CheckTemplate, model: Model, faults: Faults | None) -> frozenset[str]:
-    """Return the promises that the unchanged model breaks under some faults, within ``STATES`` states."""
+    """Return the promises that the unchanged model breaks under some faults, within ``MAX_STATES`` states."""
     checker = CachedChecker(template.check(model, faults), tests_purity=False)
-    result = checker.run(faults or Faults(), limits=Limits(max_states=STATES))
+    result = checker.run(faults or Faults(), limits=Limits(max_states=MAX_STATES))
     if result.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
     return frozenset(result.broken)
 
 
-def _climbed(
+def _short_search(
     model: Model,
     template: CheckTemplate,
     faults: Faults | None,
@@ -312,30 +311,30 @@ def _climbed(
     *,
     stop_at_first_bug: bool = False,
 ) -> Frontier:
-    """Return the frontier of a short climb."""
-    stop = stop_after(CHECKS, STATES, stop_at_first_bug=stop_at_first_bug)
+    """Return the result of a short automatic search."""
+    stop = stop_after(MAX_CHECKS, MAX_STATES, stop_at_first_bug=stop_at_first_bug)
 
     def report(climb: Climb) -> None:
         on_progress()
         stop(climb)
 
-    clear_cache()  # what was kept is of other code
-    # With one set of parameters the model is asked only once, and that takes most of the time.
+    clear_cache()  # the cached tables belong to another mutant
+    # Keep the parameters fixed: calling the model takes most of the time, and its results are cached by parameters.
     axes = [axis for axis in axes_of(template.check(model, faults).system) if axis.is_fault]
-    made = Climb(
+    search = Climb(
         model, template, faults, axes=axes, within=math.inf, max_memory=max_memory, on_progress=report
     )
-    made.run()
+    search.run()
     clear_cache()
-    on_progress()  # the climb has caught it if this ended it
-    return frontier_of(made)
+    on_progress()  # raises again if it stopped the search, which catches KeyboardInterrupt
+    return frontier_of(search)
 
 
-# How a mistake shows that nobody notices.
+# How an undetected mutant differs from the original.
 
 
 def _difference(mutant: Mutant, task: _Task, on_progress: Callable[..., None]) -> Difference | None:
-    """Return the shortest run on which a mutant does something else, with as few faults as possible."""
+    """Return the shortest run on which a mutant differs from the original, with as few faults as possible."""
     system = task.template.check(task.model, task.faults).system
     budgets: list[Faults | None] = [task.faults]
     if isinstance(system, System):
@@ -345,62 +344,64 @@ def _difference(mutant: Mutant, task: _Task, on_progress: Callable[..., None]) -
         budgets += [evolve(system.faults, crashes=one, restarts=one)] if "crashes" in concerned else []
     for faults in budgets:
         with suppress(EverywayError):  # such as fields that do not say whether they survive a crash
-            right, wrong = (task.template.check(task.model, faults).system for _ in range(2))
-            found = _compared(mutant, right, wrong, on_progress)
+            original, mutated = (task.template.check(task.model, faults).system for _ in range(2))
+            found = _compare(mutant, original, mutated, on_progress)
             if found is not None:
                 return found
     return None
 
 
-def _compared(mutant: Mutant, right: Any, wrong: Any, on_progress: Callable[..., None]) -> Difference | None:
-    """Explore what both versions do alike, until one does what the other does not."""
-    ways: dict[Any, tuple[Any, str]] = dict.fromkeys(right.initial(), (None, ""))
-    waiting = deque(ways)
-    while waiting and len(ways) < MOST_COMPARED:
+def _compare(
+    mutant: Mutant, original: Any, mutated: Any, on_progress: Callable[..., None]
+) -> Difference | None:
+    """Search both versions breadth-first until their steps differ."""
+    parents: dict[Any, tuple[Any, str]] = dict.fromkeys(original.initial(), (None, ""))
+    waiting = deque(parents)
+    while waiting and len(parents) < MAX_COMPARED_STATES:
         on_progress()
         state = waiting.popleft()
-        expected = {after: action for action, after in right.steps(state)}
-        with mutant.alive():
-            met = {after: action for action, after in wrong.steps(state)}
-        if words := _unlike(state, expected, met):
+        expected = {after: action for action, after in original.steps(state)}
+        with mutant.applied():
+            actual = {after: action for action, after in mutated.steps(state)}
+        if words := _describe_difference(state, expected, actual):
             steps: list[str] = []
-            while ways[state][0] is not None:
-                state, step = ways[state]
+            while parents[state][0] is not None:
+                state, step = parents[state]
                 steps.append(step)
             return Difference(tuple(reversed(steps)), words)
         for after, action in expected.items():
-            if after not in ways:
-                ways[after] = state, str(action)
+            if after not in parents:
+                parents[after] = state, str(action)
                 waiting.append(after)
     return None
 
 
-def _unlike(state: Any, expected: dict[Any, Any], met: dict[Any, Any]) -> str:
-    """Return in words what one version does in a state and the other does not; empty if they do the same."""
-    missing = {after: action for after, action in expected.items() if after not in met and after != state}
-    new = {after: action for after, action in met.items() if after not in expected and after != state}
-    for wrong, action in new.items():
-        for right, usual in missing.items():
-            if _occasion(usual) == _occasion(action):
-                return f"{action}, {enumerated([*_changes(usual, right, action, wrong)])}"
+def _describe_difference(state: Any, expected: dict[Any, Any], actual: dict[Any, Any]) -> str:
+    """Describe how the steps of the two versions differ in a state; empty if they are the same."""
+    missing = {after: action for after, action in expected.items() if after not in actual and after != state}
+    new = {after: action for after, action in actual.items() if after not in expected and after != state}
+    for mutated, action in new.items():
+        for original, usual in missing.items():
+            if _step_key(usual) == _step_key(action):
+                return f"{action}, {enumerated([*_changes(usual, original, action, mutated)])}"
         return f"{action}, which should not happen there"
     return next((f"it cannot happen any more that {action}" for action in missing.values()), "")
 
 
-def _occasion(action: Any) -> Any:
-    """Return what identifies a step, whatever came of it."""
+def _step_key(action: Any) -> Any:
+    """Return what identifies a step, regardless of its result."""
     names = ("kind", "node", "handler", "envelope", "about", "name", "arguments")
     return tuple(getattr(action, name, None) for name in names)
 
 
-def _changes(usual: Any, right: Any, action: Any, wrong: Any) -> Iterator[str]:
-    """Yield what is different after a step that should have had another result."""
+def _changes(usual: Any, original: Any, action: Any, mutated: Any) -> Iterator[str]:
+    """Yield how the result of the mutant's step differs from that of the original."""
     sent, should = getattr(action, "sent", ()), getattr(usual, "sent", ())
     if unsent := [f"{one.message} to {one.to}" for one in should if one not in sent]:
         yield f"but does not send {enumerated(unsent)}"
     if more := [f"{one.message} to {one.to}" for one in sent if one not in should]:
         yield f"but sends {enumerated(more)}"
-    for (name, one), (_, other) in zip(_values(right), _values(wrong), strict=True):
+    for (name, one), (_, other) in zip(_values(original), _values(mutated), strict=True):
         if one != other:
             yield f"but {name} is {shown(other)} instead of {shown(one)}"
 

@@ -1,4 +1,4 @@
-"""The command ``everyway strength``: which mistakes in a model's code its promises would notice."""
+"""The command ``everyway strength``: mutation testing of a model's promises."""
 
 from __future__ import annotations
 
@@ -52,11 +52,11 @@ def strength(
     memory: MemoryOption = "",
     report: ReportOptions,
 ) -> int:
-    """Find out what a protocol's promises are worth: which mistakes in its code would they notice?
+    """Measure how many small bugs in a model's code its promises detect (mutation testing).
 
-    It puts one small mistake after the other into the code: a field is not written, a message not sent, a condition not
-    checked. Then it lets ever more fail, as `everyway check` does, until a promise breaks. For a mistake that breaks
-    none it shows a run on which something else happens. Then a promise is missing, or the code is not needed.
+    Each mutant has one change: a field is not written, a message is not sent, a condition is not checked. It is
+    searched under more and more faults until a promise is violated. For an undetected mutant, a run shows how it
+    behaves differently: either a promise is missing, or that code is unnecessary.
     """
     options: Any = {**environment_of(environment), "deadlock": False if property else None}
     asked = subject_of(context, model)
@@ -72,8 +72,8 @@ def strength(
             **options,
         )
     if report.json:
-        made = strength_in_brief(found) if report.brief else strength_as_json(found)
-        print_json(made, ascii_only=report.ascii)
+        values = strength_in_brief(found) if report.brief else strength_as_json(found)
+        print_json(values, ascii_only=report.ascii)
     else:
         _print(found, report)
     return INTERRUPTED if found.is_interrupted else 0
@@ -97,7 +97,7 @@ def _print(found: Strength, options: ReportOptions) -> None:
 
 
 def _headline(found: Strength) -> str:
-    """Return in words how many mistakes the promises notice, of those promises that the model keeps as it is."""
+    """Return how many mutants are detected, counting only the promises that the unchanged model keeps."""
     if found.breaks_all_promises:
         return "it breaks all of its promises as it is: mend that first"
     mistakes = counted(len(found.noticed) + len(found.unnoticed), "mistake")
@@ -144,17 +144,17 @@ def _tried(found: Strength) -> Iterator[str]:
 
 @contextmanager
 def _progress(*, is_wanted: bool) -> Iterator[Callable[[MutationRun], None] | None]:
-    """Yield what shows how far it is, on a terminal; None where nobody would see it."""
-    with status(is_wanted=is_wanted) as say_so:
-        if say_so is None:
+    """Yield a progress callback, or None if there is no terminal."""
+    with status(is_wanted=is_wanted) as update:
+        if update is None:
             yield None
             return
 
-        def show(trial: MutationRun) -> None:
-            missed = sum(one.difference is not None for one in trial.attempts)
-            left = max(0, trial.within - trial.seconds)
-            say_so(
-                f"{len(trial.attempts)} of {len(trial.mutants)} mutants · {left:.0f} s left · {missed} not noticed"
+        def show(mutation: MutationRun) -> None:
+            missed = sum(one.difference is not None for one in mutation.attempts)
+            left = max(0, mutation.within - mutation.seconds)
+            update(
+                f"{len(mutation.attempts)} of {len(mutation.mutants)} mutants · {left:.0f} s left · {missed} undetected"
             )
 
         yield show

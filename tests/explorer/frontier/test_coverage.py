@@ -34,7 +34,7 @@ from everyway.explorer.frontier.cached_checker import CachedChecker, Result
 from everyway.explorer.frontier.climb import stop_after
 from everyway.explorer.mutation import strength as mutation
 from everyway.reports.frontier_json import exit_code
-from everyway.reports.frontier_page import frontier_page, known
+from everyway.reports.frontier_page import cell_state, frontier_page
 from everyway.reports.frontier_wording import describe_standing, extent_sections
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_survives
 
@@ -99,8 +99,8 @@ def test_faults_without_anything_to_strike_are_reported_and_searched_once():
 
 def test_more_faults_than_can_occur_are_not_survived():
     standing = search(Silent())["anything"]
-    assert [known(standing, "crashes", count) for count in (1, 2, 3)] == ["holds", "holds", "unused"]
-    assert [known(standing, "restarts", count) for count in (1, 2, 3)] == ["holds"] * 3
+    assert [cell_state(standing, "crashes", count) for count in (1, 2, 3)] == ["holds", "holds", "unused"]
+    assert [cell_state(standing, "restarts", count) for count in (1, 2, 3)] == ["holds"] * 3
 
 
 def test_a_partition_counts_if_a_promise_sees_it():

@@ -32,7 +32,7 @@ from everyway.api.frontier import survival
 from everyway.explorer import Check, explore
 from everyway.explorer.frontier.climb import stop_after
 from everyway.explorer.vacuity import faults_that_never_struck
-from everyway.reports.frontier_page import known
+from everyway.reports.frontier_page import cell_state
 
 PHASES = 3
 OCCASIONS = ("choice", "message", "timeout", "restart")
@@ -145,7 +145,7 @@ def verify(model, frontier):
         for kind, count in itertools.product(frontier.kinds, (1, 2, 3)):
             cell = {"crashes": count, kind: count} if kind == "restarts" else {kind: count}
             {"holds": claimed, "unused": claimed, "broken": broken, "unknown": []}[
-                known(standing, kind, count)
+                cell_state(standing, kind, count)
             ].append(cell)
         for faults in claimed:
             assert single_check(model, faults)[0][name] is Outcome.HOLDS, (name, faults)

@@ -36,8 +36,8 @@ def test_a_mutant_is_alive_only_for_a_while() -> None:
         return [after["ann"].euros for _, after in system.steps(start)]
 
     generous = next(one for one in mutants_of(Transfer()) if one.words.startswith("takes 'self.euros' for"))
-    with generous.alive() as is_alive:
-        assert is_alive
+    with generous.applied() as is_applied:
+        assert is_applied
         assert euros() == [1, 1]
     assert euros() == [0, 1]
 
