@@ -1,7 +1,7 @@
-"""The study notes' claims: each sentence that can be true or false, with the checks that decide it.
+"""Commonly taught claims about distributed systems, each with the checks that decide it.
 
-``claim.py`` says what a claim is; the others hold them, by the part of the notes that they are from. ``CLAIMS`` has
-all, in the notes' order.
+``claim.py`` defines the data types, and one module per topic lists the claims. ``deciding.py`` runs their
+checks.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ CLAIMS: tuple[Claim, ...] = (
     *paxos.CLAIMS,
     *raft.CLAIMS,
 )
-"""All claims, in the order of the notes."""
+"""All claims, ordered by topic."""
 
 SYSTEMS = {
     "dist": "Distribution",
@@ -42,24 +42,24 @@ SYSTEMS = {
     "acid": "ACID",
     "2pc": "Two-phase commit",
     "3pc": "Three-phase commit",
-    "outbox": "Local message table",
+    "outbox": "Transactional outbox",
     "paxos": "Paxos",
     "raft": "Raft",
 }
-"""How the part before the point of a claim's id reads in a heading."""
+"""The heading of each system, by the prefix of its claims' ids."""
 
 
 def claims_of(words: str) -> tuple[Claim, ...]:
-    """Return the claims of a system, e.g. ``paxos``, or the one of this id, e.g. ``paxos.agreement``.
+    """Return the claims about a system, such as ``paxos``, or the claim with an id, such as ``paxos.agreement``.
 
-    Raises ``UsageError`` for what is neither, naming the nearest.
+    Raises ``UsageError``, with a suggestion, if ``words`` is neither.
     """
     found = tuple(claim for claim in CLAIMS if words in (claim.system, claim.id))
     if not found:
         known = [*dict.fromkeys(claim.system for claim in CLAIMS), *(claim.id for claim in CLAIMS)]
         systems = ", ".join(dict.fromkeys(claim.system for claim in CLAIMS))
         raise UsageError(
-            f"no claims of '{words}'.{did_you_mean(words, known)} There are claims of {systems}."
+            f"unknown system or claim '{words}'.{did_you_mean(words, known)} The systems are {systems}."
         )
     return found
 

@@ -1,4 +1,4 @@
-"""What the notes say of leaders and workers, of equal nodes, and of clusters and distribution (lines 2 to 22)."""
+"""Claims about leaders and workers, decentralised elections, split brain, and clusters."""
 
 from __future__ import annotations
 
@@ -43,12 +43,12 @@ from everyway.models.split_brain import (
     TieBreak,
 )
 
-from .claim import Calculation, Claim, Ruling, holds, reachable, violated
+from .claim import Calculation, Ruling, holds, make_claim, reachable, violated
 
 UP = Fraction(9, 10)
 ONE_LEADER = at_most(1, "leader")
 ONE_WORKER = at_most(1, "worker")
-FOR_EVER: dict[str, Any] = {"partitions": 1, "heals": 0}
+PERMANENT_PARTITION: dict[str, Any] = {"partitions": 1, "heals": 0}
 
 
 def _servers(count: int) -> dict[str, object]:
@@ -56,9 +56,9 @@ def _servers(count: int) -> dict[str, object]:
 
 
 def time_taken(subject: LeaderWorkers, dispatch: Fraction) -> Fraction:
-    """Return how long all tasks take if it takes the leader ``dispatch`` to hand one out, and a worker 1 to do it.
+    """Return the makespan if assigning a task takes ``dispatch`` time units and executing it takes 1.
 
-    Everybody acts as soon as possible, and a task goes to the worker that has been given the fewest.
+    Every node acts as early as possible, and a task goes to the worker that has received the fewest.
     """
     system = System(subject)
     (world,) = system.initial()
@@ -82,13 +82,13 @@ def time_taken(subject: LeaderWorkers, dispatch: Fraction) -> Fraction:
 
 
 def throughput(subject: LeaderWorkers, dispatch: Fraction) -> Fraction:
-    """Return how many tasks are done in a unit of time, once all workers are busy."""
+    """Return the number of tasks completed per time unit, once all workers are busy."""
     few, many = (evolve(subject, tasks=rounds * subject.workers) for rounds in (1, 2))
     return subject.workers / (time_taken(many, dispatch) - time_taken(few, dispatch))
 
 
 def servers_at_work(subject: Stateful, check: Callable[..., Any]) -> list[int]:
-    """Return how many servers have to do with a change, and how many with a read."""
+    """Return how many servers take part in a change, and how many in a read."""
     path = check(subject, cluster.a_new_value_is_read).verdicts[0].path
     acted = [(visit.action.node, visit.action.handler) for visit in path[1:]]
     return [
@@ -97,40 +97,40 @@ def servers_at_work(subject: Stateful, check: Callable[..., Any]) -> list[int]:
     ]
 
 
-def _looked_up(table: Mapping[tuple[int, tuple[int, ...]], int]) -> Callable[[int, Any], int]:
+def _rule_from_table(table: Mapping[tuple[int, tuple[int, ...]], int]) -> Callable[[int, Any], int]:
     return lambda own, others: table[own, others]
 
 
 def rules_that_elect(subject: AnonymousElection, check: Callable[..., Any]) -> int:
-    """Return how many rules of three nodes in two states, in lock step and without names, elect one of the nodes."""
+    """Return how many of the rules for three anonymous, synchronous two-state nodes elect exactly one leader."""
     asked = [(own, others) for own in (0, 1) for others in itertools.combinations_with_replacement((0, 1), 2)]
     count = 0
     for answers in itertools.product((0, 1), repeat=len(asked)):
         table: dict[tuple[int, tuple[int, ...]], int] = dict(zip(asked, answers, strict=True))
-        election = evolve(subject, rule=_looked_up(table))
+        election = evolve(subject, rule=_rule_from_table(table))
         count += check(election, split_brain.anonymous_election).outcome.value != "violated"
     return count
 
 
 class Store(Message):
-    """Store what I write."""
+    """Request to store a write."""
 
 
 class Stored(Message):
-    """I have stored it."""
+    """Acknowledges a write."""
 
 
 @frozen
 class Member(Node):
-    """Writes without asking who leads, and stores what others write."""
+    """Writes without a leader, and stores the writes of other nodes."""
 
     others: frozenset[NodeId]
     quorum: int
-    """How many nodes must have stored a write before it is acknowledged."""
+    """Size of a write quorum."""
     writes: bool
     """Whether it writes at all."""
     stored: frozenset[NodeId] = volatile(frozenset())
-    """Who has stored what it writes, itself included."""
+    """The nodes that have stored its write, including itself."""
 
     @choice
     def write(self) -> Steps:
@@ -148,7 +148,7 @@ class Member(Node):
 
 @frozen
 class CutOff(Observer):
-    """Remembers who began to write after the network had fallen into pieces."""
+    """Records the nodes that started a write after the partition began."""
 
     is_cut: bool = False
     writers: frozenset[NodeId] = frozenset()
@@ -161,15 +161,15 @@ class CutOff(Observer):
 
 @frozen
 class Writers(Protocol):
-    """Two of several equal nodes write; a write is acknowledged once a majority of all has stored it."""
+    """Two of several peers write. A write is acknowledged once a majority has stored it."""
 
     name = "quorum-write"
 
-    members: int = parameter(4, help="how many equal nodes there are", at_least=2)
+    members: int = parameter(4, help="number of nodes", at_least=2)
 
     @property
     def quorum(self) -> int:
-        """How many nodes must have stored a write."""
+        """Size of a write quorum."""
         return self.members // 2 + 1
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -191,7 +191,7 @@ class HalfQuorum(Writers):
 
 
 def acknowledged(world: World) -> list[NodeId]:
-    """Return whose writes were acknowledged, of those that began after the network had fallen into pieces."""
+    """Return the nodes whose write started during the partition and was acknowledged."""
     late = world.observer("cut off").writers
     return [one.id for one in world.nodes(Member) if one.id in late and len(one.stored) >= one.quorum]
 
@@ -207,22 +207,22 @@ def one_committer(world: World) -> Any:
 
 @possible
 def one_side_goes_on(world: World) -> bool:
-    """A write that begins in a partition is acknowledged."""
+    """A write that starts during a partition can be acknowledged."""
     return bool(acknowledged(world))
 
 
 DISTRIBUTION = (
-    Claim(
+    make_claim(
         "dist.throughput-scales",
-        "L2",
-        "提升系统的整体性能和吞吐量",
         "Distribution raises throughput.",
         Ruling.CONDITIONAL,
-        "More workers do more until the leader is saturated: min(1/d, W/s). Copies share reads, but not writes.",
+        "More workers help only until the leader is saturated. Replicas share the load of reads, but not of "
+        "writes.",
         (
             Calculation(
                 LeaderWorkers(),
-                "how many tasks 1, 2, 5 and 8 workers do in the time of one, if handing one out takes 1/5 of it",
+                "tasks completed per task duration by 1, 2, 5 and 8 workers, if assigning a task takes 1/5 "
+                "of that time",
                 lambda model, _: [
                     throughput(evolve(model, workers=count), Fraction(1, 5)) for count in (1, 2, 5, 8)
                 ],
@@ -230,19 +230,19 @@ DISTRIBUTION = (
             ),
             Calculation(
                 Stateful(),
-                "how many servers have to do with a change, and how many with a read",
+                "servers involved in a change, and in a read",
                 servers_at_work,
                 [3, 1],
             ),
         ),
+        "Tanenbaum & van Steen 2007",
     ),
-    Claim(
+    make_claim(
         "dist.replication-masks-crashes",
-        "L2",
-        "尽量保证容错性",
         "Distribution tolerates failures.",
         Ruling.CONDITIONAL,
-        "Copies tolerate crashes. Parts that are all needed are up less often than one server: p^k is less than p.",
+        "Replication tolerates crashes. But a service that needs k servers, each up with probability p, is "
+        "up with only p^k.",
         (
             holds(
                 Hybrid(2, 2),
@@ -259,7 +259,7 @@ DISTRIBUTION = (
             *(
                 Calculation(
                     model,
-                    "how likely everything is there, if each server is up with 9/10",
+                    "probability that the service is available if each server is up with probability 9/10",
                     lambda model, _: cluster.availability(model, UP),
                     chance,
                 )
@@ -271,22 +271,19 @@ DISTRIBUTION = (
 )
 
 LEADER_AND_WORKERS = (
-    Claim(
+    make_claim(
         "lw.roles",
-        "L6",
-        "两个角色",
         "Every node is either the leader or a worker.",
         Ruling.DEFINITION,
-        "One hands tasks out, the others carry them out, and nobody does both.",
+        "The leader assigns tasks, the workers execute them, and no node does both.",
         (holds(Backup(tasks=1), leader_workers.roles, crashes=1),),
+        "Dean & Ghemawat 2004",
     ),
-    Claim(
+    make_claim(
         "lw.only-leader-assigns",
-        "L7",
-        "领导者负责分发任务",
-        "Only the leader hands out tasks.",
+        "Only the leader assigns tasks.",
         Ruling.TRUE,
-        "No handler of a worker sends an assignment.",
+        "No worker ever sends an assignment.",
         (
             holds(LeaderWorkers(), leader_workers.only_a_leader_assigns, crashes=2, slow=True),
             holds(LeaderWorkers(tasks=1), leader_workers.only_a_leader_assigns, crashes=2),
@@ -296,14 +293,13 @@ LEADER_AND_WORKERS = (
                 suspicions=1,
             ),
         ),
+        "Dean & Ghemawat 2004",
     ),
-    Claim(
+    make_claim(
         "lw.reassign",
-        "L7",
-        "工作者宕机后将任务重新分配",
-        "The tasks of a worker that crashed are given to others, and done.",
+        "The tasks of a crashed worker are reassigned and completed.",
         Ruling.CONDITIONAL,
-        "True as long as the leader and one worker are up, and every crash is detected at last.",
+        "True if the leader and one worker stay up, and every crash is eventually detected.",
         (
             holds(
                 LeaderWorkers(),
@@ -316,13 +312,11 @@ LEADER_AND_WORKERS = (
         ),
         "Chandra & Toueg 1996",
     ),
-    Claim(
+    make_claim(
         "lw.at-least-once",
-        "L7",
-        "领导者负责分发任务，监督工作者",
-        "Every task is done, at least once.",
+        "Every task is executed at least once.",
         Ruling.CONDITIONAL,
-        "True as long as the leader and one worker are up, and every crash is detected at last.",
+        "True if the leader and one worker stay up, and every crash is eventually detected.",
         (
             holds(LeaderWorkers(), leader_workers.at_least_once, crashes=ONE_WORKER),
             violated(
@@ -331,14 +325,13 @@ LEADER_AND_WORKERS = (
                 crashes=at_most(2, "worker"),
             ),
         ),
+        "Dean & Ghemawat 2004, section 3.3",
     ),
-    Claim(
+    make_claim(
         "lw.exactly-once",
-        "L7",
-        "重新分配",
-        "Every task is done once (implied).",
+        "Every task is executed exactly once.",
         Ruling.FALSE,
-        "A task is done twice if its worker crashes after the effect and before its report, or is wrongly suspected.",
+        "A task runs twice if its worker crashes between the effect and the report, or is wrongly suspected.",
         (
             violated(
                 LeaderWorkers(),
@@ -353,17 +346,21 @@ LEADER_AND_WORKERS = (
                 length=7,
                 suspicions=ONE_WORKER,
             ),
-            holds(Idempotent(), leader_workers.exactly_once, "the store knows tasks by number", suspicions=1),
+            holds(
+                Idempotent(),
+                leader_workers.exactly_once,
+                "the store deduplicates by task number",
+                suspicions=1,
+            ),
             reachable(LeaderWorkers(), leader_workers.all_is_done),
         ),
+        "Dean & Ghemawat 2004, section 3.3",
     ),
-    Claim(
+    make_claim(
         "lw.leader-spof",
-        "L8",
-        "领导者GG了，整个集群都GG",
-        "If the leader is dead, the whole cluster is.",
+        "If the leader crashes, the whole cluster stops.",
         Ruling.CONDITIONAL,
-        "Without a leader nothing new starts, and not everything gets done; but workers finish what they have in hand.",
+        "Without a leader no new task starts and some stay undone, but workers finish their current tasks.",
         (
             holds(
                 LeaderWorkers(),
@@ -372,40 +369,44 @@ LEADER_AND_WORKERS = (
                 crashes=ONE_LEADER,
             ),
             violated(
-                LeaderWorkers(), leader_workers.at_least_once, "not all is done", length=1, crashes=ONE_LEADER
+                LeaderWorkers(),
+                leader_workers.at_least_once,
+                "some tasks stay undone",
+                length=1,
+                crashes=ONE_LEADER,
             ),
             violated(
                 LeaderWorkers(),
                 leader_workers.no_leader_no_effect,
-                "work in hand goes on",
+                "current tasks finish",
                 length=4,
                 crashes=ONE_LEADER,
             ),
         ),
+        "Dean & Ghemawat 2004, section 3.3",
     ),
-    Claim(
+    make_claim(
         "lw.leader-bottleneck",
-        "L8",
-        "领导者能力不够，集群性能就低",
-        "A weak leader limits the cluster.",
+        "A slow leader limits the cluster's throughput.",
         Ruling.TRUE,
-        "Throughput is min(1/d, W/s): more than s/d workers buy nothing.",
+        "With W workers, a task duration s and a time d to assign a task, throughput is min(1/d, W/s). More "
+        "than s/d workers add nothing.",
         (
             Calculation(
                 LeaderWorkers(workers=5),
-                "how many tasks are done in the time of one, if handing one out takes 1/10, 1/5, 1/2 and all of it",
+                "tasks completed per task duration, if assigning a task takes 1/10, 1/5, 1/2 or all of that "
+                "time",
                 lambda model, _: [throughput(model, 1 / Fraction(least)) for least in (10, 5, 2, 1)],
                 [5, 5, 2, 1],
             ),
         ),
+        "Dean & Ghemawat 2004",
     ),
-    Claim(
+    make_claim(
         "lw.backup-restores-progress",
-        "L9",
-        "多个领导者备份",
-        "Backups of the leader keep the cluster going.",
+        "Backup leaders keep the cluster running.",
         Ruling.CONDITIONAL,
-        "True as long as one of them lives and has noted what was assigned; if it has not, tasks are done twice.",
+        "True if one of them survives and has recorded the assignments. Without that record, tasks run twice.",
         (
             holds(Backup(tasks=1), leader_workers.at_least_once, crashes=ONE_LEADER),
             violated(Backup(tasks=1), leader_workers.at_least_once, crashes=at_most(2, "leader")),
@@ -424,25 +425,23 @@ LEADER_AND_WORKERS = (
         ),
         "Budhiraja et al. 1993",
     ),
-    Claim(
+    make_claim(
         "lw.backup-single-active",
-        "L9",
-        "选举机制",
         "Only one of the leaders is active.",
         Ruling.FALSE,
-        "One wrong suspicion makes two leaders. The cure is a majority, or epochs that fence off the old one.",
+        "One wrong suspicion produces two leaders. The fix is a majority quorum, or epochs that fence off "
+        "the old leader.",
         (
             holds(Backup(tasks=1), leader_workers.single_active, "a perfect failure detector", crashes=1),
             violated(Backup(), leader_workers.single_active, length=1, suspicions=1),
         ),
+        "Budhiraja et al. 1993; Chandra & Toueg 1996",
     ),
-    Claim(
+    make_claim(
         "lw.stale-leader-harmless",
-        "L9",
-        "选举机制",
-        "A leader that was replaced does no harm (implied).",
+        "A leader that was replaced does no harm.",
         Ruling.FALSE,
-        "Its writes arrive after the new leader's, unless the store refuses those of an older epoch.",
+        "Its writes can arrive after the new leader's, unless the store refuses writes from an older epoch.",
         (
             violated(Backup(tasks=1), leader_workers.stale_leader_is_harmless, length=9, suspicions=1),
             holds(
@@ -457,185 +456,169 @@ LEADER_AND_WORKERS = (
     ),
 )
 
-EQUALS = (
-    Claim(
+PEERS = (
+    make_claim(
         "decen.symmetric",
-        "L12",
-        "众生平等。没有角色分别",
         "All nodes are equal.",
         Ruling.DEFINITION,
-        "Swapping their names maps the steps of the model to themselves.",
+        "The model is symmetric: permuting the node names maps its transitions onto themselves.",
         (
             Calculation(
                 SplitBrain(),
-                "whether every renaming of the nodes maps the steps to themselves",
+                "whether every permutation of the nodes preserves the transitions",
                 lambda model, _: split_brain.is_symmetric(model),
                 True,
             ),
         ),
+        "Angluin 1980",
     ),
-    Claim(
+    make_claim(
         "decen.anonymous-election",
-        "L12",
-        "众生平等",
-        "Nodes that are all equal can elect a leader.",
+        "Identical nodes can elect a leader.",
         Ruling.FALSE,
-        "Nodes without names and without chance do the same for ever; every rule with two states was tried.",
+        "Anonymous deterministic nodes stay in identical states forever. Every rule with two states was "
+        "checked.",
         (
             Calculation(
                 AnonymousElection(lambda own, _: own),
-                "how many of the 64 rules for three nodes without names elect one of them",
+                "number of the 64 rules for three anonymous nodes that elect one leader",
                 rules_that_elect,
                 0,
             ),
         ),
         "Angluin 1980",
     ),
-    Claim(
+    make_claim(
         "decen.election-possible",
-        "L13",
-        "集群成员自发选举领导者",
         "The members can elect a leader by themselves.",
         Ruling.TRUE,
-        "From everywhere a leader can still be elected.",
+        "A leader can still be elected from every reachable state.",
         (
             holds(Election(), split_brain.election_possible),
-            holds(SplitBrain(), split_brain.heal_recovers, "after the network is whole again"),
+            holds(SplitBrain(), split_brain.heal_recovers, "after the partition heals"),
         ),
+        "Fischer et al. 1985",
     ),
-    Claim(
+    make_claim(
         "decen.election-terminates",
-        "L13",
-        "自发选举领导者",
-        "The members will elect a leader.",
+        "The members eventually elect a leader.",
         Ruling.FALSE,
-        "Votes may be split again and again, as nodes stand whenever they like.",
+        "Nodes may become candidates at any time, so the vote can be split forever.",
         (violated(Election(), split_brain.election_terminates, length=15),),
-        "Fischer, Lynch & Paterson 1985",
+        "Fischer et al. 1985",
     ),
-    Claim(
+    make_claim(
         "split.two-leaders",
-        "L14",
-        "脑裂",
-        "A partition makes several leaders.",
+        "A partition produces several leaders (split brain).",
         Ruling.POSSIBLE,
-        "Without a rule who may go on, every piece elects its own.",
+        "Without a rule for which side may continue, each side elects its own leader.",
         (reachable(NoRule(), split_brain.two_leaders),),
+        "Davidson et al. 1985, section 3.1",
     ),
-    Claim(
+    make_claim(
         "split.smaller-stops",
-        "L15",
-        "较小的集群自杀或拒绝服务",
-        "If the smaller piece stops, one leader is left.",
+        "If the smaller side of a partition stops, one leader remains.",
         Ruling.CONDITIONAL,
-        "True of a majority rule, once all have noticed. Of two halves neither is smaller, and both go on.",
+        "True with a majority rule, once all nodes have detected the partition. In an even split neither "
+        "side is smaller, and both continue.",
         (
             holds(SplitBrain(members=5), split_brain.smaller_stops, slow=True),
             holds(SplitBrain(members=4), split_brain.smaller_stops),
             holds(AsNoted(members=3), split_brain.smaller_stops),
-            violated(
-                AsNoted(members=4), split_brain.smaller_stops, "of two halves none is smaller", length=5
-            ),
-            holds(TieBreak(members=4), split_brain.smaller_stops, "of two halves the one with N1"),
+            violated(AsNoted(members=4), split_brain.smaller_stops, "an even split", length=5),
+            holds(TieBreak(members=4), split_brain.smaller_stops, "the half with N1 continues"),
         ),
         "Gifford 1979; Davidson et al. 1985",
     ),
-    Claim(
+    make_claim(
         "split.no-leader",
-        "L15",
-        "拒绝服务",
-        "If pieces without a majority stop, there may be no leader at all.",
+        "If every side without a majority stops, there may be no leader at all.",
         Ruling.POSSIBLE,
-        "In pieces of which none has a majority nobody leads, though all nodes are up.",
+        "If no side has a majority, no node leads although all are up.",
         (reachable(SplitBrain(members=4), split_brain.no_leader),),
+        "Davidson et al. 1985, section 3.1",
     ),
-    Claim(
+    make_claim(
         "split.lag",
-        "L15",
-        "拒绝服务",
-        "With the rule there is one leader at every moment (implied).",
+        "With a majority rule there is at most one leader at every moment.",
         Ruling.FALSE,
-        "The old leader notices later than the others. A lease helps, or that only one of them can commit.",
+        "The old leader may detect the partition after the others have elected a new one. Use a lease, or "
+        "require a majority to commit.",
         (violated(SplitBrain(), split_brain.one_leader_at_every_instant, length=2),),
+        "Davidson et al. 1985, section 3.1",
     ),
-    Claim(
+    make_claim(
         "split.one-committer",
-        "L14",
-        "各自为战",
-        "Only one piece can have a write acknowledged, if that takes a majority of all nodes.",
+        "If a write needs a majority of all nodes, only one side of a partition can commit.",
         Ruling.TRUE,
-        "Any two majorities of the same nodes have one in common.",
+        "Any two majorities of the same nodes intersect.",
         (
-            holds(Writers(), one_committer, "whoever leads", **FOR_EVER),
-            violated(HalfQuorum(), one_committer, "half of the nodes are enough", **FOR_EVER),
-            reachable(Writers(), one_side_goes_on, **FOR_EVER),
+            holds(Writers(), one_committer, "regardless of leaders", **PERMANENT_PARTITION),
+            violated(HalfQuorum(), one_committer, "half of the nodes form a quorum", **PERMANENT_PARTITION),
+            reachable(Writers(), one_side_goes_on, **PERMANENT_PARTITION),
         ),
+        "Gifford 1979",
     ),
-    Claim(
+    make_claim(
         "split.heal-recovers",
-        "L15",
-        "自杀或拒绝服务",
-        "It does not matter whether the smaller piece exits or refuses.",
+        "It does not matter whether the smaller side exits or refuses to serve.",
         Ruling.FALSE,
-        "Nodes that refuse serve again when the network is whole. Nodes that exited do not, and all may exit.",
+        "Nodes that refuse serve again when the partition heals. Nodes that exited do not, and all of them "
+        "may exit.",
         (
             holds(SplitBrain(), split_brain.heal_recovers, "refuse"),
             violated(Suicide(), split_brain.heal_recovers, "exit", length=1),
         ),
+        "Davidson et al. 1985, section 3.1",
     ),
-    Claim(
+    make_claim(
         "cluster.any-node-serves",
-        "L18",
-        "让多个服务器跑同一个服务",
-        "In a cluster any server can serve.",
+        "In a cluster any server can serve any request.",
         Ruling.CONDITIONAL,
-        "True of servers that keep no data. Where they do, another one may be behind.",
+        "True for stateless servers. A stateful server may have stale data.",
         (
             holds(Cluster(), cluster.any_node_serves, "as long as one is up", **_servers(3)),
             holds(Cluster(), cluster.every_call_is_answered, **_servers(2)),
-            violated(StatefulLazy(), cluster.reads_are_fresh, "changed elsewhere later", length=6),
-            holds(Stateful(), cluster.reads_are_fresh, "changed everywhere first"),
+            violated(StatefulLazy(), cluster.reads_are_fresh, "asynchronous replication", length=6),
+            holds(Stateful(), cluster.reads_are_fresh, "synchronous replication"),
         ),
+        "Tanenbaum & van Steen 2007",
     ),
-    Claim(
+    make_claim(
         "cluster.stale",
-        "L18",
-        "让多个服务器跑同一个服务",
-        "Servers that hold data may answer with what is out of date (implied).",
+        "Stateful servers may return stale data.",
         Ruling.POSSIBLE,
-        "Not if a change is everywhere before it is acknowledged.",
+        "This happens unless a change is replicated everywhere before it is acknowledged.",
         (
-            violated(StatefulLazy(), cluster.reads_are_fresh, "changed elsewhere later", length=6),
+            violated(StatefulLazy(), cluster.reads_are_fresh, "asynchronous replication", length=6),
             violated(cluster.AsNoted(), cluster.reads_are_fresh, length=6),
-            holds(Stateful(), cluster.reads_are_fresh, "changed everywhere first"),
+            holds(Stateful(), cluster.reads_are_fresh, "synchronous replication"),
             reachable(Stateful(), cluster.a_new_value_is_read),
         ),
         "Gilbert & Lynch 2002",
     ),
-    Claim(
+    make_claim(
         "dist.every-part-needed",
-        "L20",
-        "把一个服务拆分多个子服务",
-        "Split into parts, the service works if all parts are up.",
+        "A service that is split into parts works only if all parts are up.",
         Ruling.TRUE,
-        "A crash takes exactly one function with it, and the others go on.",
+        "A crash makes exactly one function unavailable, and the others continue.",
         (
             holds(Split(3), cluster.every_call_is_answered),
             violated(Split(3), cluster.every_call_is_answered, **_servers(1)),
             holds(Split(3), cluster.every_part_needed, **_servers(3)),
             violated(
-                Cluster(), cluster.every_part_needed, "another server steps in", length=1, **_servers(1)
+                Cluster(), cluster.every_part_needed, "another server takes over", length=1, **_servers(1)
             ),
         ),
+        "Gray & Siewiorek 1991",
     ),
-    Claim(
+    make_claim(
         "dist.analogy",
-        "L22",
-        "单机->一个全栈；集群->多个全栈；分布式->前后端分离",
-        "One person who does all, many who do all, many who each do a part.",
+        "One server is like one full-stack developer, a cluster like several, and a distributed system like "
+        "a team of specialists.",
         Ruling.UNCHECKED,
-        "A comparison; it says nothing that could be false.",
+        "This is an analogy, not a statement that could be false.",
     ),
 )
 
-CLAIMS = (*DISTRIBUTION, *LEADER_AND_WORKERS, *EQUALS)
+CLAIMS = (*DISTRIBUTION, *LEADER_AND_WORKERS, *PEERS)

@@ -1,4 +1,4 @@
-"""What the notes say of CAP and of BASE (lines 26 to 42)."""
+"""Claims about the CAP theorem and BASE."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ from everyway.models.cluster import Impartial, LoadShedding
 from everyway.models.crdt import MaxMerge, PnCounter
 from everyway.models.replicated_account import ReplicatedAccount, WithdrawLocally
 
-from .claim import Calculation, Claim, Ruling, holds, reachable, unreachable, violated
+from .claim import Calculation, Ruling, holds, make_claim, reachable, unreachable, violated
 
-FOR_EVER: dict[str, Any] = {"partitions": 1, "heals": 0}
+PERMANENT_PARTITION: dict[str, Any] = {"partitions": 1, "heals": 0}
 ONE_WORKER = at_most(1, "worker")
 
 
-def kept(faults: Any = None) -> Callable[[Cap, Callable[..., Any]], list[str]]:
-    """Return what tells which of the 36 policies are consistent and available."""
+def consistent_and_available(faults: Any = None) -> Callable[[Cap, Callable[..., Any]], list[str]]:
+    """Return a calculation that lists the policies that are both consistent and available under ``faults``."""
 
     def compute(subject: Cap, check: Callable[..., Any]) -> list[str]:
         table = cap_policies.what_gives(check, faults, subject)
@@ -48,7 +48,7 @@ def kept(faults: Any = None) -> Callable[[Cap, Callable[..., Any]], list[str]]:
 
 
 def messages_until(prop: Any) -> Callable[[Any, Callable[..., Any]], int]:
-    """Return what counts the messages received on the shortest run to an answer."""
+    """Return a calculation that counts the messages delivered on the shortest run to a witness of ``prop``."""
 
     def compute(subject: Any, check: Callable[..., Any]) -> int:
         path = check(subject, [prop], stop_when_decided=True).verdicts[0].path
@@ -58,7 +58,7 @@ def messages_until(prop: Any) -> Callable[[Any, Callable[..., Any]], int]:
 
 
 def broken_laws(subject: BaseStore, _: object) -> set[str]:
-    """Return which laws of a merge the replicas break, with three writes, of which two know nothing of each other."""
+    """Return the merge laws that a store's replicas violate on three writes, two of which are concurrent."""
     merge = subject.replica("R1", frozenset()).merge
     writes = [base_store.Write(*each) for each in ((1, "R1", 1), (1, "R2", 1), (2, "R1", 2))]
     shown = {frozenset[base_store.Write](), *(frozenset([write]) for write in writes)}
@@ -67,7 +67,7 @@ def broken_laws(subject: BaseStore, _: object) -> set[str]:
     return base_store.broken_laws(merge, sorted(shown, key=str))
 
 
-WHILE_WHOLE = [
+POLICIES_WITHOUT_PARTITION = [
     "all/primary/wait",
     "all/write-back/wait",
     "local/primary/wait",
@@ -76,19 +76,17 @@ WHILE_WHOLE = [
 ]
 
 CAP = (
-    Claim(
+    make_claim(
         "cap.impossible",
-        "L26",
-        "不能同时满足以下三点",
-        "Consistency, availability and tolerance of partitions cannot all be had.",
+        "No system has consistency, availability and partition tolerance at once.",
         Ruling.TRUE,
-        "Of 36 policies none is linearizable and answers every request if a partition may come and stay.",
+        "If a partition can be permanent, none of 36 policies is linearizable and answers every request.",
         (
             *(
                 Calculation(
                     Cap(replicas),
-                    "which of the 36 policies are consistent and available, in a partition",
-                    kept(PARTITION),
+                    "the policies, out of 36, that are consistent and available under a partition",
+                    consistent_and_available(PARTITION),
                     [],
                     is_slow=replicas > 2,
                 )
@@ -97,86 +95,85 @@ CAP = (
         ),
         "Gilbert & Lynch 2002, section 3",
     ),
-    Claim(
+    make_claim(
         "cap.literal-c",
-        "L27",
-        "从一个一致性状态转移到另一个一致性状态",
-        "Consistent means: from one consistent state to another.",
+        "Consistency in CAP means moving from one valid state to another.",
         Ruling.DEFINITION,
-        "That is the C of ACID; with it the theorem is false: for some invariants all three can be had.",
+        "That is the C of ACID. With this definition the theorem is false: for some invariants all three "
+        "are achievable.",
         (
             holds(
                 ReplicatedAccount(),
                 replicated_account.never_overdrawn,
-                **FOR_EVER,
+                **PERMANENT_PARTITION,
             ),
-            holds(ReplicatedAccount(), replicated_account.available, **FOR_EVER),
+            holds(ReplicatedAccount(), replicated_account.available, **PERMANENT_PARTITION),
             violated(WithdrawLocally(), replicated_account.never_overdrawn, "withdrawals", length=3),
         ),
         "Bailis et al. 2014",
     ),
-    Claim(
+    make_claim(
         "cap.literal-a",
-        "L28",
-        "对用户的请求都能在有限时间返回",
-        "Available means: every request returns in finite time.",
+        "Availability in CAP means that every request returns in finite time.",
         Ruling.DEFINITION,
-        "An error returns too; then consistency, availability and partitions go together.",
+        "An error response also returns. With this definition all three properties are achievable.",
         (
             holds(
                 ConsistentPartitioned(reads=1),
                 cap_register.linearizable,
-                "who is cut off refuses",
-                **FOR_EVER,
+                "an isolated replica refuses",
+                **PERMANENT_PARTITION,
             ),
-            holds(ConsistentPartitioned(reads=1), cap_register.returns, "an error counts", **FOR_EVER),
+            holds(
+                ConsistentPartitioned(reads=1), cap_register.returns, "an error counts", **PERMANENT_PARTITION
+            ),
             violated(
-                ConsistentPartitioned(reads=1), cap_register.available, "an error does not count", **FOR_EVER
+                ConsistentPartitioned(reads=1),
+                cap_register.available,
+                "an error does not count",
+                **PERMANENT_PARTITION,
             ),
         ),
+        "Gilbert & Lynch 2002",
     ),
-    Claim(
+    make_claim(
         "cap.literal-p",
-        "L29",
-        "在遇到网络分区故障时，仍能对外提供一致性和可用性服务",
-        "Tolerant of partitions means: still consistent and available.",
+        "Partition tolerance means staying consistent and available during a partition.",
         Ruling.DEFINITION,
-        "Then P alone is all of CAP, and nothing is tolerant of partitions.",
+        "With this definition P alone is all of CAP, and no system is partition tolerant.",
         (
-            holds(Cap(reads=1), cap_register.partition_tolerant, "while the network is whole"),
-            violated(Cap(reads=1), cap_register.partition_tolerant, **FOR_EVER),
+            holds(Cap(reads=1), cap_register.partition_tolerant, "without a partition"),
+            violated(Cap(reads=1), cap_register.partition_tolerant, **PERMANENT_PARTITION),
         ),
+        "Gilbert & Lynch 2002",
     ),
-    Claim(
+    make_claim(
         "cap.tradeoff-only-under-partition",
-        "L31",
-        "CAP实际上是在一致性和可用性间权衡",
         "CAP is a trade-off between consistency and availability.",
         Ruling.TRUE,
-        "Only in a partition: while the network is whole five of the 36 policies have both.",
+        "Only during a partition: without one, five of the 36 policies have both.",
         (
             Calculation(
                 Cap(),
-                "which of the 36 policies are consistent and available, while the network is whole",
-                kept(),
-                WHILE_WHOLE,
+                "the policies, out of 36, that are consistent and available without a partition",
+                consistent_and_available(),
+                POLICIES_WITHOUT_PARTITION,
                 is_slow=True,
             ),
             Calculation(
                 Cap(2),
-                "how many seem to be, to one reader",
-                lambda model, check: len(kept()(model, check)),
+                "number of policies that appear to have both, to a single reader",
+                lambda model, check: len(consistent_and_available()(model, check)),
                 11,
             ),
         ),
+        "Gilbert & Lynch 2002; Brewer 2012",
     ),
-    Claim(
+    make_claim(
         "cap.cp-loses-minority",
-        "L32",
-        "不能访问未同步完成的节点，失去部分可用性",
-        "Who stays consistent loses part of the availability.",
+        "A system that stays consistent loses some availability.",
         Ruling.POSSIBLE,
-        "Requests on the smaller side are never answered.",
+        "Requests on the minority side are never answered.",
         (
             violated(
                 Cap(reads=1),
@@ -186,47 +183,43 @@ CAP = (
                 heals=0,
             ),
         ),
+        "Gilbert & Lynch 2002",
     ),
-    Claim(
+    make_claim(
         "cap.cp-keeps-majority",
-        "L32",
-        "失去部分可用性",
-        "Who stays consistent loses only part of it: the larger side goes on.",
+        "A system that stays consistent loses only some availability: the majority side continues.",
         Ruling.TRUE,
-        "Requests on the side with a majority are answered, and linearizable.",
+        "Requests on the majority side are answered, and are linearizable.",
         (
-            holds(Cap(reads=1), cap_register.majority_side_available, **FOR_EVER),
-            holds(Cap(reads=1), cap_register.linearizable, **FOR_EVER),
+            holds(Cap(reads=1), cap_register.majority_side_available, **PERMANENT_PARTITION),
+            holds(Cap(reads=1), cap_register.linearizable, **PERMANENT_PARTITION),
         ),
+        "Gilbert & Lynch 2002",
     ),
-    Claim(
+    make_claim(
         "cap.ap-always-answers",
-        "L33",
-        "允许访问全部节点",
-        "Who stays available answers everywhere.",
+        "A system that stays available answers at every node.",
         Ruling.TRUE,
-        "Every replica answers from what it has.",
-        (holds(AvailablePartitioned(), cap_register.available, **FOR_EVER),),
+        "Every replica answers from its local copy.",
+        (holds(AvailablePartitioned(), cap_register.available, **PERMANENT_PARTITION),),
+        "Gilbert & Lynch 2002",
     ),
-    Claim(
+    make_claim(
         "cap.ap-stale",
-        "L33",
-        "但数据可能不一致",
-        "Who stays available may show inconsistent data.",
+        "A system that stays available may return inconsistent data.",
         Ruling.POSSIBLE,
-        "Also while the network is whole: then consistency was given up for nothing.",
+        "This happens even without a partition, when consistency need not have been given up.",
         (
             reachable(AvailablePartitioned(), cap_register.stale_read, length=2),
             violated(AvailablePartitioned(), cap_register.linearizable, length=2),
         ),
+        "Gilbert & Lynch 2002",
     ),
-    Claim(
+    make_claim(
         "cap.partial-synchrony",
-        "L28",
-        "在有限时间返回",
-        "With clocks and a bound on delays CAP is no better (implied).",
+        "Clocks and bounded message delays do not avoid the CAP theorem.",
         Ruling.TRUE,
-        "Who waits long enough knows that messages are lost, which does not bring them back.",
+        "A timeout reveals that messages were lost, but does not recover their contents.",
         (
             holds(
                 AnswerAnyway(replicas=2),
@@ -241,18 +234,16 @@ CAP = (
                 length=7,
                 timeouts="late",
                 fairness="weak",
-                **FOR_EVER,
+                **PERMANENT_PARTITION,
             ),
         ),
         "Gilbert & Lynch 2002, section 4",
     ),
-    Claim(
+    make_claim(
         "cap.pacelc",
-        "L31",
-        "在一致性和可用性间权衡",
-        "Without a partition the price of consistency is latency (implied).",
+        "Without a partition, the price of consistency is latency.",
         Ruling.TRUE,
-        "Messages on the shortest run to an answer; two are a round trip.",
+        "Consistent operations need more messages before they return; two messages are one round trip.",
         (
             Calculation(
                 Cap(),
@@ -272,162 +263,145 @@ CAP = (
         ),
         "Abadi 2012",
     ),
-    Claim(
+    make_claim(
         "cap.two-readers",
-        "L27",
-        "一致性",
-        "One reader is enough to tell whether a register is consistent (a trap).",
+        "One reader is enough to test whether a register is consistent.",
         Ruling.FALSE,
-        "A register can look consistent to one reader while two see the new value, and then the old one.",
+        "A register can look consistent to one reader, while with two readers the new value is read before "
+        "the old one.",
         (
             holds(WriteAllReadLocal(replicas=2), cap_register.linearizable),
             violated(WriteAllReadLocal(), cap_register.linearizable, "two readers", length=4),
         ),
+        "Herlihy & Wing 1990; Attiya et al. 1995",
     ),
 )
 
 BASE = (
-    Claim(
+    make_claim(
         "base.convergence-needs-merge",
-        "L37",
-        "采用适当方式使系统达到最终一致性",
-        "In a suitable way every application can get to eventual consistency.",
+        "With a suitable method, any application can reach eventual consistency.",
         Ruling.CONDITIONAL,
-        "True if replicas merge what they hear in a way that does not depend on the order of arrival.",
+        "True if replicas merge updates in a way that does not depend on the order of arrival.",
         (
-            holds(BaseStore(), base_store.eventual, "the latest write wins"),
-            holds(Crdt(), base_store.eventual, "sets are united"),
-            violated(Arrival(), base_store.eventual, "what arrives last wins"),
+            holds(BaseStore(), base_store.eventual, "last writer wins"),
+            holds(Crdt(), base_store.eventual, "set union"),
+            violated(Arrival(), base_store.eventual, "last arrival wins"),
         ),
+        "Shapiro et al. 2011",
     ),
-    Claim(
+    make_claim(
         "base.core-available",
-        "L40",
-        "系统出现故障时，保证核心可用",
-        "In a failure the core stays available.",
+        "During a failure the core functions stay available.",
         Ruling.TRUE,
-        "True if what is not of the core is refused first, and there is enough left for the core.",
+        "True if non-core jobs are refused first, and enough workers remain for the core jobs.",
         (
             holds(LoadShedding(), cluster.core_available, crashes=ONE_WORKER),
             violated(Impartial(), cluster.core_available, "any job may be refused", length=5),
         ),
         "Pritchett 2008",
     ),
-    Claim(
+    make_claim(
         "base.degrades",
-        "L40",
-        "允许损失部分可用性",
-        "Part of the availability may be lost.",
+        "Some availability may be lost.",
         Ruling.POSSIBLE,
-        "A job that is not of the core is refused.",
+        "A non-core job is refused.",
         (reachable(LoadShedding(), cluster.degrades),),
+        "Brewer 2001",
     ),
-    Claim(
+    make_claim(
         "base.soft-state",
-        "L41",
-        "数据存在中间状态",
         "Replicas may differ for a while.",
         Ruling.POSSIBLE,
         "A single write is enough.",
         (reachable(BaseStore(), base_store.soft_state, length=1),),
+        "Pritchett 2008",
     ),
-    Claim(
+    make_claim(
         "base.eventual",
-        "L42",
-        "最终能达到一致的状态",
-        "In the end all replicas are alike.",
+        "All replicas eventually converge.",
         Ruling.CONDITIONAL,
-        "True if writing ends, lost updates are made up for, and the merge does not depend on the order.",
+        "True if writes stop, lost updates are repaired, and the merge does not depend on the order of arrival.",
         (
             holds(BaseStore(), base_store.eventual, "no update is lost"),
             holds(BaseStore(), base_store.eventual, losses=1),
             violated(NoAntiEntropy(replicas=2), base_store.eventual, losses=1),
-            violated(Arrival(replicas=2), base_store.eventual, "what arrives last wins", length=6),
+            violated(Arrival(replicas=2), base_store.eventual, "last arrival wins", length=6),
             reachable(BaseStore(), base_store.every_write_has_arrived),
         ),
         "Vogels 2009",
     ),
-    Claim(
+    make_claim(
         "base.sec",
-        "L42",
-        "最终能达到一致的状态",
-        "Replicas that have heard of the same are alike (implied).",
+        "Replicas that have seen the same updates have the same state.",
         Ruling.CONDITIONAL,
-        "True of merges that commute: strong eventual consistency.",
+        "True if merges commute; this is strong eventual consistency.",
         (
             holds(BaseStore(), base_store.strong_eventual_consistency),
-            holds(Crdt(), base_store.strong_eventual_consistency, "sets are united"),
-            violated(Arrival(), base_store.strong_eventual_consistency, "what arrives last wins", length=4),
+            holds(Crdt(), base_store.strong_eventual_consistency, "set union"),
+            violated(Arrival(), base_store.strong_eventual_consistency, "last arrival wins", length=4),
         ),
         "Shapiro et al. 2011",
     ),
-    Claim(
+    make_claim(
         "base.crdt-laws",
-        "L37",
-        "采用适当方式",
-        "The suitable way is a merge that is commutative, associative, idempotent, and never goes back (implied).",
+        "Replicas converge if their merge is commutative, associative, idempotent and inflationary.",
         Ruling.CONDITIONAL,
-        "Uniting sets is such a merge, and so is keeping the latest; keeping what arrived last is not.",
+        "Set union and last-writer-wins are such merges. Keeping the last arrival is not.",
         (
             *(
-                Calculation(model, "which laws its merge breaks", broken_laws, laws)
+                Calculation(model, "the laws that its merge violates", broken_laws, laws)
                 for model, laws in ((Crdt(), set()), (BaseStore(), set()), (Arrival(), {"commutative"}))
             ),
             holds(PnCounter(updates=1), crdt.strong_convergence, "a counter"),
-            violated(MaxMerge(updates=1), crdt.nothing_is_made_up, "a counter merged by taking the higher"),
+            violated(MaxMerge(updates=1), crdt.nothing_is_made_up, "a counter merged by maximum"),
             reachable(PnCounter(updates=1), crdt.everything_is_seen),
         ),
         "Shapiro et al. 2011",
     ),
-    Claim(
+    make_claim(
         "base.no-quiescence",
-        "L42",
-        "在一段时间的同步后",
-        "Some time later they are alike, although writing goes on (implied).",
+        "Replicas converge after some time, even while writes continue.",
         Ruling.FALSE,
-        "A copy may lag behind for ever. Eventual consistency promises nothing while writes go on.",
+        "A copy may lag behind forever. Eventual consistency guarantees nothing while writes continue.",
         (violated(Endless(), base_store.no_quiescence),),
         "Vogels 2009",
     ),
-    Claim(
+    make_claim(
         "base.lww-lost-update",
-        "L42",
-        "最终一致",
-        "The write that was made in knowledge of another wins over it (implied).",
+        "With last-writer-wins, a write overrides the writes that its replica had already seen.",
         Ruling.CONDITIONAL,
-        "True with Lamport clocks, not with clocks that run apart. Of concurrent writes one is lost anyway.",
+        "True with Lamport clocks, but not with skewed clocks. One of two concurrent writes is lost in "
+        "either case.",
         (
             holds(BaseStore(), base_store.no_lost_update, "Lamport clocks"),
             violated(LwwSkewed(), base_store.no_lost_update, "skewed clocks", length=3),
             reachable(BaseStore(replicas=2), base_store.a_concurrent_write_is_lost, "concurrent writes"),
             unreachable(Crdt(replicas=2), base_store.a_concurrent_write_is_lost, "concurrent writes"),
         ),
+        "Shapiro et al. 2011",
     ),
-    Claim(
+    make_claim(
         "base.read-your-writes",
-        "L41",
-        "数据同步存在时延",
-        "A client sees what it has written (implied).",
+        "A client reads its own writes.",
         Ruling.CONDITIONAL,
-        "True if it stays with its replica, or carries the version it has seen.",
+        "True if it stays with one replica, or sends the newest version that it has seen with each read.",
         (
-            holds(SessionStore(readers=0), base_store.reads_own_writes, "carries a version"),
+            holds(SessionStore(readers=0), base_store.reads_own_writes, "tracks its version"),
             holds(Sticky(readers=0), base_store.reads_own_writes, "stays with its replica"),
-            violated(Roaming(readers=0), base_store.reads_own_writes, "goes from one to another", length=6),
+            violated(Roaming(readers=0), base_store.reads_own_writes, "moves between replicas", length=6),
         ),
         "Terry et al. 1994",
     ),
-    Claim(
+    make_claim(
         "base.monotonic-reads",
-        "L41",
-        "数据同步存在时延",
-        "A client never sees older data than before (implied).",
+        "A client never reads older data than it has read before.",
         Ruling.CONDITIONAL,
-        "True if it stays with its replica, or carries the version it has seen.",
+        "True if it stays with one replica, or sends the newest version that it has seen with each read.",
         (
             holds(Sticky(), base_store.reads_never_go_back, "stays with its replica", slow=True),
-            holds(SessionStore(), base_store.reads_never_go_back, "carries a version", slow=True),
-            violated(Roaming(), base_store.reads_never_go_back, "goes from one to another", length=8),
+            holds(SessionStore(), base_store.reads_never_go_back, "tracks its version", slow=True),
+            violated(Roaming(), base_store.reads_never_go_back, "moves between replicas", length=8),
         ),
         "Terry et al. 1994",
     ),

@@ -1,4 +1,4 @@
-"""A claim: a sentence of the study notes, made precise, with the cases that decide it and what is expected of each."""
+"""The data types of a claim: a statement, the cases that decide it, and the expected result of each."""
 
 from __future__ import annotations
 
@@ -13,22 +13,22 @@ from everyway.language import Fairness, Faults, Network, Timeouts
 
 
 class Ruling(Enum):
-    """What is to be said of a sentence as the notes have it; the value is the word that a reader sees."""
+    """The judgement on a claim. The value is the text that users see."""
 
     TRUE = "true"
     FALSE = "false"
     POSSIBLE = "can happen"
-    """The sentence says that something can happen, and it can."""
+    """The claim says that something can happen, and it can."""
     CONDITIONAL = "it depends"
-    """True under an assumption that the sentence does not make; both sides are checked."""
+    """True only under an assumption that the claim omits. It is checked with and without the assumption."""
     DEFINITION = "definition"
-    """The sentence says what the model is; that the model is like that is checked where it can be."""
+    """The claim is a definition. Where possible, the cases check that the model follows it."""
     UNCHECKED = "not checkable"
-    """Nothing that could be checked; ``Claim.why`` says why, and the cases check what it rests on."""
+    """The claim cannot be checked. ``Claim.why`` gives the reason, and any cases check related facts."""
 
 
 class Expected(Enum):
-    """What a check of one case is to find; the value is the word that a reader sees."""
+    """The expected result of a case. The value is the text that users see."""
 
     HOLDS = "holds"
     VIOLATED = "violated"
@@ -38,14 +38,14 @@ class Expected(Enum):
 
 @frozen
 class Case:
-    """One check: a model under bounds, a property, and what is expected."""
+    """One check: a model with its bounds, a property, and the expected result."""
 
     subject: Any
     """A protocol, or any system with ``initial()`` and ``steps(state)``."""
     property: Property
     expected: Expected
     when: str = ""
-    """What is special about the case, in a few words."""
+    """A short note on what distinguishes this case."""
     length: int | None = None
     """The expected number of steps of the counterexample or the witness; None if it does not matter."""
     faults: Faults = field(factory=Faults)
@@ -53,48 +53,60 @@ class Case:
     network: Network | None = None
     fairness: Fairness | None = None
     is_slow: bool = False
-    """Whether ``--quick`` leaves it out."""
+    """Whether ``--quick`` skips it."""
 
 
 @frozen
 class Calculation:
-    """A claim that is a formula: what comes out of a model, beside the closed form."""
+    """A value that is computed from a model and compared with a closed form."""
 
     subject: Any
     """The model."""
     words: str
-    """What is calculated of it."""
+    """A description of the computed quantity."""
     compute: Callable[[Any, Callable[..., Any]], Any]
-    """Is called with the model and ``everyway.check``, and returns what is to be compared."""
+    """Computes the value, given the model and ``everyway.check``."""
     formula: Any
-    """What it must be equal to."""
+    """The expected value."""
     is_slow: bool = False
 
 
 @frozen
 class Claim:
-    """A sentence of the notes, and all that decides it."""
+    """A commonly taught claim, with its judgement and the cases that support it."""
 
     id: str
-    """E.g. ``2pc.blocking``; the part before the point is the system."""
+    """An id such as ``2pc.blocking``. The part before the dot names the system."""
     line: str
-    """The notes' line or lines, e.g. ``L60``; empty for what the notes only imply."""
+    """The location of a quotation of the claim. Empty for all built-in claims."""
     words: str
-    """A few of the notes' own words."""
+    """The text of that quotation. Empty for all built-in claims."""
     sentence: str
-    """What is claimed, in English."""
+    """The claim, as it is commonly taught."""
     ruling: Ruling
-    """What is to be said of it."""
+    """Whether the claim is true."""
     why: str
-    """The reason, in a sentence or two."""
+    """The reason for the ruling, in a sentence or two."""
     cases: tuple[Case | Calculation, ...] = ()
     reference: str = ""
-    """Where it is argued: paper and section."""
+    """The paper that settles the claim, such as ``Lamport 2001, section 2.2``. Semicolons separate several."""
 
     @property
     def system(self) -> str:
         """The system that the claim is about."""
         return self.id.partition(".")[0]
+
+
+def make_claim(
+    id: str,
+    sentence: str,
+    ruling: Ruling,
+    why: str,
+    cases: tuple[Case | Calculation, ...] = (),
+    reference: str = "",
+) -> Claim:
+    """Return a claim without a quotation."""
+    return Claim(id, "", "", sentence, ruling, why, cases, reference)
 
 
 def _case(expected: Expected) -> Callable[..., Case]:
@@ -127,10 +139,10 @@ def _case(expected: Expected) -> Callable[..., Case]:
 
 
 holds = _case(Expected.HOLDS)
-"""``holds(protocol, property, "when", crashes=1, timeouts="early", ...)``: expect it to hold in the whole space."""
+"""``holds(protocol, property, "note", crashes=1, ...)`` returns a case in which the property is expected to hold."""
 violated = _case(Expected.VIOLATED)
-"""The same for a property that is expected to be violated."""
+"""Like ``holds``, for a property that is expected to be violated."""
 reachable = _case(Expected.REACHABLE)
-"""The same for a ``possible`` property that is expected to have a witness."""
+"""Like ``holds``, for a ``possible`` property that is expected to have a witness."""
 unreachable = _case(Expected.UNREACHABLE)
-"""The same for a ``possible`` property that is expected to have none."""
+"""Like ``holds``, for a ``possible`` property that is expected to have no witness."""

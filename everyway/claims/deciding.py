@@ -1,7 +1,4 @@
-"""Deciding the claims of the study notes: every case of every claim is checked, and compared with what is expected.
-
-The claims themselves are data, in the other files of this folder.
-"""
+"""Runs the cases of claims and compares each result with the expected one."""
 
 from __future__ import annotations
 
@@ -32,12 +29,12 @@ from .statement import describe_model, statement
 
 @frozen
 class Decision:
-    """What came out of one case of a claim. It holds plain values only, so that it can come from another process."""
+    """The result of one case. It holds only plain values, so that a worker process can return it."""
 
     statement: str
-    """What was found, as a sentence: "2PC keeps agreement under 1 crash"."""
+    """The result as a sentence, such as "2PC keeps agreement under 1 crash"."""
     words: str
-    """What is special about the case, or what was calculated."""
+    """The case's note, or the description of the computed quantity."""
     subject: str
     """The model with its variant and parameters."""
     property: str
@@ -45,11 +42,11 @@ class Decision:
     bounds: str
     """Faults, timeouts, network, and fairness where it matters; empty where there are none."""
     expected: str
-    """What was to be found: "holds", "violated", "reachable", "unreachable", or a formula's value."""
+    """The expected result: "holds", "violated", "reachable", "unreachable", or a formula's value."""
     found: str
-    """What was found: the same, or "unknown"."""
+    """The actual result in the same terms, or "unknown"."""
     is_met: bool
-    """Whether that is as expected, in as many steps where that is said."""
+    """Whether the result is the expected one, including the number of steps if the case specifies it."""
     seconds: float
     states: int = 0
     transitions: int = 0
@@ -57,39 +54,39 @@ class Decision:
     steps: int | None = None
     """The length of the counterexample or the witness; None if there is none."""
     sentence: str = ""
-    """What happens at the end of it, in words."""
+    """A description of its final state."""
     picture: str = ""
-    """Its diagram as SVG, if that was asked for."""
+    """Its diagram as SVG, if pictures were requested."""
     loop: int | None = None
-    """For a promise over time: after how many steps the rest of the run repeats for ever."""
+    """For a liveness property: the number of steps before the cycle that repeats forever."""
     expected_steps: int | None = None
 
 
 @frozen
 class Judgement:
-    """A claim, and what its cases came out as."""
+    """A claim with the results of its cases."""
 
     claim: Claim
     decisions: tuple[Decision, ...]
 
     @property
     def is_met(self) -> bool:
-        """Whether every case came out as expected."""
+        """Whether every case had the expected result."""
         return all(decision.is_met for decision in self.decisions)
 
     @property
     def states(self) -> int:
-        """How many states were visited for all cases together."""
+        """Total number of states visited for all cases."""
         return sum(decision.states for decision in self.decisions)
 
     @property
     def seconds(self) -> float:
-        """How long all cases took together, one after the other."""
+        """The sum of the cases' running times."""
         return sum(decision.seconds for decision in self.decisions)
 
 
 def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
-    """Check one case, or do one calculation, and compare it with what is expected of it."""
+    """Run one case or calculation, and compare its result with the expected one."""
     started = time.perf_counter()
     if isinstance(case, Calculation):
         found = case.compute(case.subject, check)
@@ -113,7 +110,7 @@ def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
         stop_when_decided=True,
     )
     verdict = report.verdicts[0]
-    found = _found(verdict)
+    found = _result_text(verdict)
     trace = report.trace(verdict) if verdict.path is not None else None
     picture = ""
     if pictures and trace is not None:
@@ -148,38 +145,38 @@ def judge(
     pictures: bool = False,
     workers: int | str | None = None,
 ) -> Iterator[Judgement]:
-    """Decide claims, and yield each, in the order given, when all of its cases are decided.
+    """Decide claims, and yield their judgements in the given order as they become complete.
 
     Args:
-        claims: which; by default all.
-        quick: leave out the cases that take more than a moment.
+        claims: the claims to decide; all by default.
+        quick: skip the slow cases.
         pictures: draw every counterexample and every witness.
-        workers: on how many processes to work, by default one for each core; with one, nothing is started. Or a
-            cluster, such as ``"dask://scheduler:8786"`` or ``"mpi"``.
+        workers: the number of processes, by default one per core, or a cluster such as
+            ``"dask://scheduler:8786"`` or ``"mpi"``. With 1, the cases run in this process.
     """
-    asked = {claim.id: _asked(claim, quick=quick) for claim in claims}
+    selected = {claim.id: _selected_cases(claim, quick=quick) for claim in claims}
     if not isinstance(workers, str):
-        workers = min(workers or cores(), sum(map(len, asked.values())))
+        workers = min(workers or cores(), sum(map(len, selected.values())))
     if workers in (0, 1):
         for claim in claims:
-            cases = [claim.cases[number] for number in asked[claim.id]]
+            cases = [claim.cases[number] for number in selected[claim.id]]
             yield Judgement(claim, tuple(decide(case, pictures=pictures) for case in cases))
         return
-    with connect(workers) if isinstance(workers, str) else _processes(workers) as pool:
-        # Cases hold functions, which cannot be sent to another process; their numbers can.
+    with connect(workers) if isinstance(workers, str) else _process_pool(workers) as pool:
+        # Cases hold functions, which cannot be pickled, so send their indices instead.
         running: dict[str, list[Future[Decision]]] = {
             name: [pool.submit(_decide_numbered, name, number, pictures) for number in numbers]
-            for name, numbers in asked.items()
+            for name, numbers in selected.items()
         }
         for claim in claims:
             yield Judgement(claim, tuple(future.result() for future in running[claim.id]))
 
 
 @contextmanager
-def _processes(number: int) -> Iterator[Executor]:
+def _process_pool(number: int) -> Iterator[Executor]:
     others = set(active_children())
     pool = ProcessPoolExecutor(
-        number, mp_context=get_context("spawn"), initializer=_ends_silently, initargs=(os.getpid(),)
+        number, mp_context=get_context("spawn"), initializer=_initialize_worker, initargs=(os.getpid(),)
     )
     try:
         yield pool
@@ -188,12 +185,12 @@ def _processes(number: int) -> Iterator[Executor]:
             process.terminate()
         raise
     finally:
-        # Without waiting, the interpreter may end at the moment at which the pool's own thread does, and complain.
+        # Wait for the pool's thread; otherwise it may race with interpreter shutdown and print an error.
         pool.shutdown(wait=True, cancel_futures=True)
 
 
-def _ends_silently(parent: int) -> None:
-    """Let Ctrl-C end a process without a traceback; the one that started it tells the user."""
+def _initialize_worker(parent: int) -> None:
+    """Make Ctrl-C end a worker without a traceback. The parent process reports the interruption."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     exit_with_parent(parent)
 
@@ -203,12 +200,12 @@ def _decide_numbered(claim: str, number: int, pictures: bool) -> Decision:
     return decide(cases[number], pictures=pictures)
 
 
-def _asked(claim: Claim, *, quick: bool) -> list[int]:
+def _selected_cases(claim: Claim, *, quick: bool) -> list[int]:
     return [number for number, case in enumerate(claim.cases) if not (quick and case.is_slow)]
 
 
 def _system(case: Case) -> Any:
-    """Return what is checked: the case's protocol under its bounds, or its plain system."""
+    """Return the system to check: the case's protocol with its bounds, or its plain transition system."""
     if not isinstance(as_system(case.subject), System):
         return case.subject
     return as_system(
@@ -220,7 +217,7 @@ def _system(case: Case) -> Any:
     )
 
 
-def _found(verdict: Verdict) -> str:
+def _result_text(verdict: Verdict) -> str:
     if verdict.outcome is Outcome.UNKNOWN:
         return "unknown"
     holds = verdict.outcome is Outcome.HOLDS
@@ -236,7 +233,7 @@ def name_of(case: Case | Calculation) -> str:
 
 
 def bounds_of(case: Case) -> str:
-    """Return a case's bounds in words; empty for a plain system."""
+    """Return a description of a case's bounds; empty for a plain transition system."""
     return _bounds(_system(case), case.property)
 
 
@@ -254,7 +251,7 @@ def _bounds(system: Any, prop: Property) -> str:
 
 
 def format_value(value: Any) -> str:
-    """Return what was calculated in words."""
+    """Format the result of a calculation."""
     if isinstance(value, set):
         return f"{{{', '.join(sorted(map(format_value, value)))}}}" if value else "none"
     if isinstance(value, list | tuple):

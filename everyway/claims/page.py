@@ -1,4 +1,4 @@
-"""Judged claims as one HTML page that needs nothing else, and as JSON."""
+"""Renders judged claims as a self-contained HTML page, and as JSON."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import attrs
 from everyway.claims import SYSTEMS, Ruling
 from everyway.counterexamples.canvas import escaped as escape
 from everyway.counterexamples.document import document
+from everyway.language.naming import counted
 
 from .deciding import Decision, Judgement
 
@@ -41,20 +42,20 @@ _TONES = {Ruling.TRUE: "good", Ruling.POSSIBLE: "good", Ruling.FALSE: "bad"}
 
 
 def as_html(judged: Sequence[Judgement]) -> str:
-    """Return a page with every claim, every case, and the diagrams there are."""
+    """Return an HTML page with every claim, its cases, and their diagrams if any were drawn."""
     merged: dict[str, list[Judgement]] = {}
     for judgement in judged:
         merged.setdefault(judgement.claim.system, []).append(judgement)
     links = "".join(f'<a href="#{escape(system)}">{escape(_heading(system))}</a>' for system in merged)
     return document(
-        "Claims of the study notes",
+        "Commonly taught claims",
         _STYLE,
         [
-            "<h1>What the study notes claim, and what is true</h1>",
+            "<h1>Commonly taught claims, checked</h1>",
             f"<p>{escape(_summary(judged))}</p>",
-            '<p class="soft">Each sentence of the notes is true, false, or true under an assumption that it does not '
-            "make. Below it stands what was found of which model; names in parentheses are variants, most of them with "
-            "a mistake in it. Every counterexample and every witness opens as a diagram.</p>",
+            '<p class="soft">Each claim is true, false, or true under an assumption that it omits. Below it '
+            "are the results of its checks. Names in parentheses are model variants, most of which have a "
+            "bug. Every counterexample and every witness opens as a diagram.</p>",
             f"<nav>{links}</nav>",
             *(line for system, members in merged.items() for line in _section(system, members)),
         ],
@@ -62,7 +63,7 @@ def as_html(judged: Sequence[Judgement]) -> str:
 
 
 def as_json(judged: Sequence[Judgement], *, is_whole: bool = True) -> dict[str, Any]:
-    """Return judged claims as values that ``json.dumps`` takes."""
+    """Return judged claims as a JSON-serializable value."""
     return {
         "schema": SCHEMA,
         "is_complete": is_whole,
@@ -99,8 +100,8 @@ def _summary(judged: Sequence[Judgement]) -> str:
     cases = sum(len(judgement.decisions) for judgement in judged)
     states = sum(judgement.states for judgement in judged)
     missed = sum(not judgement.is_met for judgement in judged)
-    result = f"{missed} claims are not as expected" if missed else "all as expected"
-    return f"{len(judged)} claims in {cases} cases, {states:,} states visited; {result}."
+    result = f"{counted(missed, 'claim')} not as expected" if missed else "all as expected"
+    return f"{counted(len(judged), 'claim')} in {counted(cases, 'case')}, {counted(states, 'state')} visited; {result}."
 
 
 def _section(system: str, members: Sequence[Judgement]) -> Iterator[str]:
@@ -119,12 +120,9 @@ def _article(judgement: Judgement) -> Iterator[str]:
     )
     reference = f" ({escape(claim.reference)})" if claim.reference else ""
     yield f"<p>{escape(claim.why)}{reference}</p>"
-    source = (
-        f' · notes, {escape(claim.line)}: <span lang="zh">{escape(claim.words)}</span>' if claim.line else ""
-    )
-    yield f'<p class="soft"><code>{escape(claim.id)}</code>{source}</p>'
+    yield f'<p class="soft"><code>{escape(claim.id)}</code></p>'
     if judgement.decisions:
-        yield "<table><tr><th>what was found</th><th>bounds</th>"
+        yield "<table><tr><th>result</th><th>bounds</th>"
         yield "<th class=number>states</th><th class=number>steps</th></tr>"
         for decision in judgement.decisions:
             yield from _row(decision)
@@ -149,7 +147,7 @@ def _row(decision: Decision) -> Iterator[str]:
         f'<td class="number" data-of="steps">{steps}</td></tr>'
     )
     if decision.picture:
-        # As an image, so that the pictures' own names and styles do not meet.
+        # Embed the SVG as an image, so that the ids and styles of different diagrams do not collide.
         data = base64.b64encode(decision.picture.encode()).decode()
         yield (
             f"<tr><td colspan=4><details><summary>{escape(decision.sentence) or 'diagram'}</summary>"

@@ -1,4 +1,4 @@
-"""What the notes say of Paxos (lines 97 to 120)."""
+"""Claims about Paxos."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from everyway.models.paxos import (
 )
 from everyway.models.specifications import Consensus
 
-from .claim import Claim, Ruling, holds, reachable, unreachable, violated
+from .claim import Ruling, holds, make_claim, reachable, unreachable, violated
 
 MINORITY = at_most(1, "acceptor")
 MAJORITY = at_most(2, "acceptor")
@@ -46,11 +46,11 @@ PROPOSER = at_most(1, "proposer")
 
 @always(when=lambda world: bool(chosen(world)))
 def chosen_stays_chosen(world: World) -> Any:
-    """Once a value is chosen, more than half of the acceptors hold it for ever."""
+    """Once a value is chosen, more than half of the acceptors hold it forever."""
     held = [acceptor.accepted.value for acceptor in world.nodes(Acceptor) if acceptor.accepted]
     for value in sorted({proposal.value for proposal in chosen(world)}):
         if 2 * held.count(value) <= len(world.nodes(Acceptor)):
-            return f"{value} was chosen, and is held by {held.count(value)}"
+            return f"{value} was chosen, but only {held.count(value)} acceptors hold it"
     return True
 
 
@@ -63,7 +63,7 @@ def learners_are_passive(before: World, action: Action, after: World) -> bool:
 
 @always
 def numbers_are_unique(world: World) -> Any:
-    """No two proposers use one number."""
+    """No two proposers use the same number."""
     users: dict[int, NodeId] = {}
     for envelope in world.in_flight(Prepare):
         number = envelope.message.proposal.number
@@ -76,19 +76,19 @@ def numbers_are_unique(world: World) -> Any:
 
 @every_step
 def all_acceptors_are_asked(before: World, action: Action, after: World) -> bool:
-    """Who asks for promises asks all acceptors."""
+    """A prepare request goes to all acceptors."""
     asked = {one.to for one in (*action.sent, *action.unsent) if isinstance(one.message, Prepare)}
     return not asked or asked == {acceptor.id for acceptor in after.nodes(Acceptor)}
 
 
 @every_step
 def promises_are_kept(before: World, action: Action, after: World) -> Any:
-    """No acceptor accepts a proposal under a lower number than it has promised."""
+    """No acceptor accepts a proposal with a lower number than it has promised."""
     accept = action.envelope.message if action.envelope else None
     if not isinstance(accept, Accept) or action.node is None or before[action.node] == after[action.node]:
         return True
     number = accept.proposal.number
-    for envelope in before.in_flight(Promise):  # the network forgets none
+    for envelope in before.in_flight(Promise):  # a set network keeps every message
         if envelope.sender == action.node and envelope.message.number > number:
             return broken(
                 f"{action.node} had promised {envelope.message.number}, and accepts {number}", action.node
@@ -105,13 +105,13 @@ def accept_after_majority(world: World) -> Any:
     for envelope in world.in_flight(Accept):
         number = envelope.message.proposal.number
         if 2 * len(promised.get(number, ())) <= len(world.nodes(Acceptor)):
-            return f"{number} was proposed, and not promised by a majority"
+            return f"{number} was proposed without promises from a majority"
     return True
 
 
 @always
 def accepts_once(world: World) -> Any:
-    """No acceptor ever accepts two proposals: not promised by Paxos, and not true of it."""
+    """No acceptor ever accepts two proposals. This is false for Paxos."""
     taken: dict[NodeId, set[Proposal]] = {}
     for acceptor, proposal in world.observer("accepted").values:
         taken.setdefault(acceptor, set()).add(proposal)
@@ -124,13 +124,13 @@ def accepts_once(world: World) -> Any:
 
 @possible
 def only_asks_a_majority(world: World) -> bool:
-    """A value is chosen, and one acceptor was never heard of."""
+    """A value can be chosen although one acceptor never received a message."""
     return bool(chosen(world)) and any(acceptor.promised == 0 for acceptor in world.nodes(Acceptor))
 
 
 @always
 def one_value_by_counting_values(world: World) -> Any:
-    """Only one value has ever been accepted by a majority, under whatever numbers."""
+    """Only one value is ever accepted by a majority, counting all proposal numbers together."""
     voters: dict[str, set[str]] = {}
     for acceptor, proposal in world.observer("accepted").values:
         voters.setdefault(proposal.value, set()).add(acceptor)
@@ -140,7 +140,7 @@ def one_value_by_counting_values(world: World) -> Any:
 
 @eventually
 def a_value_is_chosen_at_last(world: World) -> bool:
-    """In the end a value is chosen."""
+    """A value is eventually chosen."""
     return bool(chosen(world))
 
 
@@ -149,123 +149,114 @@ def _values(world: World) -> frozenset[str]:
 
 
 CLAIMS = (
-    Claim(
+    make_claim(
         "paxos.agreement",
-        "L97, L119",
-        "能保证选出唯一值；最后只有一个提议值生效",
-        "Of the values of several nodes one is chosen, and only one.",
+        "Paxos chooses exactly one of the proposed values.",
         Ruling.TRUE,
-        "Paxos keeps agreement. To the letter of the notes nothing is chosen; with 'at least' two values are.",
+        "Paxos satisfies agreement. A common summary of it (as-noted) chooses nothing; with 'at least' for "
+        "'greater' it chooses two values.",
         (
             holds(Paxos(), agreement),
             holds(Paxos(proposers=3, learners=0), agreement, slow=True),
             holds(Paxos(), implements(Consensus(["v1", "v2"]), _values)),
             reachable(Paxos(), paxos.a_value_is_chosen),
-            violated(NotesAtLeast(), agreement, "the notes with 'at least' for 'greater'", length=14),
+            violated(NotesAtLeast(), agreement, "as-noted with 'at least' for 'greater'", length=14),
             violated(
                 NotesAdopt(proposers=3, learners=0),
                 agreement,
-                "the same, with the answer's content",
+                "even if promises report a proposal",
                 length=16,
                 slow=True,
             ),
-            holds(NotesAdopt(), agreement, "2 numbers do not show it"),
+            holds(NotesAdopt(), agreement, "two proposal numbers do not show the bug"),
         ),
         "Lamport 2001, section 2.2",
     ),
-    Claim(
+    make_claim(
         "paxos.validity",
-        "L100",
-        "提议者Proposer：提议一个值",
-        "Only a value that somebody proposed is chosen.",
+        "Only a proposed value is chosen.",
         Ruling.TRUE,
-        "Values come from proposers' own or from what acceptors accepted.",
+        "A proposer uses either its own value or one that an acceptor has accepted.",
         (holds(Paxos(), paxos.validity),),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.stable",
-        "L97",
-        "选出唯一值",
-        "What is chosen stays chosen (implied).",
+        "A chosen value stays chosen.",
         Ruling.TRUE,
-        "Whatever is proposed later has that value, so an acceptor that accepts again accepts the same.",
+        "Every later proposal has that value, so an acceptor that accepts again accepts the same value.",
         (holds(Paxos(), chosen_stays_chosen),),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.learner-passive",
-        "L102",
-        "告知者Learner：被告知投票的结果，不进行投票",
-        "Learners are told, and do not vote.",
+        "Learners are informed of the result, and do not vote.",
         Ruling.TRUE,
-        "They send nothing.",
+        "They send no messages.",
         (holds(Paxos(), learners_are_passive),),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.unique-numbers",
-        "L106",
-        "n为唯一序号",
-        "Numbers are unique.",
+        "Proposal numbers are unique.",
         Ruling.DEFINITION,
-        "Each proposer has its own. Numbers that are shared, or forgotten in a crash, break agreement.",
+        "Each proposer has its own. Sharing a number, or reusing one after a crash, violates agreement.",
         (
             holds(Paxos(learners=0), numbers_are_unique),
             violated(SharedNumber(), agreement, length=14),
             violated(
                 ReuseNumber(learners=0),
                 agreement,
-                "used again after a crash",
+                "reused after a crash",
                 crashes=PROPOSER,
                 restarts=1,
                 slow=True,
             ),
-            holds(Paxos(learners=0), agreement, "noted on disk", crashes=PROPOSER, restarts=1),
+            holds(Paxos(learners=0), agreement, "recorded on disk", crashes=PROPOSER, restarts=1),
         ),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.one-value-per-number",
-        "L106",
-        "n为唯一序号，v为提议值",
-        "Under one number one value is proposed (implied).",
+        "Each proposal number is used with only one value.",
         Ruling.TRUE,
-        "It is what unique numbers are for.",
+        "This is why proposal numbers must be unique.",
         (
             holds(Paxos(proposers=3, learners=0), paxos.one_value_per_number, slow=True),
             violated(SharedNumber(), paxos.one_value_per_number),
         ),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.prepare-to-all",
-        "L109",
-        "向所有Acceptor发送Prepare请求",
         "Prepare requests go to all acceptors.",
         Ruling.DEFINITION,
-        "A majority is enough: a value can be chosen while one has heard of nothing.",
+        "A majority is enough: a value can be chosen although one acceptor has received nothing.",
         (
             holds(Paxos(learners=0), all_acceptors_are_asked),
             reachable(Paxos(learners=0), only_asks_a_majority),
         ),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.promise-monotone",
-        "L110-111",
-        "保证之后不会接受序号小于 n1 的提议",
-        "A promise is kept.",
+        "An acceptor never accepts a proposal numbered below its promise.",
         Ruling.TRUE,
-        "Promises only grow; they must be stored, count with acceptances, and survive a crash.",
+        "The promised number must be stored, must also rise with each acceptance, and must survive a crash.",
         (
             holds(Paxos(learners=0), promises_are_kept),
-            violated(PromiseNotStored(), promises_are_kept, "promised, not stored"),
-            violated(AcceptUnchecked(), promises_are_kept, "not looked at"),
-            violated(PromiseNotStored(), agreement, "promised, not stored", length=14),
-            violated(AcceptUnchecked(), agreement, "not looked at", length=14),
+            violated(PromiseNotStored(), promises_are_kept, "the promise is not stored"),
+            violated(AcceptUnchecked(), promises_are_kept, "the promise is not checked"),
+            violated(PromiseNotStored(), agreement, "the promise is not stored", length=14),
+            violated(AcceptUnchecked(), agreement, "the promise is not checked", length=14),
             violated(
                 NoPromiseOnAccept(proposers=3, learners=0),
                 agreement,
-                "accepting does not promise",
+                "accepting does not raise the promise",
                 length=20,
                 slow=True,
             ),
-            holds(NoPromiseOnAccept(), agreement, "2 numbers do not show it"),
+            holds(NoPromiseOnAccept(), agreement, "two proposal numbers do not show the bug"),
             violated(
                 ForgetOnCrash(learners=0),
                 agreement,
@@ -276,64 +267,66 @@ CLAIMS = (
                 slow=True,
             ),
         ),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.set-on-prepare",
-        "L110-111",
-        "发送Prepare响应，设置当前接受的提议为 [n1,v1]",
-        "A prepare request sets what the acceptor has accepted.",
+        "A prepare request sets the acceptor's accepted proposal.",
         Ruling.FALSE,
-        "That overwrites what was really accepted, so that two values are chosen.",
+        "That overwrites a proposal that was really accepted, so two values can be chosen.",
         (
             violated(NotesAtLeast(), agreement, length=14),
             violated(
                 NotesAdopt(proposers=3, learners=0),
                 agreement,
-                "even if the answer tells what was there",
+                "even if promises report a proposal",
                 length=16,
                 slow=True,
             ),
         ),
+        "Lamport 2001, section 2.2",
     ),
-    Claim(
+    make_claim(
         "paxos.accept-after-majority",
-        "L113",
-        "接收到超过一半的Acceptor的响应时，发送Accept请求",
-        "A proposer asks to accept once more than half have answered.",
+        "A proposer sends accept requests once more than half of the acceptors have replied.",
         Ruling.TRUE,
-        "It must also take over the value of the highest-numbered proposal that it is told of.",
+        "It must also adopt the value of the highest-numbered proposal in those replies.",
         (
             holds(Paxos(learners=0), accept_after_majority),
-            violated(HalfQuorum(), agreement, "half are enough", length=14, slow=True),
-            holds(HalfQuorum(acceptors=3), agreement, "of 3 a half is 2, which is enough"),
-            violated(IgnoreHighest(), agreement, "its own value always", length=14),
-            violated(AnyFree(), agreement, "its own value if one is free", length=14),
+            violated(HalfQuorum(), agreement, "half of the acceptors form a quorum", length=14, slow=True),
+            holds(HalfQuorum(acceptors=3), agreement, "half of 3 rounds up to a majority"),
+            violated(IgnoreHighest(), agreement, "always proposes its own value", length=14),
+            violated(AnyFree(), agreement, "proposes its own value after one empty reply", length=14),
             violated(
-                AdoptLowest(proposers=3, learners=0), agreement, "the lowest-numbered", length=20, slow=True
+                AdoptLowest(proposers=3, learners=0),
+                agreement,
+                "adopts the lowest-numbered proposal",
+                length=20,
+                slow=True,
             ),
-            holds(AdoptLowest(), agreement, "2 numbers do not show it"),
+            holds(AdoptLowest(), agreement, "two proposal numbers do not show the bug"),
         ),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.notes-strict-chooses-nothing",
-        "L115",
-        "若序号 > 承诺的最小序号，就发送Learn提议",
-        "An acceptor accepts if the number is greater than the one it promised.",
+        "An acceptor accepts a proposal whose number is greater than the one that it promised.",
         Ruling.FALSE,
-        "Those who promised a number then refuse it for ever, and they are a majority: nothing is ever chosen.",
+        "It must be 'at least'. Otherwise the majority that promised a number refuses it, and nothing is "
+        "ever chosen.",
         (
             unreachable(AsNoted(), paxos.a_value_is_chosen),
             unreachable(AsNoted(proposers=3, learners=0), paxos.a_value_is_chosen),
             holds(AsNoted(), agreement, "nothing is chosen"),
         ),
+        "Lamport 2001, section 2.2",
     ),
-    Claim(
+    make_claim(
         "paxos.learn-by-proposal",
-        "L116",
-        "大多数的Acceptor接受了某个提议，则该提议值就是选出的唯一值",
-        "What a majority has accepted is the chosen value.",
+        "A value that a majority has accepted is the chosen value.",
         Ruling.TRUE,
-        "True if acceptances of one proposal are counted. Counting by value is wrong, which shows at 3 or 4 numbers.",
+        "True if acceptances of a single proposal are counted. Counting by value is wrong, which shows with "
+        "3 or 4 proposal numbers.",
         (
             holds(Paxos(), paxos.learned_is_chosen),
             violated(LearnByValue(), paxos.learned_is_chosen, "counting by value", length=14, slow=True),
@@ -345,55 +338,51 @@ CLAIMS = (
             ),
             violated(Paxos(proposers=4, learners=0), one_value_by_counting_values, length=24, slow=True),
         ),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.learned-is-chosen",
-        "L116",
-        "该提议值就是选出的唯一值",
-        "What a learner takes for the outcome is chosen.",
+        "The value that a learner learns is the chosen one.",
         Ruling.TRUE,
         "True if it counts acceptances of one proposal, each acceptor once.",
         (
             holds(Paxos(), paxos.learned_is_chosen),
             reachable(Paxos(), paxos.a_value_is_learned),
         ),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.acceptor-accepts-once",
-        "L119",
-        "因为接受者只能接受一个提议",
-        "The reason: an acceptor can accept only one proposal.",
+        "Only one value is chosen because an acceptor can accept only one proposal.",
         Ruling.FALSE,
-        "Acceptors may accept several. If they could not, votes might be split for good.",
+        "Acceptors may accept several proposals. Otherwise a split vote would be permanent.",
         (
             violated(Paxos(), accepts_once, length=12),
             holds(AcceptOnce(), agreement),
             holds(AcceptOnce(proposers=3, learners=0), agreement, slow=True),
-            violated(AcceptOnce(2, 3, 0), paxos.can_finish, "but votes may be split for good", length=8),
+            violated(AcceptOnce(2, 3, 0), paxos.can_finish, "a split vote is permanent", length=8),
         ),
         "Lamport 2001, section 2.2, P2c",
     ),
-    Claim(
+    make_claim(
         "paxos.termination",
-        "L120",
-        "最后总有一个提议生效",
-        "In the end some proposal takes effect.",
+        "Some proposal is eventually chosen.",
         Ruling.FALSE,
-        "Two proposers may outbid each other for ever, without any fault. With one proposer it is true.",
+        "Two proposers may preempt each other forever, without any fault. The claim is true with a single "
+        "proposer.",
         (
             violated(Duel(), something_is_accepted),
             violated(Duel(), something_is_accepted, fairness="strong"),
             holds(Duel(proposers=1), something_is_accepted),
         ),
-        "Fischer, Lynch & Paterson 1985; Lamport 2001, section 2.4",
+        "Fischer et al. 1985; Lamport 2001, section 2.4",
     ),
-    Claim(
+    make_claim(
         "paxos.termination-single-proposer",
-        "L120",
-        "最后总有一个提议生效",
-        "In the end the proposal takes effect, if only one proposer acts.",
+        "With a single proposer, its proposal is eventually chosen.",
         Ruling.TRUE,
-        "Nobody outbids it; electing one proposer is left to others, and safety does not depend on it.",
+        "No other proposer preempts it. Paxos does not elect that proposer itself, and its safety does not "
+        "depend on the election.",
         (
             holds(Duel(proposers=1), something_is_accepted),
             holds(Paxos(proposers=1), a_value_is_chosen_at_last, network="bag"),
@@ -406,31 +395,29 @@ CLAIMS = (
         ),
         "Lamport 2001, section 2.4",
     ),
-    Claim(
+    make_claim(
         "paxos.can-finish",
-        "L120",
-        "最后总有一个提议生效",
-        "Paxos can always still come to an end.",
+        "Paxos can always still choose a value.",
         Ruling.TRUE,
-        "True as long as a number is left and a majority is up.",
+        "True as long as an unused proposal number remains and a majority is up.",
         (
             holds(Paxos(), paxos.can_finish),
             holds(Paxos(learners=0), paxos.can_finish, crashes=MINORITY),
             violated(Paxos(learners=0), paxos.can_finish, length=2, crashes=MAJORITY),
         ),
+        "Lamport 2001, section 2",
     ),
-    Claim(
+    make_claim(
         "paxos.tolerates-minority",
-        "L116",
-        "大多数的Acceptor",
-        "A majority of the acceptors is enough, however long the others are down (implied).",
+        "A majority of the acceptors is enough, however long the others are down.",
         Ruling.TRUE,
-        "With 2f+1 acceptors f may be down for ever.",
+        "Of 2f+1 acceptors, f may be down forever.",
         (
             holds(Paxos(acceptors=3, proposers=1, learners=0), paxos.can_finish, crashes=MINORITY),
             violated(Paxos(acceptors=3, proposers=1, learners=0), paxos.can_finish, crashes=MAJORITY),
             holds(Paxos(acceptors=5, proposers=1, learners=0), paxos.can_finish, crashes=MAJORITY),
             violated(Paxos(acceptors=4, proposers=1, learners=0), paxos.can_finish, crashes=MAJORITY),
         ),
+        "Lamport 2001, section 2",
     ),
 )

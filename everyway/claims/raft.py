@@ -1,4 +1,4 @@
-"""What the notes say of Raft (lines 124 to 147)."""
+"""Claims about Raft."""
 
 from __future__ import annotations
 
@@ -35,20 +35,20 @@ from everyway.models.raft_reads import (
 from everyway.models.raft_server import Append, RequestVote, Server
 from everyway.models.split_vote import SplitVote, is_split, somebody_wins
 
-from .claim import Calculation, Claim, Ruling, holds, reachable, violated
+from .claim import Calculation, Ruling, holds, make_claim, reachable, violated
 
 ELECTION: dict[str, Any] = {"terms": 1, "entries": 0}
 RESTART: dict[str, int] = {"crashes": 1, "restarts": 1}
-HEARTBEAT, SOONEST, LATEST, DRIFT = 10, 1, 3, Fraction(1, 10)
-"""How often a leader repeats itself, and how long messages take, in milliseconds; by how much clocks are wrong."""
+HEARTBEAT, MIN_DELAY, MAX_DELAY, DRIFT = 10, 1, 3, Fraction(1, 10)
+"""The heartbeat interval and the minimum and maximum message delay, in milliseconds, and the clock drift."""
 
 
-def shortest_time_out(subject: HeartbeatTimer, check: Callable[..., Any]) -> int | None:
-    """Return the shortest timeout, in whole milliseconds, with which a follower keeps its leader."""
+def shortest_timeout(subject: HeartbeatTimer, check: Callable[..., Any]) -> int | None:
+    """Return the shortest election timeout, in whole milliseconds, with which a follower keeps its leader."""
     for wait in range(HEARTBEAT, 3 * HEARTBEAT):
         waits = {"server.repeat": HEARTBEAT, "S1.stand-for-election": 1, "S2.stand-for-election": wait}
         timing = Timing(
-            f"{SOONEST}..{LATEST}ms",
+            f"{MIN_DELAY}..{MAX_DELAY}ms",
             timeouts={name: f"{time}ms" for name, time in waits.items()},
             drift=f"{float(100 * DRIFT)}%",
         )
@@ -60,7 +60,7 @@ def shortest_time_out(subject: HeartbeatTimer, check: Callable[..., Any]) -> int
 
 @every_step
 def a_leader_writes_first(before: World, action: Action, after: World) -> bool:
-    """What a leader has others append stands in its own log."""
+    """A leader replicates only entries that are in its own log."""
     appends = [one.message for one in (*action.sent, *action.unsent) if isinstance(one.message, Append)]
     log = raft.server(after, action.node).log if appends and action.node else ()
     return all(log[one.previous_index :][: len(one.entries)] == one.entries for one in appends)
@@ -68,7 +68,7 @@ def a_leader_writes_first(before: World, action: Action, after: World) -> bool:
 
 @every_step
 def a_candidate_asks_all_others(before: World, action: Action, after: World) -> bool:
-    """Who asks for votes asks all others."""
+    """A candidate requests votes from all other servers."""
     asked = {one.to for one in (*action.sent, *action.unsent) if isinstance(one.message, RequestVote)}
     return not asked or asked == {server.id for server in after.nodes(Server)} - {action.node}
 
@@ -81,7 +81,7 @@ def no_tie_and_no_winner(world: World) -> bool:
 
 
 def chance_of_a_split(subject: SplitVote, _: object) -> Fraction:
-    """Return how likely a round elects nobody, step by step through the explored round."""
+    """Return the exact probability that a round elects no leader, by recursion over the round's states."""
     system = System(subject)
     chances: dict[World, Fraction] = {}
 
@@ -100,99 +100,92 @@ def chance_of_a_split(subject: SplitVote, _: object) -> Fraction:
 
 
 CLAIMS = (
-    Claim(
+    make_claim(
         "raft.scope",
-        "L124",
-        "用来竞选主节点",
-        "Raft elects a leader.",
+        "Raft is a leader election protocol.",
         Ruling.DEFINITION,
-        "It does, in order to replicate a log; both are modelled.",
+        "It elects a leader in order to replicate a log; the model covers both.",
         (reachable(Raft(), raft.an_entry_is_applied_everywhere),),
         "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.role-transitions",
-        "L126",
-        "有三种节点：Follower，Candidate和Leader",
-        "There are followers, candidates and leaders.",
+        "A server is a follower, a candidate or a leader.",
         Ruling.TRUE,
-        "And they turn into each other as in figure 4 of the paper.",
+        "The roles change as in figure 4 of the paper.",
         (
-            holds(Raft(**TURNS), raft.role_transitions, "one stands in each term"),
-            holds(Raft(), raft.role_transitions, "all do", slow=True),
+            holds(Raft(**TURNS), raft.role_transitions, "one candidate per term"),
+            holds(Raft(), raft.role_transitions, "any server may be a candidate", slow=True),
         ),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.heartbeat-keeps-leader",
-        "L131, L135",
-        "周期性发送心跳包；重新开始计时",
-        "Heartbeats keep the followers from standing for election.",
+        "Heartbeats keep followers from starting an election.",
         Ruling.CONDITIONAL,
-        "True if they come in time: H(1+r) + dmax - dmin < Tmin(1-r). Without such a bound they do not.",
+        "True only if they arrive in time: the election timeout must exceed the heartbeat interval plus the "
+        "variation in message delay, allowing for clock drift.",
         (
             violated(Raft(entries=0), raft.the_leader_is_kept, "timeouts at any moment", length=4),
             Calculation(
                 HeartbeatTimer(),
-                "the shortest timeout in ms: a heartbeat every 10 ms, 1 to 3 ms on its way, clocks 10 % wrong",
-                shortest_time_out,
-                floor((HEARTBEAT * (1 + DRIFT) + LATEST - SOONEST) / (1 - DRIFT)) + 1,
+                "shortest safe timeout in ms, with heartbeats every 10 ms, delays of 1 to 3 ms and 10% "
+                "clock drift",
+                shortest_timeout,
+                floor((HEARTBEAT * (1 + DRIFT) + MAX_DELAY - MIN_DELAY) / (1 - DRIFT)) + 1,
             ),
         ),
         "Ongaro & Ousterhout 2014, section 5.6",
     ),
-    Claim(
+    make_claim(
         "raft.timeout-starts-election",
-        "L132",
-        "超过这个时间没有收到心跳包，则变成Candidate",
-        "Who hears no heartbeat for a random time becomes a candidate.",
+        "A follower that receives no heartbeat within a random timeout becomes a candidate.",
         Ruling.DEFINITION,
-        "In the model it may do so at any moment.",
+        "In the model the timeout may fire at any moment.",
         (reachable(Raft(**ELECTION), raft.a_leader_is_elected),),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.request-all",
-        "L133",
-        "Candidate发送投票请求给其它所有节点",
-        "A candidate asks all others for their votes.",
+        "A candidate requests votes from all other servers.",
         Ruling.DEFINITION,
-        "So the model has it.",
+        "The model does the same.",
         (holds(Raft(**ELECTION), a_candidate_asks_all_others),),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.election-safety",
-        "L134",
-        "超过一半的节点回复了，那么该 Candidate 就会变成 Leader",
-        "Whom more than half of the servers answer becomes leader; so there is one.",
+        "A candidate becomes the only leader once more than half of the servers have replied.",
         Ruling.FALSE,
-        "Any answer is not a vote. With votes, given once in a term, there is at most one leader in each term.",
+        "A reply is not a vote. There is at most one leader per term only if each server grants one vote "
+        "per term.",
         (
-            violated(AsNoted(**ELECTION), raft.election_safety, "any answer counts", length=6),
+            violated(AsNoted(**ELECTION), raft.election_safety, "any reply counts", length=6),
             violated(WithoutTerms(**ELECTION), raft.election_safety, "votes, but no terms", length=6),
             violated(
                 VolatileVote(**ELECTION), raft.election_safety, "a vote is not on disk", length=8, **RESTART
             ),
-            holds(Raft(**ELECTION), raft.election_safety, "votes, terms, disks", **RESTART),
+            holds(Raft(**ELECTION), raft.election_safety, "votes and terms on disk", **RESTART),
             holds(Raft(), raft.election_safety, "2 terms, 1 entry", slow=True),
             reachable(Raft(), raft.a_leader_is_elected),
         ),
         "Ongaro & Ousterhout 2014, section 5.2",
     ),
-    Claim(
+    make_claim(
         "raft.one-leader-at-a-time",
-        "L134",
-        "该 Candidate 就会变成 Leader",
-        "There is one leader at a time (implied).",
+        "There is only one leader at a time.",
         Ruling.FALSE,
-        "There is one in each term. An old leader may not have heard of the new term; it cannot commit, but can read.",
+        "There is at most one per term. An old leader may not know of the new term; it cannot commit, but "
+        "it can serve stale reads.",
         (violated(Raft(terms=2, entries=0), raft.one_leader_at_a_time, length=6),),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.split-vote-retry",
-        "L139",
-        "获得票数相同，就重新投票",
-        "If candidates get equal votes there is another vote.",
+        "If candidates get equal votes, the election is repeated.",
         Ruling.POSSIBLE,
-        "A vote can be split, also without equal votes. Another one helps only because terms free the voters.",
+        "A vote can also be split without a tie. A new election helps only because a new term lets the "
+        "servers vote again.",
         (
             reachable(Raft(**ELECTION), raft.a_vote_is_split, length=3),
             reachable(Raft(servers=5, **ELECTION), no_tie_and_no_winner, "5 servers, 2:1:1:1", length=5),
@@ -201,26 +194,25 @@ CLAIMS = (
         ),
         "Ongaro & Ousterhout 2014, section 5.2",
     ),
-    Claim(
+    make_claim(
         "raft.split-vote-lasso",
-        "L139",
-        "就重新投票",
-        "At last a vote elects somebody (implied).",
+        "Some election eventually succeeds.",
         Ruling.FALSE,
-        "Timeouts that fire at any moment can split votes for ever; only chance makes that unlikely.",
+        "Timeouts that may fire at any moment can split the vote forever. Randomization only makes that "
+        "unlikely.",
         (violated(SplitVote(), somebody_wins, "round after round"),),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.split-repeat-probability",
-        "L140",
-        "下一次再次出现多个 Candidate 并获得同样票数的概率很低",
-        "It is very unlikely that votes are split again.",
+        "A repeated split vote is very unlikely.",
         Ruling.CONDITIONAL,
-        "With K slots and two live servers of three it is 1/K each round: low if timeouts spread far beyond delays.",
+        "With K possible timeouts and two of three servers up, the probability is 1/K per round. It is low "
+        "if timeouts vary much more than message delays.",
         tuple(
             Calculation(
                 SplitVote(servers, live, slots),
-                "how likely a round elects nobody",
+                "probability that a round elects no leader",
                 chance_of_a_split,
                 Fraction(*chance),
             )
@@ -236,64 +228,58 @@ CLAIMS = (
         ),
         "Ongaro & Ousterhout 2014, section 9.3",
     ),
-    Claim(
+    make_claim(
         "raft.leader-append-only",
-        "L144",
-        "被传入 Leader，并写入修改日志",
-        "A change is written to the leader's log.",
+        "A change is first written to the leader's log.",
         Ruling.TRUE,
-        "There first, and for good: a leader only appends to its own log.",
+        "It also stays there: a leader only appends to its own log.",
         (
-            reachable(Raft(terms=1), raft.an_entry_is_applied_everywhere, "and then to all others"),
-            holds(Raft(**TURNS), a_leader_writes_first, "one stands in each term"),
-            holds(Raft(**TURNS), raft.leader_append_only, "one stands in each term"),
-            holds(Raft(), raft.leader_append_only, "all do", slow=True),
+            reachable(Raft(terms=1), raft.an_entry_is_applied_everywhere, "it then reaches all servers"),
+            holds(Raft(**TURNS), a_leader_writes_first, "one candidate per term"),
+            holds(Raft(**TURNS), raft.leader_append_only, "one candidate per term"),
+            holds(Raft(), raft.leader_append_only, "any server may be a candidate", slow=True),
         ),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.log-matching",
-        "L145",
-        "Leader 把修改复制给所有 Follower",
-        "The leader copies it to all followers.",
+        "The leader replicates each change to all followers.",
         Ruling.TRUE,
-        "Who has missed entries gets them. Logs with an entry of the same index and term are the same up to there.",
+        "A follower gets the entries that it missed. Logs that have an entry with the same index and term "
+        "are identical up to that entry.",
         (
-            holds(Raft(**TURNS), raft.everybody_can_catch_up, "one stands in each term"),
-            holds(Raft(), raft.everybody_can_catch_up, "all do", slow=True),
-            holds(Raft(**TURNS), raft.log_matching, "one stands in each term"),
+            holds(Raft(**TURNS), raft.everybody_can_catch_up, "one candidate per term"),
+            holds(Raft(), raft.everybody_can_catch_up, "any server may be a candidate", slow=True),
+            holds(Raft(**TURNS), raft.log_matching, "one candidate per term"),
             holds(Raft(entries=2, **TURNS), raft.log_matching, "2 entries", slow=True),
-            holds(Raft(), raft.log_matching, "all do", slow=True),
+            holds(Raft(), raft.log_matching, "any server may be a candidate", slow=True),
         ),
         "Ongaro & Ousterhout 2014, section 5.3",
     ),
-    Claim(
+    make_claim(
         "raft.leader-completeness",
-        "L146",
-        "等待大多数的 Follower 也进行了修改，然后提交修改",
-        "What is committed in a term is in the log of every later leader (implied).",
+        "An entry committed in one term is in the log of every later leader.",
         Ruling.TRUE,
-        "Votes go only to logs that are as far, and any two majorities share a server.",
+        "Servers vote only for candidates with up-to-date logs, and any two majorities intersect.",
         (
-            holds(Raft(**TURNS), raft.leader_completeness, "one stands in each term"),
-            holds(Raft(), raft.leader_completeness, "all do", slow=True),
-            violated(NoUpToDateCheck(), raft.leader_completeness, "votes for any log"),
+            holds(Raft(**TURNS), raft.leader_completeness, "one candidate per term"),
+            holds(Raft(), raft.leader_completeness, "any server may be a candidate", slow=True),
+            violated(NoUpToDateCheck(), raft.leader_completeness, "votes ignore the log"),
         ),
         "Ongaro & Ousterhout 2014, section 5.4",
     ),
-    Claim(
+    make_claim(
         "raft.state-machine-safety",
-        "L146",
-        "Leader 等待大多数的 Follower 也进行了修改，然后提交修改",
-        "Once most followers have it, the leader commits it; it is never lost.",
+        "The leader commits a change once most followers have it, and it is then never lost.",
         Ruling.CONDITIONAL,
-        "True with the paper's rules on votes and terms. As noted, without them, four servers lose a committed entry.",
+        "True with the paper's rules on votes and terms. Without them, four servers can lose a committed entry.",
         (
-            holds(Raft(**TURNS), raft.state_machine_safety, "one stands in each term"),
-            holds(Raft(), raft.state_machine_safety, "all do", slow=True),
+            holds(Raft(**TURNS), raft.state_machine_safety, "one candidate per term"),
+            holds(Raft(), raft.state_machine_safety, "any server may be a candidate", slow=True),
             holds(
                 Raft(terms=1),
                 raft.state_machine_safety,
-                "messages are delivered once, lost or repeated",
+                "messages may be lost or duplicated",
                 network="bag",
                 losses=1,
                 duplicates=1,
@@ -302,7 +288,7 @@ CLAIMS = (
             holds(
                 Raft(bystanders=1),
                 raft.state_machine_safety,
-                "links keep the order",
+                "FIFO links",
                 network="fifo",
                 slow=True,
             ),
@@ -312,15 +298,17 @@ CLAIMS = (
             violated(
                 NotesLog(servers=4, bystanders=2),
                 raft.state_machine_safety,
-                "the notes' rules, 4 servers",
+                "without the rules, 4 servers",
                 length=17,
                 slow=True,
             ),
-            holds(NotesLog(servers=3, bystanders=1), raft.state_machine_safety, "that hides from 3 servers"),
+            holds(
+                NotesLog(servers=3, bystanders=1), raft.state_machine_safety, "3 servers do not show the bug"
+            ),
             violated(
                 NoUpToDateCheck(bystanders=1),
                 raft.leader_completeness,
-                "votes that look at no log",
+                "votes ignore the log",
                 length=9,
                 slow=True,
             ),
@@ -334,7 +322,7 @@ CLAIMS = (
             holds(
                 CommitOldTerms(terms=3, **TURNS),
                 raft.leader_completeness,
-                "that hides from 3 terms",
+                "3 terms do not show the bug",
                 slow=True,
             ),
             violated(
@@ -348,100 +336,102 @@ CLAIMS = (
         ),
         "Ongaro & Ousterhout 2014, section 5.4, figure 8",
     ),
-    Claim(
+    make_claim(
         "raft.commit-quorum",
-        "L146",
-        "大多数的 Follower",
-        "A majority of the followers must have it.",
+        "A commit needs a majority of the followers.",
         Ruling.FALSE,
-        "A majority of the servers is enough, the leader among them. As noted, one crash of three stops it all.",
+        "A majority of all servers is enough, including the leader. Counting only followers, one crash "
+        "among three servers stops all commits.",
         (
             holds(Raft(), raft.can_commit, "1 of 3 stays down", crashes=1, slow=True),
             holds(
-                Raft(bystanders=1), raft.can_commit, "1 of 3 stays down, 2 stand", crashes=at_most(1, "S3")
+                Raft(bystanders=1),
+                raft.can_commit,
+                "1 of 3 stays down, 2 candidates",
+                crashes=at_most(1, "S3"),
             ),
             violated(
                 NotesLog(servers=3, bystanders=1),
                 raft.can_commit,
-                "as noted, the same",
+                "counting only followers",
                 crashes=at_most(1, "S3"),
             ),
         ),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.all-equal-at-commit",
-        "L147",
-        "此时所有节点的值达成一致",
-        "When the leader has committed and told the followers, all are alike.",
+        "When the leader has committed and notified the followers, all servers agree.",
         Ruling.FALSE,
-        "Only a majority is; the others follow.",
+        "Only a majority has the entry at that point; the others catch up later.",
         (
             violated(Raft(terms=1), raft.all_equal_at_commit, length=6),
-            reachable(Raft(terms=1), raft.an_entry_is_applied_everywhere, "later on they can be", length=8),
+            reachable(Raft(terms=1), raft.an_entry_is_applied_everywhere, "all can catch up later", length=8),
         ),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.eventual-equality",
-        "L147",
-        "所有节点的值达成一致",
-        "In the end all are alike.",
+        "All servers eventually agree.",
         Ruling.TRUE,
-        "True once elections come to an end, if nobody stays down.",
+        "True once elections end, if no server stays down.",
         (
-            holds(Raft(**TURNS), raft.eventual_equality, "one stands in each term"),
-            holds(Raft(), raft.eventual_equality, "all do", slow=True),
+            holds(Raft(**TURNS), raft.eventual_equality, "one candidate per term"),
+            holds(Raft(), raft.eventual_equality, "any server may be a candidate", slow=True),
             violated(Raft(terms=1), raft.eventual_equality, "one stays down", crashes=1),
         ),
+        "Ongaro & Ousterhout 2014, section 5",
     ),
-    Claim(
+    make_claim(
         "raft.stale-read",
-        "L144",
-        "客户端的修改被传入 Leader",
-        "Reading from the leader gives the latest value (implied).",
+        "Reading from the leader returns the latest value.",
         Ruling.FALSE,
-        "It may have been unseated unawares. A read index makes sure; so does a lease, if clocks are right.",
+        "The leader may have been deposed without knowing it. A read index prevents stale reads, and so "
+        "does a lease if clocks are accurate.",
         (
             violated(LocalReads(), reads_are_fresh, "answers at once", length=10),
             violated(
                 NoEntryOfOwnTerm(),
                 reads_are_fresh,
-                "asks around, but too early in its term",
+                "confirms leadership before committing in its term",
                 length=12,
                 slow=True,
             ),
             holds(RaftReads(), reads_are_fresh, "with a read index", slow=True),
-            holds(RaftLeases(), reads_are_fresh, "at once, while a lease runs", slow=True),
+            holds(RaftLeases(), reads_are_fresh, "answers at once under a lease", slow=True),
             violated(NoMargin(), reads_are_fresh, "promises end before the lease", length=16, slow=True),
-            violated(FromTheAnswer(), reads_are_fresh, "a lease from the answers on", length=19, slow=True),
+            violated(
+                FromTheAnswer(), reads_are_fresh, "the lease starts at the replies", length=19, slow=True
+            ),
             reachable(RaftReads(), a_read_is_answered),
         ),
         "Ongaro & Ousterhout 2014, section 8; Ongaro 2014, sections 6.4 and 6.4.1",
     ),
-    Claim(
+    make_claim(
         "raft.membership",
-        "",
-        "",
-        "Members can be changed one at a time, each by a leader that has committed an entry of its own term.",
+        "Membership can change one server at a time, if the leader has first committed an entry of its own "
+        "term.",
         Ruling.TRUE,
-        "Majorities of two sets that differ in one server meet; of two changes of the same set they need not.",
+        "Majorities of configurations that differ by one server intersect. Those of two different changes "
+        "to one configuration need not.",
         (
             holds(RaftMembership(), raft.leader_completeness, "3 servers, 2 terms", slow=True),
             violated(
                 raft_membership.NoEntryOfOwnTerm(),
                 raft.leader_completeness,
-                "no entry of the own term",
+                "no commit in its own term first",
                 length=18,
                 slow=True,
             ),
             holds(
                 raft_membership.NoEntryOfOwnTerm(servers=3, bystanders=1),
                 raft.leader_completeness,
-                "that hides from 3 servers",
+                "3 servers do not show the bug",
             ),
             holds(
                 raft_membership.NoEntryOfOwnTerm(terms=2),
                 raft.leader_completeness,
-                "and from 2 terms",
+                "2 terms do not show the bug",
                 slow=True,
             ),
             reachable(RaftMembership(), a_member_is_removed),

@@ -1,4 +1,4 @@
-"""What a case of a claim says, in words: what is true of which model, as in "2PC keeps agreement under 1 crash"."""
+"""Formats the result of a case as a sentence, such as "2PC keeps agreement under 1 crash"."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from everyway.language import Budget, Protocol, Strength, Timeouts
-from everyway.language.naming import enumerated, spaced
+from everyway.language.naming import counted, enumerated, spaced
 
 from .claim import Case, Expected
 
@@ -43,13 +43,13 @@ _NOUNS = {
     "strong eventual consistency",
     "validity",
 }
-"""The names of properties that read well as they are. Others are sentences or adjectives, and get quotation marks."""
+"""Property names that read as nouns. All others are put in quotation marks."""
 
 
 def statement(case: Case, found: str) -> str:
-    """Return what was found, e.g. "holds", as a sentence about the case's model.
+    """Return a sentence that states the result ``found``, such as "holds", about the case's model.
 
-    Bounds that are the model's own are left out.
+    The model's default bounds are omitted.
 
     >>> from everyway.claims import claims_of
     >>> statement(claims_of("2pc.commit-validity")[0].cases[0], "holds")
@@ -58,38 +58,38 @@ def statement(case: Case, found: str) -> str:
     name = case.property.name
     promise = name if name in _NOUNS else f"“{name}”"
     network = f" on a {case.network.value} network" if case.network else ""
-    circumstances = enumerated([*_circumstances(case)])
+    circumstances = enumerated([*_describe_conditions(case)])
     under = f" under {circumstances}" if circumstances else ""
     return f"{describe_model(case.subject)} {_VERBS[found]} {promise}{network}{under}"
 
 
 def describe_model(subject: Any) -> str:
-    """Return a model as a sentence calls it: its name, its variant, and the parameters that are not the usual ones.
+    """Return a model's name and variant, with the parameters that differ from their defaults.
 
     >>> from everyway.models.two_phase_commit import CommitOnMajority
-    >>> told_model(CommitOnMajority(5))
+    >>> describe_model(CommitOnMajority(5))
     '2PC (commit-on-majority) with 5 participants'
     """
     if not isinstance(subject, Protocol):
-        return _capitalised(spaced(type(subject).__name__))
+        return _capitalise(spaced(type(subject).__name__))
     usual = str(type(subject)()).split(", ")
     title, *parameters = str(subject).split(", ")
     special = enumerated([words for words in parameters if words not in usual])
-    return _capitalised(title) + (f" with {special}" if special else "")
+    return _capitalise(title) + (f" with {special}" if special else "")
 
 
-def _capitalised(title: str) -> str:
+def _capitalise(title: str) -> str:
     name, space, variant = title.partition(" ")
     parts = [part.upper() if part in _ACRONYMS else part for part in name.split("-")]
     text = "-".join(parts)
     return f"{text[:1].upper()}{text[1:]}{space}{variant}"
 
 
-def _circumstances(case: Case) -> Iterator[str]:
-    """Yield the faults and whatever else the case asks for."""
+def _describe_conditions(case: Case) -> Iterator[str]:
+    """Yield descriptions of the case's faults, timeout mode and fairness."""
     for kind, budget in case.faults:
         if budget and kind in _FAULTS:
-            yield f"{budget.count} {_FAULTS[kind][budget.count > 1]}{_whose(budget)}"
+            yield f"{counted(budget.count, *_FAULTS[kind])}{_describe_scope(budget)}"
     if case.faults.heals is not None:
         yield f"{case.faults.heals.count or 'no'} heals"
     if case.timeouts is not None:
@@ -98,15 +98,15 @@ def _circumstances(case: Case) -> Iterator[str]:
         yield "strong fairness"
 
 
-def _whose(budget: Budget) -> str:
-    """Return whom a budget is restricted to: nodes or messages by name, or roles."""
+def _describe_scope(budget: Budget) -> str:
+    """Return the nodes, messages or roles to which a budget is restricted, as a suffix."""
     if not budget.only:
         return ""
-    text = [name if name[0].isupper() else _one_of(name, budget.count) for name in budget.only]
+    text = [name if name[0].isupper() else _role_with_article(name, budget.count) for name in budget.only]
     return f" of {' or '.join(text)}"
 
 
-def _one_of(role: str, count: int) -> str:
+def _role_with_article(role: str, count: int) -> str:
     if count > 1:
         return f"{role}s"
     return f"{'an' if role[0] in 'aeiou' else 'a'} {role}"

@@ -1,4 +1,4 @@
-"""What the notes say of three-phase commit (lines 66 to 77)."""
+"""Claims about three-phase commit."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from everyway.models.three_phase_commit import (
     Yes,
 )
 
-from .claim import Calculation, Claim, Ruling, holds, reachable, violated
+from .claim import Calculation, Ruling, holds, make_claim, reachable, violated
 
 COORDINATOR_CRASHES: dict[str, Any] = {"crashes": at_most(1, "C")}
 PARTICIPANT_CRASHES: dict[str, Any] = {"crashes": at_most(1, "P1")}
@@ -49,7 +49,7 @@ def _phases(world: World) -> list[Phase]:
 
 
 def _acted(before: World, action: Action, after: World) -> tuple[Participant, Participant] | None:
-    """Return the participant that acted, before and after; None if it was none."""
+    """Return the acting participant before and after a step, or None if no participant acted."""
     if action.node is None:
         return None
     was, now = before[action.node], after[action.node]
@@ -58,7 +58,7 @@ def _acted(before: World, action: Action, after: World) -> tuple[Participant, Pa
 
 @every_step
 def an_inquiry_is_answered_yes_or_no(before: World, action: Action, after: World) -> bool:
-    """Who is asked says yes or no, and nothing else; who has decided says nothing."""
+    """A participant answers a vote request with yes or no, unless it has already decided."""
     acted = _acted(before, action, after)
     asked = (
         action.kind is Kind.DELIVERY
@@ -74,13 +74,13 @@ def an_inquiry_is_answered_yes_or_no(before: World, action: Action, after: World
 
 @always
 def ready_means_that_all_voted_yes(world: World) -> bool:
-    """If one is ready to commit, all have voted yes."""
+    """If a participant is precommitted, all have voted yes."""
     return Phase.PRECOMMITTED not in _phases(world) or all(n.vote is Vote.YES for n in participants(world))
 
 
 @every_step
 def who_is_ready_and_times_out_commits(before: World, action: Action, after: World) -> bool:
-    """Whoever is ready and waits too long commits."""
+    """A precommitted participant that times out commits."""
     acted = _acted(before, action, after)
     if acted is None or action.kind is not Kind.TIMEOUT or acted[0].phase is not Phase.PRECOMMITTED:
         return True
@@ -95,38 +95,38 @@ def committed_alone(world: World) -> bool:
 
 @possible
 def the_abort_came_too_late(world: World) -> bool:
-    """The coordinator aborted, its word to P1 is still under way, P1 committed meanwhile and P2 aborted."""
+    """The coordinator and P2 have aborted, but P1 has committed while its abort message is still in flight."""
     is_under_way = any(envelope.to == "P1" for envelope in world.in_flight(Abort))
     is_aborted = getattr(world["C"], "decision", None) is Decision.ABORT
     return is_aborted and is_under_way and _phases(world) == [Phase.COMMITTED, Phase.ABORTED]
 
 
 @frozen
-class Impatience(Observer):
-    """Remembers whether some participant timed out."""
+class TimeoutSeen(Observer):
+    """Records whether any participant has timed out."""
 
     fired: bool = False
 
-    def observe(self, event: Event) -> Impatience:
+    def observe(self, event: Event) -> TimeoutSeen:
         is_timeout = event.kind is Kind.TIMEOUT and isinstance(event.before, Participant)
-        return Impatience(fired=True) if is_timeout else self
+        return TimeoutSeen(fired=True) if is_timeout else self
 
 
 class Watched(AsNoted):
-    """The notes' reading, with what timeouts there were remembered."""
+    """The as-noted variant, with an observer of timeouts."""
 
     def observers(self) -> dict[str, Observer]:
-        return {"impatience": Impatience()}
+        return {"timeouts": TimeoutSeen()}
 
 
 @always
 def conflicts_come_from_timeouts(world: World) -> bool:
-    """If two decide differently, some participant timed out before."""
-    return agreement.judge(world) is None or bool(world.observer("impatience").fired)
+    """If two nodes decide differently, some participant has timed out."""
+    return agreement.judge(world) is None or bool(world.observer("timeouts").fired)
 
 
 def one_refuses_or_is_silent(world: World) -> bool:
-    """A participant has said no, or crashed before it was ready."""
+    """A participant has voted no, or crashed before PreCommit."""
     return any(
         node.vote is Vote.NO or (not world.is_up(node) and node.phase in (Phase.INITIAL, Phase.WAITING))
         for node in participants(world)
@@ -135,12 +135,12 @@ def one_refuses_or_is_silent(world: World) -> bool:
 
 @leads_to(one_refuses_or_is_silent)
 def the_coordinator_aborts(world: World) -> bool:
-    """If one says no, or crashes before it is ready, the coordinator aborts."""
+    """If a participant votes no or crashes before PreCommit, the coordinator aborts."""
     return getattr(world["C"], "decision", None) is Decision.ABORT
 
 
-def safe_and_free(subject: Policy, check: Callable[..., Any]) -> tuple[int, int, int]:
-    """Return how many of all policies are safe, how many do not block, and how many are both."""
+def count_policies(subject: Policy, check: Callable[..., Any]) -> tuple[int, int, int]:
+    """Return how many timeout policies are safe, how many are non-blocking, and how many are both."""
     safe, free = set(), set()
     for words in product(["wait", "abort"], ["wait", "abort", "commit"], ["wait", "abort", "commit"]):
         policy: dict[str, Any] = dict(zip(("initial", "waiting", "precommitted"), words, strict=True))
@@ -186,18 +186,21 @@ def _all_commit_after(count: int) -> Any:
 
 
 CLAIMS = (
-    Claim(
+    make_claim(
         "3pc.nonblocking",
-        "L66",
-        "通过超时机制解决阻塞问题",
-        "Timeouts solve the problem of blocking.",
+        "Timeouts solve the blocking problem of two-phase commit.",
         Ruling.FALSE,
-        "As noted, somebody still waits, or two disagree. It takes a termination protocol, and right timeouts.",
+        "With timeouts alone, a node still blocks or two nodes disagree. It takes a termination protocol "
+        "and accurate timeouts.",
         (
             violated(
-                AsNoted(2), non_blocking, "commit by default when ready", length=1, **COORDINATOR_CRASHES
+                AsNoted(2),
+                non_blocking,
+                "commits on a timeout after PreCommit",
+                length=1,
+                **COORDINATOR_CRASHES,
             ),
-            holds(AsNotedAbort(2), non_blocking, "abort by default before that", **COORDINATOR_CRASHES),
+            holds(AsNotedAbort(2), non_blocking, "also aborts on an earlier timeout", **COORDINATOR_CRASHES),
             violated(AsNotedAbort(2), agreement, length=8, **COORDINATOR_CRASHES),
             holds(ThreePhaseCommit(2), non_blocking, crashes=2),
             holds(ThreePhaseCommit(2), agreement, crashes=2),
@@ -207,13 +210,12 @@ CLAIMS = (
         ),
         "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
-    Claim(
+    make_claim(
         "3pc.inquiry-not-binding",
-        "L66",
-        "增加询问阶段",
-        "What is added is the phase of inquiry.",
+        "Three-phase commit adds an inquiry phase to two-phase commit.",
         Ruling.DEFINITION,
-        "What helps is the buffer state in which all are known to have voted yes; a yes to be taken back is none.",
+        "What matters is the buffer state, in which all are known to have voted yes. A vote that can be "
+        "withdrawn does not provide it.",
         (
             violated(AsNoted(2), ready_means_that_all_voted_yes),
             violated(AsNoted(2), agreement, length=8, timeouts="early"),
@@ -222,58 +224,54 @@ CLAIMS = (
         ),
         "Skeen 1981",
     ),
-    Claim(
+    make_claim(
         "3pc.inquiry",
-        "L69",
-        "只用回答是或不是",
         "The inquiry is answered yes or no.",
         Ruling.DEFINITION,
-        "So it is in all readings.",
+        "This holds in every variant.",
         (
             holds(AsNoted(2), an_inquiry_is_answered_yes_or_no, crashes=1),
             holds(ThreePhaseCommit(2), an_inquiry_is_answered_yes_or_no, crashes=1),
         ),
+        "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
-    Claim(
+    make_claim(
         "3pc.prepare-aborts",
-        "L70",
-        "若有参与者回答 no 或 超时，中断事务",
-        "If one says no or is silent, the transaction is aborted.",
+        "If a participant votes no or times out, the transaction is aborted.",
         Ruling.TRUE,
-        "So it is in the notes' protocol. Skeen's commits without a participant that falls silent after its yes.",
+        "True of the protocol as commonly taught. Skeen's protocol commits without a participant that falls "
+        "silent after voting yes.",
         (
             holds(AsNoted(2), the_coordinator_aborts, **PARTICIPANT_CRASHES),
-            holds(ThreePhaseCommit(2), the_coordinator_aborts, "one says no"),
+            holds(ThreePhaseCommit(2), the_coordinator_aborts, "a participant votes no"),
             violated(
-                ThreePhaseCommit(2), the_coordinator_aborts, "silent after its yes", **PARTICIPANT_CRASHES
+                ThreePhaseCommit(2), the_coordinator_aborts, "silent after voting yes", **PARTICIPANT_CRASHES
             ),
         ),
+        "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
-    Claim(
+    make_claim(
         "3pc.default-commit",
-        "L71",
-        "若参与者等待超时，则默认成功，继续事务提交",
-        "Whoever waits too long commits by default.",
+        "A participant that times out commits by default.",
         Ruling.DEFINITION,
-        "Whoever is ready does, in all of the notes' readings.",
+        "In the variants without a termination protocol, a precommitted participant does.",
         (
             holds(AsNoted(2), who_is_ready_and_times_out_commits, timeouts="early"),
             reachable(AsNoted(2), committed_alone, timeouts="early"),
         ),
+        "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
-    Claim(
+    make_claim(
         "3pc.inconsistent-on-timeout",
-        "L75",
-        "一旦超时，系统就可能发生数据不一致的情况",
-        "Once there is a timeout, data may become inconsistent.",
+        "After a timeout, data may become inconsistent.",
         Ruling.POSSIBLE,
-        "A timeout that fires early is enough; or one that is right, if the coordinator crashed in a broadcast.",
+        "A premature timeout is enough. So is an accurate one, if the coordinator crashed during a broadcast.",
         (
             violated(AsNoted(2), agreement, length=8, timeouts="early"),
             violated(
                 Binding(2),
                 agreement,
-                "a crash cuts a broadcast short",
+                "a crash interrupts a broadcast",
                 length=8,
                 **COORDINATOR_CRASHES,
             ),
@@ -286,41 +284,39 @@ CLAIMS = (
                 **COORDINATOR_CRASHES,
             ),
         ),
+        "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
-    Claim(
+    make_claim(
         "3pc.no-timeout-no-conflict",
-        "L75",
-        "一旦超时",
         "Without a timeout there is no conflict.",
         Ruling.TRUE,
-        "The precise form of 'once': a conflict means that some participant timed out.",
+        "Every run with conflicting decisions contains a participant's timeout.",
         (holds(Watched(2), conflicts_come_from_timeouts, losses=1, crashes=1),),
+        "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
-    Claim(
+    make_claim(
         "3pc.delayed-abort",
-        "L77",
-        "协调者发送的中止命令没有及时被接收，参与者在等待超时后执行了提交事务",
-        "An abort arrives too late; a participant has timed out and committed, another has aborted.",
+        "An abort can arrive too late, so that one participant times out and commits while another aborts.",
         Ruling.POSSIBLE,
-        "Only if a timeout fires early, or an answer was lost.",
+        "This needs a premature timeout or a lost reply.",
         (
             reachable(AsNoted(2), the_abort_came_too_late, timeouts="early"),
             reachable(AsNoted(2), the_abort_came_too_late, "an acknowledgement is lost", losses=1),
         ),
+        "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
-    Claim(
+    make_claim(
         "3pc.timeout-dilemma",
-        "L66",
-        "通过超时机制解决阻塞问题",
-        "Some choice of timeouts is both safe and non-blocking.",
+        "Some choice of timeout rules is both safe and non-blocking.",
         Ruling.FALSE,
-        "None of 18 ways to decide alone is, if the coordinator crashes once. With one participant some seem to be.",
+        "None of the 18 policies is, if the coordinator can crash once. With a single participant, some "
+        "appear to be.",
         (
             *(
                 Calculation(
                     Policy(count),
-                    "how many of all 18 policies are safe, do not block, are both",
-                    safe_and_free,
+                    "number of the 18 policies that are safe, non-blocking, and both",
+                    count_policies,
                     found,
                     is_slow=count > 1,
                 )
@@ -329,26 +325,23 @@ CLAIMS = (
         ),
         "Skeen 1981",
     ),
-    Claim(
+    make_claim(
         "3pc.partition",
-        "L66",
-        "解决阻塞问题",
-        "Skeen's protocol survives a partition (implied).",
+        "Skeen's protocol tolerates a partition.",
         Ruling.FALSE,
-        "One side may commit while the other aborts. The cure is a majority: E3PC, or Paxos Commit.",
+        "One side may commit while the other aborts. The fix is a majority quorum, as in E3PC or Paxos Commit.",
         (violated(ThreePhaseCommit(2), agreement, length=10, partitions=1),),
         "Keidar & Dolev 1998; Gray & Lamport 2006",
     ),
-    Claim(
+    make_claim(
         "3pc.messages",
-        "L66",
-        "增加询问阶段",
-        "A commit takes 5N messages (implied).",
+        "A commit with N participants takes 5N messages.",
         Ruling.TRUE,
         "Two-phase commit takes 3N.",
         (
             holds(Counted(2), _all_commit_after(2)),
             holds(Counted(3), _all_commit_after(3)),
         ),
+        "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
 )

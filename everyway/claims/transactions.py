@@ -1,4 +1,4 @@
-"""What the notes say of distributed transactions (line 47) and the local message table (lines 83 to 93)."""
+"""Claims about distributed transactions and the transactional outbox (local message table)."""
 
 from __future__ import annotations
 
@@ -20,79 +20,72 @@ from everyway.models.outbox import (
     VolatileBroker,
 )
 
-from .claim import Claim, Ruling, holds, reachable, unreachable, violated
+from .claim import Ruling, holds, make_claim, reachable, unreachable, violated
 
-AND_BACK: dict[str, Any] = {"crashes": 1, "restarts": 1}
+CRASH_AND_RESTART: dict[str, Any] = {"crashes": 1, "restarts": 1}
 PRODUCER: dict[str, Any] = {"crashes": at_most(1, "P"), "restarts": 1}
 BROKER: dict[str, Any] = {"crashes": at_most(1, "B"), "restarts": 1}
 CONSUMER: dict[str, Any] = {"crashes": at_most(1, "C"), "restarts": 1}
 
 ACID = (
-    Claim(
+    make_claim(
         "acid.distributed",
-        "L47",
-        "分布式事务指事务的操作在不同的节点上",
-        "The operations of a distributed transaction are on different nodes.",
+        "The operations of a distributed transaction run on different nodes.",
         Ruling.DEFINITION,
-        "It is how the model is made: an item on each server, and one transaction over all.",
+        "The model has one item on each server, and one transaction over all of them.",
         (reachable(Acid(), acid.the_new_is_read),),
+        "Bernstein et al. 1987",
     ),
-    Claim(
+    make_claim(
         "acid.atomic",
-        "L47",
-        "事务要满足ACID的特性",
-        "All nodes carry out the transaction, or none does.",
+        "Either all nodes apply a transaction, or none does.",
         Ruling.TRUE,
-        "It is what two-phase commit gives.",
+        "Two-phase commit guarantees this.",
         (
-            holds(Acid(), agreement, **AND_BACK),
-            violated(VolatileLog(), agreement, "nothing on disk", **AND_BACK),
+            holds(Acid(), agreement, **CRASH_AND_RESTART),
+            violated(VolatileLog(), agreement, "nothing on disk", **CRASH_AND_RESTART),
         ),
         "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "acid.consistent",
-        "L47",
-        "事务要满足ACID的特性",
-        "Transactions keep the invariants of the application.",
+        "Transactions preserve the application's invariants.",
         Ruling.DEFINITION,
-        "It is up to each transaction; whether replicas keep an invariant in a partition is cap.literal-c.",
+        "That is the responsibility of each transaction. For invariants of replicas during a partition, see "
+        "cap.literal-c.",
+        reference="Bernstein et al. 1987",
     ),
-    Claim(
+    make_claim(
         "acid.isolated",
-        "L47",
-        "事务要满足ACID的特性",
-        "Nobody sees half of a transaction.",
+        "With two-phase commit, no reader sees half of a transaction.",
         Ruling.FALSE,
-        "Under two-phase commit alone a reader may. Locking what is prepared is not enough: readers must lock, too.",
+        "Two-phase commit alone gives no isolation. Locking prepared items is not enough: readers must take "
+        "locks too.",
         (
             violated(acid.AsNoted(), acid.no_fractured_read, "two-phase commit alone"),
-            violated(OnlyPreparedLocked(), acid.no_fractured_read, "what is prepared is locked"),
-            holds(Acid(), acid.no_fractured_read, "strict two-phase locking", **AND_BACK),
+            violated(OnlyPreparedLocked(), acid.no_fractured_read, "prepared items are locked"),
+            holds(Acid(), acid.no_fractured_read, "strict two-phase locking", **CRASH_AND_RESTART),
             holds(Acid(readers=2), acid.no_fractured_read, slow=True),
             reachable(Acid(), acid.the_new_is_read),
         ),
         "Bernstein et al. 1987, chapter 3; Bailis et al. 2014, section 3",
     ),
-    Claim(
+    make_claim(
         "acid.durable",
-        "L47",
-        "事务要满足ACID的特性",
-        "What is committed stays committed.",
+        "A committed transaction stays committed.",
         Ruling.CONDITIONAL,
-        "True if votes and decisions are on disk before anybody hears of them.",
+        "True if votes and decisions are written to disk before they are sent.",
         (
-            holds(Acid(), acid.durability, "on disk", **AND_BACK),
-            violated(VolatileLog(), acid.durability, "in memory", **AND_BACK),
+            holds(Acid(), acid.durability, "on disk", **CRASH_AND_RESTART),
+            violated(VolatileLog(), acid.durability, "in memory", **CRASH_AND_RESTART),
         ),
+        "Bernstein et al. 1987",
     ),
-    Claim(
+    make_claim(
         "acid.distributed-deadlock",
-        "",
-        "",
-        "With locks on several nodes transactions can wait for each other in a circle, and no node sees it.",
+        "Transactions with locks on several nodes can deadlock without any single node seeing the cycle.",
         Ruling.POSSIBLE,
-        "One server is locked by the reader, the other by the writer. The coordinator's timeout breaks the circle.",
+        "The reader locks one server and the writer the other. The coordinator's timeout breaks the deadlock.",
         (
             reachable(Acid(), acid.a_distributed_deadlock),
             unreachable(acid.AsNoted(), acid.a_distributed_deadlock, "without locks"),
@@ -104,81 +97,77 @@ ACID = (
 )
 
 OUTBOX = (
-    Claim(
+    make_claim(
         "outbox.atomic",
-        "L83",
-        "本地消息表和业务数据表放在同一数据库，保证本地事务",
-        "The message table is in the database of the business table, so that both change in one transaction.",
+        "The message table shares a database with the business table, so both change in one transaction.",
         Ruling.TRUE,
-        "Whatever crashes, a row is there if and only if its message was written.",
+        "Despite any crash, a row exists if and only if its message was written.",
         (
-            holds(Outbox(), outbox.row_iff_message, **AND_BACK),
+            holds(Outbox(), outbox.row_iff_message, **CRASH_AND_RESTART),
             violated(TwoDatabases(), outbox.row_iff_message, "the table is in another database"),
         ),
         "Gray 1978; Pritchett 2008",
     ),
-    Claim(
+    make_claim(
         "outbox.row-iff-message",
-        "L87",
-        "本地事务保证这个消息一定会被写入本地消息表中",
-        "The local transaction makes sure that the message is written.",
+        "The local transaction guarantees that the message is written.",
         Ruling.TRUE,
         "True if and only if the local transaction commits.",
-        (holds(outbox.AsNoted(), outbox.row_iff_message, **AND_BACK),),
+        (holds(outbox.AsNoted(), outbox.row_iff_message, **CRASH_AND_RESTART),),
+        "Pritchett 2008; Helland 2007",
     ),
-    Claim(
+    make_claim(
         "outbox.no-loss",
-        "L88",
-        "如果转发成功则将消息从本地消息表中删除，否则继续重新转发",
-        "What was forwarded is deleted from the table; otherwise it is forwarded again: so nothing is lost.",
+        "No message is lost, because each is published until that succeeds, and deleted only then.",
         Ruling.TRUE,
-        "At any time it is on some disk. Forwarded must mean: the broker has it on disk, and says so.",
+        "A message is always on some disk, provided that success means that the broker has confirmed a "
+        "durable write.",
         (
-            holds(outbox.AsNoted(), outbox.no_loss, **AND_BACK),
+            holds(outbox.AsNoted(), outbox.no_loss, **CRASH_AND_RESTART),
             holds(outbox.AsNoted(), outbox.no_loss, losses=1),
-            violated(DeleteFirst(), outbox.no_loss, "deleted, then forwarded"),
-            violated(AcknowledgeFirst(), outbox.no_loss, "acknowledged, then carried out"),
-            violated(VolatileBroker(), outbox.no_loss, "the broker has it in memory", **AND_BACK),
+            violated(DeleteFirst(), outbox.no_loss, "deleted before it is published"),
+            violated(AcknowledgeFirst(), outbox.no_loss, "acknowledged before it is processed"),
+            violated(VolatileBroker(), outbox.no_loss, "the broker has it in memory", **CRASH_AND_RESTART),
         ),
+        "Pritchett 2008; Helland 2007",
     ),
-    Claim(
+    make_claim(
         "outbox.no-phantom",
-        "",
-        "",
-        "Nothing is carried out for an order that was not taken.",
+        "No message is processed for an order that was not committed.",
         Ruling.TRUE,
-        "The message is written with the row. Who publishes before committing may have announced what never comes.",
+        "The message is written with the row. Publishing before the commit may announce an order that is "
+        "rolled back.",
         (
-            holds(outbox.AsNoted(), outbox.no_phantom, **AND_BACK),
+            holds(outbox.AsNoted(), outbox.no_phantom, **CRASH_AND_RESTART),
             violated(BrokerFirst(), outbox.no_phantom, "published, then committed"),
         ),
+        "Pritchett 2008; Helland 2007",
     ),
-    Claim(
+    make_claim(
         "outbox.eventual",
-        "L83",
-        "用MQ保证最终一致性",
-        "The message queue makes both sides agree in the end.",
+        "The message queue makes both sides eventually consistent.",
         Ruling.CONDITIONAL,
-        "True if the broker keeps messages on disk, and the consumer acknowledges after it has carried them out.",
+        "True if the broker stores messages on disk, and the consumer acknowledges them only after processing.",
         (
-            holds(outbox.AsNoted(), outbox.eventual, **AND_BACK),
+            holds(outbox.AsNoted(), outbox.eventual, **CRASH_AND_RESTART),
             holds(outbox.AsNoted(), outbox.eventual, losses=1),
             holds(Outbox(), outbox.eventual, crashes=2, restarts=2, slow=True),
             violated(AcknowledgeFirst(), outbox.eventual, "acknowledged first", **CONSUMER),
             violated(DeleteFirst(), outbox.eventual, "deleted first", **PRODUCER),
-            violated(VolatileBroker(), outbox.eventual, "the broker forgets", **AND_BACK),
+            violated(
+                VolatileBroker(), outbox.eventual, "the broker loses messages in a crash", **CRASH_AND_RESTART
+            ),
             violated(DatabaseFirst(), outbox.eventual, "no table: commits, then publishes", **PRODUCER),
             reachable(outbox.AsNoted(), outbox.everything_is_carried_out),
         ),
         "Pritchett 2008; Helland 2007",
     ),
-    Claim(
+    make_claim(
         "outbox.duplicate-delivery",
-        "L88",
-        "否则继续重新转发",
-        "A message that is forwarded again may come twice (implied).",
+        "A message that is published again may be delivered twice.",
         Ruling.POSSIBLE,
-        "The consumer crashes before it acknowledges, the relay before it deletes; or a confirmation is lost.",
+        "This happens if the consumer crashes before acknowledging, the relay crashes before deleting, or a "
+        "confirmation is lost.",
         (
             unreachable(Outbox(), outbox.a_message_comes_twice),
             reachable(Outbox(), outbox.a_message_comes_twice, **CONSUMER),
@@ -186,61 +175,63 @@ OUTBOX = (
             reachable(Outbox(), outbox.a_message_comes_twice, losses=1),
             reachable(Outbox(relays=2), outbox.a_message_comes_twice),
         ),
+        "Pritchett 2008; Helland 2007",
     ),
-    Claim(
+    make_claim(
         "outbox.exactly-once-effect",
-        "L89",
-        "从消息队列中读取一个消息，并执行消息中的操作",
-        "The consumer reads the message and does what it says, once (implied).",
+        "The consumer processes each message exactly once.",
         Ruling.FALSE,
-        "What comes twice is carried out twice, unless the consumer notes in the same transaction what it has done.",
+        "A duplicate is processed twice, unless the consumer records each message in the same transaction "
+        "as its effect.",
         (
             violated(outbox.AsNoted(), outbox.exactly_once, **CONSUMER),
             violated(outbox.AsNoted(relays=2), outbox.exactly_once),
-            violated(NotedSeparately(), outbox.exactly_once, "noted in another transaction", **CONSUMER),
-            holds(NotedSeparately(), outbox.exactly_once, "it takes a crash to show", losses=1),
-            holds(Outbox(), outbox.exactly_once, "noted in the same transaction", **AND_BACK),
+            violated(
+                NotedSeparately(), outbox.exactly_once, "recorded in a separate transaction", **CONSUMER
+            ),
+            holds(NotedSeparately(), outbox.exactly_once, "the bug needs a crash", losses=1),
+            holds(Outbox(), outbox.exactly_once, "recorded in the same transaction", **CRASH_AND_RESTART),
             holds(Outbox(relays=2), outbox.exactly_once, crashes=2, restarts=2, slow=True),
             holds(Outbox(), outbox.exactly_once, losses=2),
         ),
+        "Pritchett 2008; Helland 2007",
     ),
-    Claim(
+    make_claim(
         "outbox.order",
-        "L89",
-        "从消息队列中读取一个消息",
-        "Messages are carried out in the order of the orders (implied).",
+        "Messages are processed in the order in which they were committed.",
         Ruling.CONDITIONAL,
-        "True of one relay, if nothing crashes and no timeout fires too early. A second relay may change the order.",
+        "True with one relay, no crashes and no premature timeouts. A second relay may reorder messages.",
         (
             holds(outbox.AsNoted(), outbox.in_order, losses=1),
             violated(outbox.AsNoted(), outbox.in_order, length=20, **BROKER),
             violated(outbox.AsNoted(relays=2), outbox.in_order, length=22),
             violated(outbox.AsNoted(), outbox.in_order, "published again too early", premature=1),
         ),
+        "Pritchett 2008; Helland 2007",
     ),
-    Claim(
+    make_claim(
         "outbox.poison",
-        "",
-        "",
-        "What the consumer can never do is never done; the order stands all the same.",
+        "A message that the consumer can never process leaves its order committed but unfulfilled.",
         Ruling.POSSIBLE,
-        "It comes again for ever, and holds up what is behind it. This is no atomic commitment: it takes compensation.",
+        "It is redelivered forever and blocks later messages. The outbox is not atomic commitment, so this "
+        "needs compensation.",
         (
             violated(Poison(), outbox.eventual),
-            holds(Poison(), outbox.row_iff_message, "the order is not taken back"),
+            holds(Poison(), outbox.row_iff_message, "the order is not rolled back"),
         ),
+        "Pritchett 2008; Helland 2007",
     ),
-    Claim(
+    make_claim(
         "outbox.coupling-necessary",
-        "L93",
-        "消息表耦合到业务系统中，复杂性增加",
-        "Messages and business data are coupled, which makes it more complicated.",
+        "Coupling messages to business data makes the system more complex.",
         Ruling.UNCHECKED,
-        "Complicated is no property. But the coupling is what carries the guarantee: apart, messages get lost.",
+        "Complexity cannot be checked. But the coupling provides the guarantee: with separate databases, "
+        "messages are lost.",
         (
             violated(TwoDatabases(), outbox.eventual, "the table is in another database", **PRODUCER),
             holds(Outbox(), outbox.eventual, "the table is in the same database", **PRODUCER),
         ),
+        "Pritchett 2008; Helland 2007",
     ),
 )
 

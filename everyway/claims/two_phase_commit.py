@@ -1,4 +1,4 @@
-"""What the notes say of two-phase commit (lines 50 to 62)."""
+"""Claims about two-phase commit."""
 
 from __future__ import annotations
 
@@ -44,10 +44,10 @@ from everyway.models.two_phase_commit import (
     as_transaction_commit,
 )
 
-from .claim import Calculation, Claim, Ruling, holds, reachable, unreachable, violated
+from .claim import Calculation, Ruling, holds, make_claim, reachable, unreachable, violated
 
 COORDINATOR_CRASHES: dict[str, Any] = {"crashes": at_most(1, "C")}
-AND_BACK: dict[str, Any] = {"crashes": 1, "restarts": 1}
+CRASH_AND_RESTART: dict[str, Any] = {"crashes": 1, "restarts": 1}
 VERDICT_OF: dict[Decision, type] = {Decision.COMMIT: Commit, Decision.ABORT: Abort}
 
 
@@ -57,7 +57,7 @@ def participants(world: World) -> tuple[Participant, ...]:
 
 
 def _acted(before: World, action: Action, after: World) -> tuple[Participant, Participant] | None:
-    """Return the participant that acted, before and after; None if it was none."""
+    """Return the acting participant before and after a step, or None if no participant acted."""
     if action.node is None:
         return None
     was, now = before[action.node], after[action.node]
@@ -75,7 +75,7 @@ def _received(action: Action, *kinds: type) -> bool:
 
 @every_step
 def only_the_coordinator_decides(before: World, action: Action, after: World) -> Any:
-    """A participant commits on the coordinator's word; it aborts on that, or before it voted yes."""
+    """A participant decides only on the coordinator's message, except that it may abort before voting yes."""
     acted = _acted(before, action, after)
     if acted is None or acted[0].phase is acted[1].phase or not acted[1].decision:
         return True
@@ -94,14 +94,14 @@ def only_the_coordinator_decides(before: World, action: Action, after: World) ->
 
 @every_step
 def a_yes_is_final(before: World, action: Action, after: World) -> Any:
-    """Who voted yes leaves that state only on the decision."""
+    """A participant that voted yes stays prepared until it receives the decision."""
     acted = _acted(before, action, after)
     if (
         acted
         and acted[0].phase is Phase.PREPARED is not acted[1].phase
         and not _received(action, Commit, Abort)
     ):
-        return f"{acted[0].id} went back on its yes"
+        return f"{acted[0].id} withdrew its yes vote"
     return True
 
 
@@ -113,7 +113,7 @@ def the_coordinator_is_at_one_end(world: World) -> bool:
 
 @every_step
 def the_prepared_only_wait(before: World, action: Action, after: World) -> Any:
-    """Who is prepared does nothing but receive the decision; asking for it counts as waiting."""
+    """A prepared participant only waits for the decision, or asks for it."""
     acted = _acted(before, action, after)
     if acted is None or acted[0].phase is not Phase.PREPARED or action.is_fault or action.is_repair:
         return True
@@ -169,7 +169,7 @@ def committed_beside_undecided(world: World) -> bool:
 
 @recoverable
 def no_commit_stays_partial(world: World) -> bool:
-    """Once one has committed, all can still."""
+    """Once one participant has committed, all can still commit."""
     phases = {node.phase for node in participants(world)}
     return Phase.COMMITTED not in phases or phases == {Phase.COMMITTED}
 
@@ -186,7 +186,7 @@ def abort_validity(world: World) -> bool:
 
 @frozen
 class Votes(Observer):
-    """Remembers who crashed before it voted yes."""
+    """Records the participants that crashed before voting yes."""
 
     silent: frozenset[str] = frozenset()
 
@@ -199,20 +199,20 @@ class Votes(Observer):
 
 
 class Watched(TwoPhaseCommit):
-    """Two-phase commit, with the votes remembered."""
+    """Two-phase commit, with an observer of crashes before the vote."""
 
     def observers(self) -> dict[str, Observer]:
         return {"votes": Votes()}
 
 
 def one_failed(world: World) -> bool:
-    """A participant refused, or crashed before it voted yes."""
+    """A participant voted no, or crashed before voting yes."""
     return bool(world.observer("votes").silent) or any(node.vote is Vote.NO for node in participants(world))
 
 
 @always(when=one_failed)
 def nobody_commits_if_one_failed(world: World) -> bool:
-    """If one refused, or crashed for good before its yes, nobody commits."""
+    """If a participant voted no or crashed permanently before voting yes, no node commits."""
     return not any(
         node.decision is Decision.COMMIT for node in world if isinstance(node, (Participant, Coordinator))
     )
@@ -220,7 +220,7 @@ def nobody_commits_if_one_failed(world: World) -> bool:
 
 @leads_to(one_failed)
 def all_roll_back_if_one_failed(world: World) -> bool:
-    """If one refused, or crashed for good before its yes, all that are up abort."""
+    """If a participant voted no or crashed permanently before voting yes, all live nodes abort."""
     return all(
         node.decision is Decision.ABORT
         for node in world.live()
@@ -230,7 +230,7 @@ def all_roll_back_if_one_failed(world: World) -> bool:
 
 @always
 def locks_are_held_until_the_last_vote_was_counted(world: World) -> bool:
-    """While a vote is missing or under way, nobody who voted yes may let go by committing."""
+    """No participant commits, and so releases its locks, while a vote is missing or in flight."""
     is_missing = any(node.vote is None for node in participants(world)) or world.in_flight(Yes)
     return not (is_missing and any(node.decision is Decision.COMMIT for node in participants(world)))
 
@@ -238,7 +238,7 @@ def locks_are_held_until_the_last_vote_was_counted(world: World) -> bool:
 REFUSALS = [Fraction(1, 10), Fraction(1, 4), Fraction(1, 3)]
 
 
-def _explored(protocol: Any) -> set[World]:
+def _reachable_states(protocol: Any) -> set[World]:
     """Return all states of a small protocol, without faults."""
     system = System(protocol)
     waiting = list(system.initial())
@@ -252,11 +252,13 @@ def _explored(protocol: Any) -> set[World]:
 
 
 def chance_of_abort(subject: TwoPhaseCommit, _: object) -> Fraction:
-    """Return how likely an abort is if participants refuse independently, from how each choice of votes ends."""
-    ends = [world for world in _explored(subject) if all(node.decision for node in participants(world))]
+    """Return the probability of an abort if participants vote no independently, with ``REFUSALS`` as probabilities."""
+    ends = [
+        world for world in _reachable_states(subject) if all(node.decision for node in participants(world))
+    ]
     chance = Fraction(0)
     for votes in product(Vote, repeat=3):
-        # An abort may overtake the question; then the vote that would have been given makes no difference.
+        # An abort may overtake the vote request; that participant's vote then does not matter.
         alike = [
             world
             for world in ends
@@ -268,12 +270,12 @@ def chance_of_abort(subject: TwoPhaseCommit, _: object) -> Fraction:
     return chance
 
 
-def beside(*phases: str) -> Callable[[Any, object], list[set[str]]]:
-    """Return what finds the concurrency set of each phase: those that other participants may be in meanwhile."""
+def concurrency_sets(*phases: str) -> Callable[[Any, object], list[set[str]]]:
+    """Return a calculation of each phase's concurrency set: the phases that other participants can be in meanwhile."""
 
     def compute(subject: Any, _: object) -> list[set[str]]:
         found: dict[str, set[str]] = {}
-        for world in _explored(subject):
+        for world in _reachable_states(subject):
             voters: list[Any] = [node for node in world if hasattr(node, "vote")]
             for one, other in permutations((node.phase.name for node in voters), 2):
                 found.setdefault(one, set()).add(other)
@@ -300,35 +302,32 @@ class Counted(TwoPhaseCommit):
 
 
 def messages_to_commit(subject: Counted, _: object) -> set[int]:
-    """Return how many messages runs take that commit."""
+    """Return the message counts of the runs that commit."""
     return {
         world.observer("sent").count
-        for world in _explored(subject)
+        for world in _reachable_states(subject)
         if all(node.decision is Decision.COMMIT for node in participants(world))
     }
 
 
 CLAIMS = (
-    Claim(
+    make_claim(
         "2pc.coordinator-decides",
-        "L50",
-        "引入协调者来协调参与者的行为，并决定参与者执行的事务",
         "The coordinator decides what the participants do.",
         Ruling.TRUE,
-        "A participant commits only on its word; it aborts by itself only before it has voted yes.",
+        "A participant commits only on the coordinator's message, and aborts on its own only before voting yes.",
         (
-            holds(TwoPhaseCommit(2), only_the_coordinator_decides, **AND_BACK),
+            holds(TwoPhaseCommit(2), only_the_coordinator_decides, **CRASH_AND_RESTART),
             violated(CommitAfterYes(2), only_the_coordinator_decides, timeouts="early"),
         ),
         "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.agreement",
-        "L61",
-        "只有部分提交，数据不一致",
-        "Some commit while others abort.",
+        "Some participants may commit while others abort.",
         Ruling.FALSE,
-        "2PC keeps agreement, whatever fails; some only learn the decision earlier. Leaving out a rule breaks it.",
+        "2PC satisfies agreement under all these faults; some participants only learn the decision earlier. "
+        "Omitting one of its rules violates agreement.",
         (
             holds(
                 TwoPhaseCommit(2),
@@ -347,109 +346,108 @@ CLAIMS = (
             ),
             reachable(TwoPhaseCommit(2), commit_is_possible),
             violated(CommitOnMajority(3), agreement, "a majority is enough", length=6),
-            violated(CoordinatorLogLost(2), agreement, "the decision is not on disk", length=7, **AND_BACK),
-            violated(ParticipantLogLost(2), agreement, "the yes is not on disk", length=10, **AND_BACK),
+            violated(
+                CoordinatorLogLost(2), agreement, "the decision is not on disk", length=7, **CRASH_AND_RESTART
+            ),
+            violated(
+                ParticipantLogLost(2), agreement, "the yes is not on disk", length=10, **CRASH_AND_RESTART
+            ),
         ),
         "Gray 1978; Gray & Lamport 2006",
     ),
-    Claim(
+    make_claim(
         "2pc.stable",
-        "L54",
-        "通知参与者提交事务",
-        "Nobody takes a decision back (implied).",
+        "A decision is never reversed.",
         Ruling.TRUE,
-        "A decision is on disk before anybody acts on it.",
+        "A node writes its decision to disk before acting on it.",
         (
-            holds(TwoPhaseCommit(2), decision_stability, **AND_BACK),
-            violated(ParticipantLogLost(2), decision_stability, "not on disk", length=3, **AND_BACK),
+            holds(TwoPhaseCommit(2), decision_stability, **CRASH_AND_RESTART),
+            violated(ParticipantLogLost(2), decision_stability, "not on disk", length=3, **CRASH_AND_RESTART),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.log-lost",
-        "",
-        "",
-        "Votes and the decision must be on disk before anybody hears of them; the notes do not say so.",
+        "Votes and the decision must be written to disk before they are sent.",
         Ruling.TRUE,
-        "Who forgets its yes, or the decision, in a crash may answer otherwise afterwards.",
+        "A node that loses its vote or decision in a crash may contradict it afterwards.",
         (
-            violated(CoordinatorLogLost(2), agreement, "the decision is not on disk", length=7, **AND_BACK),
-            violated(ParticipantLogLost(2), agreement, "the yes is not on disk", length=10, **AND_BACK),
-            holds(TwoPhaseCommit(2), agreement, "both are on disk", **AND_BACK),
+            violated(
+                CoordinatorLogLost(2), agreement, "the decision is not on disk", length=7, **CRASH_AND_RESTART
+            ),
+            violated(
+                ParticipantLogLost(2), agreement, "the yes is not on disk", length=10, **CRASH_AND_RESTART
+            ),
+            holds(TwoPhaseCommit(2), agreement, "both are on disk", **CRASH_AND_RESTART),
         ),
-        "Bernstein, Hadzilacos & Goodman 1987, section 7.4",
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.vote-is-final",
-        "L53",
-        "参与者返回执行结果",
-        "The participants return the result, and stand by it.",
+        "A participant's vote is final.",
         Ruling.DEFINITION,
-        "After a yes they wait for the decision. Who does not breaks agreement.",
+        "After voting yes it waits for the decision. Deciding on its own violates agreement.",
         (
-            holds(TwoPhaseCommit(2), a_yes_is_final, **AND_BACK),
+            holds(TwoPhaseCommit(2), a_yes_is_final, **CRASH_AND_RESTART),
             violated(AbortAfterYes(2), agreement, "aborts after a yes", length=6, timeouts="early"),
             violated(CommitAfterYes(2), agreement, "commits after a yes", length=4, timeouts="early"),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.commit-validity",
-        "L54",
-        "若都成功，协调者通知参与者提交事务",
-        "The coordinator commits only if all succeeded.",
+        "The coordinator commits only if all participants voted yes.",
         Ruling.TRUE,
-        "It counts the votes.",
+        "It waits for a yes vote from every participant.",
         (
-            holds(TwoPhaseCommit(2), commit_validity, **AND_BACK),
+            holds(TwoPhaseCommit(2), commit_validity, **CRASH_AND_RESTART),
             violated(CommitOnMajority(3), commit_validity, "a majority is enough", length=5),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.abort-validity",
-        "L54",
-        "若都成功，协调者通知参与者提交事务",
-        "If all succeeded, the coordinator commits.",
+        "If all participants vote yes, the coordinator commits.",
         Ruling.TRUE,
-        "True if nothing fails and no timeout fires in vain.",
+        "True if there are no faults and no premature timeouts.",
         (
             holds(TwoPhaseCommit(2), abort_validity),
             violated(TwoPhaseCommit(2), abort_validity, timeouts="early"),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.star-topology",
-        "L56",
-        "中央集权",
         "Two-phase commit is centralised.",
         Ruling.TRUE,
-        "Every message has the coordinator at one end, unless prepared participants ask each other.",
+        "Every message is from or to the coordinator, unless prepared participants ask each other.",
         (
             holds(TwoPhaseCommit(3), the_coordinator_is_at_one_end, crashes=1),
             violated(Cooperative(2), the_coordinator_is_at_one_end, "cooperative termination", crashes=1),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.sync-blocking",
-        "L59",
-        "在等待其他事务参与者响应时处于同步阻塞状态",
-        "Waiting for the others, a participant is blocked.",
+        "A participant is blocked while it waits for the others.",
         Ruling.TRUE,
-        "Who is prepared only waits for the decision; for the others it waits through the coordinator.",
+        "A prepared participant can only wait for the decision, which depends on the other participants' votes.",
         (
-            holds(TwoPhaseCommit(2), the_prepared_only_wait, **AND_BACK),
+            holds(TwoPhaseCommit(2), the_prepared_only_wait, **CRASH_AND_RESTART),
             reachable(TwoPhaseCommit(2), one_waits_for_the_others_vote),
             violated(AbortAfterYes(2), the_prepared_only_wait, timeouts="early"),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.blocking",
-        "L60",
-        "单点故障。协调者GG",
         "If the coordinator crashes, participants are blocked.",
         Ruling.POSSIBLE,
-        "Who voted yes may not decide alone. Asking the others helps, unless all of them have voted yes.",
+        "A participant that voted yes may not decide alone. Asking its peers helps, unless they are all "
+        "prepared too.",
         (
             violated(TwoPhaseCommit(2), non_blocking, length=2, **COORDINATOR_CRASHES),
-            violated(AsNoted(2), non_blocking, "nobody times out", length=1, **COORDINATOR_CRASHES),
+            violated(AsNoted(2), non_blocking, "no timeouts", length=1, **COORDINATOR_CRASHES),
             violated(
                 Cooperative(2), non_blocking, "cooperative termination", length=4, **COORDINATOR_CRASHES
             ),
@@ -457,47 +455,46 @@ CLAIMS = (
         ),
         "Bernstein et al. 1987, section 7.4; Skeen 1981",
     ),
-    Claim(
+    make_claim(
         "2pc.all-block-forever",
-        "L60",
-        "特别是提交阶段GG，所有参与者都一直阻塞",
-        "If the coordinator crashes in the commit phase, all participants are blocked for ever.",
+        "If the coordinator crashes in the commit phase, all participants are blocked forever.",
         Ruling.FALSE,
-        "Who has the decision is done, who has not voted may abort, and all can go on once the coordinator is back.",
+        "A participant that has the decision is done, one that has not voted may abort, and all continue "
+        "once the coordinator restarts.",
         (
             reachable(
                 TwoPhaseCommit(2),
                 committed_while_the_coordinator_is_down,
-                "nobody is blocked",
+                "no participant is blocked",
                 **COORDINATOR_CRASHES,
             ),
             reachable(
                 TwoPhaseCommit(2), all_are_prepared_and_it_is_down, "all are blocked", **COORDINATOR_CRASHES
             ),
-            holds(TwoPhaseCommit(2), recovery, "the coordinator comes back", **AND_BACK),
+            holds(TwoPhaseCommit(2), recovery, "the coordinator restarts", **CRASH_AND_RESTART),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.fundamental",
-        "L60",
-        "参与者都一直阻塞",
-        "No participant can know better (implied).",
+        "A prepared participant cannot infer the decision from its own state.",
         Ruling.TRUE,
-        "Next to a prepared participant there may be one that has committed, and one that has aborted.",
+        "While it is prepared, another participant may have committed or may have aborted.",
         (
             reachable(TwoPhaseCommit(3), partial_commit),
             reachable(TwoPhaseCommit(3), aborted_beside_prepared),
             unreachable(TwoPhaseCommit(3), committed_beside_undecided),
             Calculation(
                 TwoPhaseCommit(3),
-                "the phases in which others may be beside a participant that is prepared",
-                beside("PREPARED"),
+                "the phases of other participants while one is prepared",
+                concurrency_sets("PREPARED"),
                 [{"INITIAL", "PREPARED", "COMMITTED", "ABORTED"}],
             ),
             Calculation(
                 ThreePhaseCommit(3),
-                "the same beside one that has voted, and beside one that is ready; neither has both decisions",
-                beside("WAITING", "PRECOMMITTED"),
+                "the phases of other participants while one is waiting, and while one is precommitted "
+                "(neither set has both decisions)",
+                concurrency_sets("WAITING", "PRECOMMITTED"),
                 [
                     {"INITIAL", "WAITING", "PRECOMMITTED", "ABORTED"},
                     {"WAITING", "PRECOMMITTED", "COMMITTED"},
@@ -506,89 +503,84 @@ CLAIMS = (
         ),
         "Skeen 1981",
     ),
-    Claim(
+    make_claim(
         "2pc.partial-commit-visible",
-        "L61",
-        "部分参与者没有收到消息，导致只有部分提交",
-        "If some miss the message, only a part has committed.",
+        "If some participants miss the commit message, only the others have committed.",
         Ruling.POSSIBLE,
-        "For a while, and also without any fault; for good only if nobody asks again.",
+        "This happens temporarily even without faults. It is permanent only if the decision is never "
+        "requested again.",
         (
             reachable(TwoPhaseCommit(2), partial_commit_by_a_lost_message, losses=1),
             unreachable(TwoPhaseCommit(2), partial_commit_by_a_lost_message, "nothing is lost"),
-            reachable(TwoPhaseCommit(2), partial_commit, "while messages are on their way", length=6),
-            holds(TwoPhaseCommit(2), no_commit_stays_partial, "a loss, asked again", losses=1),
-            violated(NoRetry(2), no_commit_stays_partial, "a loss, never asked again", losses=1),
+            reachable(TwoPhaseCommit(2), partial_commit, "while messages are in flight", length=6),
+            holds(TwoPhaseCommit(2), no_commit_stays_partial, "a loss, with retries", losses=1),
+            violated(NoRetry(2), no_commit_stays_partial, "a loss, without retries", losses=1),
             violated(AsNoted(2), no_commit_stays_partial, losses=1),
         ),
         "Gray & Lamport 2006, section 3",
     ),
-    Claim(
+    make_claim(
         "2pc.one-failure-aborts",
-        "L62",
-        "一个节点失败，整个流程回滚",
-        "If one fails, all is rolled back.",
+        "If one participant fails, the whole transaction is rolled back.",
         Ruling.TRUE,
-        "True if it refused, or crashed for good before its yes, and the coordinator is up.",
+        "True if it voted no or crashed permanently before voting yes, and the coordinator is up.",
         (
             holds(Watched(2), nobody_commits_if_one_failed, crashes=1),
             holds(Watched(2), all_roll_back_if_one_failed, crashes=at_most(1, "participant")),
             violated(Watched(2), all_roll_back_if_one_failed, crashes=2),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.abort-probability",
-        "L62",
-        "保守",
         "Two-phase commit is conservative.",
         Ruling.TRUE,
-        "One of many is enough for an abort: 1 - (1-p1)(1-p2)...",
+        "A single no vote aborts. If participants vote no with probabilities p1, p2, ..., it aborts with 1 "
+        "- (1-p1)(1-p2)...",
         (
             Calculation(
                 TwoPhaseCommit(3),
-                "how likely it aborts, if the participants refuse with 1/10, 1/4 and 1/3",
+                "probability of an abort if the participants vote no with probabilities 1/10, 1/4 and 1/3",
                 chance_of_abort,
                 1 - prod(1 - p for p in REFUSALS),
             ),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.lock-hold-time",
-        "L62",
-        "不适用高并发场景",
-        "Two-phase commit is not for high concurrency.",
+        "Two-phase commit is unsuitable for high concurrency.",
         Ruling.UNCHECKED,
-        "How fast is too slow is not said. Locks are held until the slowest vote is counted, or longer.",
+        "The claim states no threshold. What can be checked is that locks are held at least until the "
+        "slowest vote is counted.",
         (
             holds(TwoPhaseCommit(3), locks_are_held_until_the_last_vote_was_counted),
             violated(
                 CommitOnMajority(3), locks_are_held_until_the_last_vote_was_counted, "a majority is enough"
             ),
         ),
+        "Bernstein et al. 1987, section 7.4",
     ),
-    Claim(
+    make_claim(
         "2pc.messages",
-        "L62",
-        "不适用高并发场景",
-        "A commit takes 3N messages (implied).",
+        "A commit with N participants takes 3N messages.",
         Ruling.TRUE,
-        "Without acknowledgements; N is the number of participants.",
+        "This excludes acknowledgements of the decision.",
         (
             *(
                 Calculation(
-                    Counted(count), "messages of every run that commits", messages_to_commit, {3 * count}
+                    Counted(count), "messages in every run that commits", messages_to_commit, {3 * count}
                 )
                 for count in (2, 3)
             ),
         ),
+        "Gray & Lamport 2006, section 3",
     ),
-    Claim(
+    make_claim(
         "2pc.oracle",
-        "",
-        "",
-        "Gray and Lamport's specification has the states that they and others have counted.",
+        "The model of Gray and Lamport's specification has the published number of states.",
         Ruling.TRUE,
-        "States of TwoPhase with 1 to 5 resource managers.",
+        "The counts for TwoPhase with 1 to 5 resource managers match.",
         (
             Calculation(
                 gray_lamport.TwoPhase(),

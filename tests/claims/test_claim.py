@@ -1,4 +1,4 @@
-"""The study notes' claims: every case comes out as expected, and no sentence is left out."""
+"""Every case of every claim has its expected result, and no released claim is missing."""
 
 from __future__ import annotations
 
@@ -13,14 +13,15 @@ from everyway.claims import CLAIMS, Calculation, Case, Expected, Ruling, claims_
 from everyway.claims.claim import holds, reachable, unreachable, violated
 from everyway.claims.deciding import decide, judge
 from everyway.claims.page import as_html, as_json
+from everyway.claims.references import REFERENCES
 from everyway.explorer.check import as_system
 from everyway.invariants import PropertyKind
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 ROOT = Path(__file__).resolve().parents[2]
 
-# Every sentence of the notes that claims something; a sentence may be behind several claims.
-SENTENCES = """
+# The ids of claims that must exist.
+REQUIRED_IDS = """
 dist.throughput-scales dist.replication-masks-crashes lw.roles lw.only-leader-assigns lw.reassign lw.exactly-once
 lw.leader-spof lw.leader-bottleneck lw.backup-restores-progress lw.backup-single-active decen.symmetric
 decen.anonymous-election decen.election-possible decen.election-terminates split.two-leaders split.smaller-stops
@@ -42,10 +43,10 @@ raft.log-matching raft.state-machine-safety raft.all-equal-at-commit raft.eventu
 
 
 HEAVY = ("cap", "lw", "paxos", "raft")
-"""Systems with many states: of their claims only the first case is decided in the quick run."""
+"""Systems with many states. The quick run checks only the first case of each of their claims."""
 
 
-VAST = (
+TOO_SLOW = (
     *(
         "paxos.agreement-1",
         "paxos.learn-by-proposal-4",
@@ -54,23 +55,23 @@ VAST = (
     ),
     *("raft.commit-quorum-0", "raft.commit-quorum-2", "3pc.timeout-dilemma-1"),
 )
-"""What takes long is left to ``everyway claims``, from which the page of the claims is made."""
+"""Cases that are too slow for the test suite. ``everyway claims`` runs them."""
 
 
 def searches():
-    """Return the cases as pytest's parameters: those together that hold if nothing is found in one and the same space.
+    """Return the cases as pytest parameters, grouping those that need a full search of the same state space.
 
-    Whatever is to be found ends a search early, and is looked for alone.
+    A case that expects a counterexample or witness ends its search early, so it runs alone.
     """
     together = {}
     for claim in CLAIMS:
         for number, case in enumerate(claim.cases):
             key = name = f"{claim.id}-{number}"
-            if name in VAST:
+            if name in TOO_SLOW:
                 continue
             if isinstance(case, Case) and case.expected in (Expected.HOLDS, Expected.UNREACHABLE):
-                is_over_time = case.property.kind is PropertyKind.TEMPORAL
-                key = (case.subject, case.faults, case.timeouts, case.network, case.fairness, is_over_time)
+                is_temporal = case.property.kind is PropertyKind.TEMPORAL
+                key = (case.subject, case.faults, case.timeouts, case.network, case.fairness, is_temporal)
             is_slow = case.is_slow or (claim.system in HEAVY and number > 0)
             together.setdefault((key, is_slow), {})[name] = case
     return [
@@ -80,7 +81,7 @@ def searches():
 
 
 @pytest.mark.parametrize("cases", searches())
-def test_cases_come_out_as_expected(cases):
+def test_cases_have_their_expected_results(cases):
     first, *others = cases
     if others:
         given = {"faults": first.faults, "timeouts": first.timeouts, "network": first.network}
@@ -99,33 +100,34 @@ def test_cases_come_out_as_expected(cases):
     assert decision.is_met, (decision.steps, decision.expected_steps)
 
 
-def test_every_sentence_of_the_notes_is_there_once():
+def test_claim_ids_are_unique_and_complete():
     ids = [claim.id for claim in CLAIMS]
     assert sorted(set(ids)) == sorted(ids)
-    assert set(SENTENCES.split()) <= set(ids)
+    assert set(REQUIRED_IDS.split()) <= set(ids)
 
 
 @pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: claim.id)
-def test_a_claim_says_what_it_is_decided_by(claim):
+def test_a_claim_has_a_reason_cases_and_a_known_reference(claim):
     assert re.fullmatch(r"[a-z0-9]+\.[a-z0-9-]+", claim.id)
     assert claim.sentence.endswith(".")
     assert claim.why.endswith(".")
-    assert bool(claim.line) == bool(claim.words)
+    assert claim.reference or claim.id == "dist.analogy"
+    assert {one.partition(",")[0] for one in claim.reference.split("; ") if one} <= REFERENCES.keys()
     assert claim.cases or claim.ruling in (Ruling.UNCHECKED, Ruling.DEFINITION)
 
 
-# The judge.
+# Deciding claims.
 
 
 @always
 def nothing(world):
-    """Nobody exists."""
+    """Always false."""
     return False
 
 
 @possible
 def anything(world):
-    """Anything."""
+    """Always true."""
     return True
 
 
@@ -141,12 +143,12 @@ def anything(world):
         (Calculation(None, "a sum", lambda model, check: 1 + 1, 3), False),
     ],
 )
-def test_what_is_not_expected_is_told(case, is_met):
+def test_an_unexpected_result_is_reported(case, is_met):
     assert decide(case).is_met is is_met
 
 
 @pytest.mark.slow
-def test_several_processes_come_to_the_same_judgements():
+def test_several_processes_give_the_same_judgements():
     def without_seconds(judgements):
         values = as_json(list(judgements))
         for claim in values["claims"]:
@@ -170,10 +172,10 @@ def test_the_page_has_a_diagram_of_every_counterexample_and_every_witness():
     assert "http" not in page.replace("http://www.w3.org", "")
 
 
-# The pages made from the claims.
+# The generated documentation.
 
 
-def test_the_documentation_has_the_claims_as_they_are():
+def test_the_documentation_of_the_claims_is_up_to_date():
     spec = importlib.util.spec_from_file_location("generate", ROOT / "docs" / "generate.py")
     generate = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(generate)

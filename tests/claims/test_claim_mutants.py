@@ -1,4 +1,4 @@
-"""Every claim can fail: a mistake in its model changes what comes out."""
+"""Every claim's checks can fail: some mutant of its model changes the result."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ OPPOSITE = {
 }
 
 
-def questions():
-    """Yield what each claim asks: a property, or something calculated of a model, with all cases of it."""
+def case_groups():
+    """Yield each claim's cases, grouped by property or calculation, unless the group includes its own mutant."""
     for claim in CLAIMS:
         asked = {}
         for case in claim.cases:
@@ -36,7 +36,7 @@ def questions():
 
 
 def has_its_own_mutant(cases):
-    """Return whether two of the cases differ in nothing but the model's class, and in what is expected."""
+    """Return whether two cases have the same bounds, but different model classes and opposite expectations."""
     checks = [case for case in cases if isinstance(case, Case)]
     return any(
         one.expected is OPPOSITE[other.expected]
@@ -47,15 +47,15 @@ def has_its_own_mutant(cases):
 
 
 def bounds(case):
-    """Return under what a case is checked."""
+    """Return the bounds of a case."""
     return case.faults, case.timeouts, case.network, case.fairness
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("claim", "cases"), [*questions()])
-def test_a_mistake_in_the_model_changes_what_comes_out(claim, cases):
+@pytest.mark.parametrize(("claim", "cases"), [*case_groups()])
+def test_a_mutant_of_the_model_changes_the_result(claim, cases):
     quick = [case for case in cases if not case.is_slow] or cases
-    # What is special about a variant is a mistake, or the cure of one: the protocol itself is its mutant.
+    # A variant adds or fixes a bug, so the original protocol serves as its mutant.
     originals = [case.subject.textbook() for case in quick if getattr(case.subject, "variant", "")]
     tried = []
     for mutant, case in product([*MUTANTS.get(claim, ()), *dict.fromkeys(originals)], quick):

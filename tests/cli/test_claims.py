@@ -16,11 +16,11 @@ from everyway.models.two_phase_commit import TwoPhaseCommit
 
 @always
 def nothing(world):
-    """Nobody exists."""
+    """Always false."""
     return False
 
 
-def test_a_system_is_told_case_by_case(everyway):
+def test_a_system_is_reported_case_by_case(everyway):
     result = everyway("claims", "2pc.blocking", "--on", "1")
     assert result.exit_code == 0
     assert "can happen     If the coordinator crashes, participants are blocked." in result.stdout
@@ -30,10 +30,10 @@ def test_a_system_is_told_case_by_case(everyway):
     assert "all as expected" in result.stdout
 
 
-def test_a_false_sentence_does_not_read_as_if_the_protocol_was_wrong(everyway):
+def test_a_false_claim_does_not_read_as_if_the_protocol_was_wrong(everyway):
     text = everyway("claims", "2pc.agreement", "--on", "1").stdout
-    assert "false          Some commit while others abort." in text
-    assert "2PC keeps agreement, whatever fails" in text
+    assert "false          Some participants may commit while others abort." in text
+    assert "2PC satisfies agreement under all these faults" in text
     assert "2PC keeps agreement under 1 loss, 1 crash of C and 1 restart" in text
 
 
@@ -44,7 +44,7 @@ def test_a_page_is_saved(everyway, tmp_path):
     assert "P1 waits for ever while C is down." in page.read_text(encoding="utf-8")
 
 
-def test_json_is_all_there_is(everyway):
+def test_json_is_the_only_output(everyway):
     result = everyway("claims", "2pc.blocking", "--on", "1", "--json")
     values = json.loads(result.stdout)
     assert values["is_as_expected"] is True
@@ -58,7 +58,7 @@ def test_ascii_is_ascii(everyway):
     assert everyway("claims", "2pc.blocking", "--on", "1", "--ascii").stdout.isascii()
 
 
-def test_a_missed_expectation_is_told_and_leaves_with_1(everyway, monkeypatch):
+def test_an_unexpected_result_is_reported_with_exit_code_1(everyway, monkeypatch):
     claim = claims_of("2pc.blocking")[0]
     wrong = attrs.evolve(claim, cases=(holds(TwoPhaseCommit(2), nothing),))
     monkeypatch.setattr("everyway.claims.CLAIMS", (wrong,))
@@ -66,7 +66,7 @@ def test_a_missed_expectation_is_told_and_leaves_with_1(everyway, monkeypatch):
     assert result.exit_code == 1
     assert "✗ 2PC breaks “nothing”" in result.stdout
     assert "expected: holds" in result.stdout
-    assert "1 of 1 cases came out otherwise than expected" in result.stdout
+    assert "1 of 1 case had an unexpected result" in result.stdout
     assert "not as expected: 2pc.blocking" in result.stdout
 
 
@@ -79,13 +79,13 @@ def test_ctrl_c_keeps_what_was_decided(everyway, monkeypatch):
     result = everyway("claims", "2pc.blocking", "2pc.stable")
     assert result.exit_code == 130
     assert "[2pc.blocking]" in result.stdout
-    assert "1 claim is left" in result.stdout
+    assert "1 claim not checked" in result.stdout
 
 
 @pytest.mark.parametrize(
     ("words", "complaint"),
     [
-        (["paxo"], "no claims of 'paxo'. Did you mean 'paxos'?"),
+        (["paxo"], "unknown system or claim 'paxo'. Did you mean 'paxos'?"),
         (["2pc", "--on", "0"], "there is no place '0': it is dask://host:port, or mpi."),
         (
             ["2pc", "--report", "claims.pdf"],

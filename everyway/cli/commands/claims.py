@@ -1,4 +1,4 @@
-"""``everyway claims``: decide what the study notes claim, and show the table."""
+"""``everyway claims``: check commonly taught claims and print the results."""
 
 from __future__ import annotations
 
@@ -15,13 +15,14 @@ from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.language import UsageError
+from everyway.language.naming import counted
 from everyway.reports.exit_codes import INTERRUPTED
 
 if TYPE_CHECKING:
     from rich.console import Console
 
 
-def _known(incomplete: str) -> list[str]:
+def _complete_claim(incomplete: str) -> list[str]:
     words = dict.fromkeys([*(claim.system for claim in CLAIMS), *(claim.id for claim in CLAIMS)])
     return [word for word in words if word.startswith(incomplete)]
 
@@ -35,7 +36,8 @@ def _known(incomplete: str) -> list[str]:
         "everyway claims --report claims.html",
     ],
     notes=[
-        "Exit codes: 0 everything is as expected, 1 something is not, 2 bad input, 130 interrupted by Ctrl-C.",
+        "Exit codes: 0 all results are as expected, 1 some result is not, 2 bad input, 130 interrupted by "
+        "Ctrl-C.",
     ],
 )
 def claims(
@@ -43,9 +45,9 @@ def claims(
     which: Annotated[
         list[str] | None,
         typer.Argument(
-            help="Systems, as in paxos, or claims, as in paxos.agreement, to show with all their cases; by default "
-            "all, without them.",
-            autocompletion=_known,
+            help="Systems (such as paxos) or claims (such as paxos.agreement) to show with their cases. By "
+            "default all claims are shown, without cases.",
+            autocompletion=_complete_claim,
             show_default=False,
             metavar="[SYSTEM|CLAIM]...",
         ),
@@ -54,12 +56,12 @@ def claims(
         bool, typer.Option("--quick", help="Leave out the cases that take more than a moment.")
     ] = False,
     cases: Annotated[
-        bool, typer.Option("--cases", help="Show every case also where no claim is named.")
+        bool, typer.Option("--cases", help="Show the cases even if no system or claim is named.")
     ] = False,
     report: Annotated[
         Path | None,
         typer.Option(
-            help="Save everything as one HTML page, with a diagram of every counterexample and every witness.",
+            help="Save the results as one HTML page, with a diagram of every counterexample and every witness.",
             metavar="FILE.html",
             show_default=False,
         ),
@@ -67,7 +69,8 @@ def claims(
     on: Annotated[
         str,
         typer.Option(
-            help="Where to decide them, instead of on all cores: a number of processes, dask://host:port, or mpi.",
+            help="Where to run the checks: a number of processes, dask://host:port, or mpi. By default all "
+            "cores are used.",
             metavar="PLACE",
             show_default=False,
         ),
@@ -77,9 +80,9 @@ def claims(
     ] = None,
     output: FormatOptions,
 ) -> int:
-    """Decide what the study notes claim of distributed systems, sentence by sentence.
+    """Check commonly taught claims about distributed systems.
 
-    Every claim has cases: a model under bounds, a property, and what the check is expected to find.
+    Every claim has cases, each with a bounded model, a property and an expected result.
     """
     if processes is not None:
         typer.echo(f"warning: --processes is deprecated: use --on {processes}.", err=True)
@@ -116,7 +119,7 @@ def claims(
     else:
         if not with_cases:
             out.print()
-        _print_sum(judged, len(asked) - len(judged), out, ascii_only)
+        _print_summary(judged, len(asked) - len(judged), out, ascii_only)
     if report is not None and is_whole:
         report.write_text(as_html(judged), encoding="utf-8")
         if not output.json:
@@ -126,13 +129,13 @@ def claims(
     return 0 if all(judgement.is_met for judgement in judged) else 1
 
 
-RULING = 15
-"""In which column a sentence begins, after what is to be said of it."""
+TEXT_COLUMN = 15
+"""The column at which a claim's text starts, to the right of its ruling."""
 _TONES = {"false": "red", "it depends": "yellow", "definition": "dim", "not checkable": "dim"}
 
 
 def _print(judgement: Judgement, out: Console, *, with_cases: bool, ascii_only: bool) -> None:
-    """Print one claim: whether its sentence is true, the reason, its name, and if asked for every case."""
+    """Print one claim with its ruling, reason and id, and optionally its reference and cases."""
     claim = judgement.claim
     say(
         out,
@@ -140,28 +143,25 @@ def _print(judgement: Judgement, out: Console, *, with_cases: bool, ascii_only: 
         "bold",
         lead=claim.ruling.value,
         lead_style=_TONES.get(claim.ruling.value, "green"),
-        column=RULING,
+        column=TEXT_COLUMN,
         ascii_only=ascii_only,
     )
-    say(out, f"{claim.why} [{claim.id}]", "dim", column=RULING, ascii_only=ascii_only)
+    say(out, f"{claim.why} [{claim.id}]", "dim", column=TEXT_COLUMN, ascii_only=ascii_only)
     missed = sum(not decision.is_met for decision in judgement.decisions)
     if missed:
-        text = f"{missed} of {len(judgement.decisions)} cases came out otherwise than expected"
-        say(out, text, "bold red", column=RULING, ascii_only=ascii_only)
+        text = f"{missed} of {counted(len(judgement.decisions), 'case')} had an unexpected result"
+        say(out, text, "bold red", column=TEXT_COLUMN, ascii_only=ascii_only)
     if not with_cases:
         return
-    quoted = "" if ascii_only else f": {claim.words}"
-    where = f"Notes, {claim.line}{quoted}" if claim.line else ""
-    for words in (where, claim.reference):
-        if words:
-            say(out, words, "dim", column=RULING, ascii_only=ascii_only)
+    if claim.reference:
+        say(out, claim.reference, "dim", column=TEXT_COLUMN, ascii_only=ascii_only)
     for decision in judgement.decisions:
         _print_case(decision, out, ascii_only)
     out.print()
 
 
 def _print_case(decision: Decision, out: Console, ascii_only: bool) -> None:
-    """Print what is true of which model, how that ends, and under which bounds it was found."""
+    """Print a case's result, the final state of its run, and its bounds."""
     mark = "" if decision.is_met else "  x" if ascii_only else "  ✗"
     say(out, decision.statement, lead=mark, lead_style="bold red", column=4, ascii_only=ascii_only)
     if decision.sentence:
@@ -174,19 +174,19 @@ def _print_case(decision: Decision, out: Console, ascii_only: bool) -> None:
 
 def details(decision: Decision) -> str:
     """Return how a case was checked, e.g. "14 steps, 1,234 states; 2 participants; no faults"."""
-    steps = f"{decision.steps} step{'' if decision.steps == 1 else 's'}, " if decision.steps else ""
-    states = f"{steps}{decision.states:,} state{'' if decision.states == 1 else 's'}"
+    steps = f"{counted(decision.steps, 'step')}, " if decision.steps else ""
+    states = steps + counted(decision.states, "state")
     _, _, parameters = decision.subject.partition(", ")
     return "; ".join(filter(None, [decision.words, states, parameters, decision.bounds]))
 
 
 def expected(decision: Decision) -> str:
-    """Return what was expected, e.g. "violated in 14 steps"."""
+    """Return the expected result, such as "violated in 14 steps"."""
     steps = decision.expected_steps
-    return f"{decision.expected} in {steps} steps" if steps is not None else decision.expected
+    return f"{decision.expected} in {counted(steps, 'step')}" if steps is not None else decision.expected
 
 
-def _print_sum(judged: list[Judgement], left: int, out: Console, ascii_only: bool) -> None:
+def _print_summary(judged: list[Judgement], left: int, out: Console, ascii_only: bool) -> None:
     cases = sum(len(judgement.decisions) for judgement in judged)
     states = sum(judgement.states for judgement in judged)
     missed = [judgement.claim.id for judgement in judged if not judgement.is_met]
@@ -196,14 +196,14 @@ def _print_sum(judged: list[Judgement], left: int, out: Console, ascii_only: boo
         rulings[word] = rulings.get(word, 0) + 1
     say(
         out,
-        f"{len(judged)} claims: {', '.join(f'{count} {word}' for word, count in rulings.items())}.",
+        f"{counted(len(judged), 'claim')}: {', '.join(f'{count} {word}' for word, count in rulings.items())}.",
         "bold",
         ascii_only=ascii_only,
     )
     result = "all as expected" if not missed else f"not as expected: {', '.join(missed)}"
     say(
         out,
-        f"{cases} cases, {states:,} states; {result}.",
+        f"{counted(cases, 'case')}, {counted(states, 'state')}; {result}.",
         "bold red" if missed else "",
         ascii_only=ascii_only,
     )
