@@ -1,8 +1,12 @@
-"""Writes what is made from the code: the pictures, ``claims.md`` from the claims, ``state-counts.md`` and
-``frontiers.md`` by checking.
+"""Generates the parts of the documentation that derive from the code.
 
-Run it as ``python docs/generate.py pictures``, or with ``claims``, ``state-counts`` or ``frontiers``; the latter two
-take many minutes. With ``site`` it builds the documentation as a site, in ``build/site``.
+Run ``python docs/generate.py TARGET...``; without a target it makes all but ``site``.
+
+- ``pictures``: the diagrams in ``docs/pictures``.
+- ``summaries``: ``models/summaries.txt``.
+- ``claims``: ``claims.md``.
+- ``frontiers``, ``state-counts``: their sections of ``library.md``. Each takes many minutes.
+- ``site``: the documentation as a web site, in ``build/site``.
 """
 
 from __future__ import annotations
@@ -19,44 +23,65 @@ from pathlib import Path
 from everyway import Limits, check, climb
 from everyway.claims import CLAIMS, SYSTEMS, Calculation, Case, Claim
 from everyway.claims.deciding import bounds_of, format_value, name_of
+from everyway.claims.references import REFERENCES
 from everyway.claims.statement import describe_model, statement
 from everyway.explorer.check import as_system
 from everyway.explorer.frontier.climb import stop_after
-from everyway.language import Model, Protocol
+from everyway.language import Model, Network, Protocol, Timeouts
+from everyway.language.naming import counted
 from everyway.models.catalogue import PLACES, SUMMARIES, model
 from everyway.reports.frontier_wording import describe_standing
 from everyway.reports.wording import summaries
 
 HERE = Path(__file__).resolve().parent
-CHECKS, STATES = 30, 400_000
-"""For the page of frontiers a climb of a protocol ends after so many checks, or so many states in all."""
-MOST_CHECKS, MOST_STATES_IN_ALL = 160, 2_000_000
-"""The same for a variant, unless its mistake is found before."""
+LIBRARY = HERE / "library.md"
+PROTOCOL_CHECKS, PROTOCOL_STATES = 30, 400_000
+"""The automatic search of a protocol stops after this many checks, or this many states in total."""
+VARIANT_CHECKS, VARIANT_STATES = 160, 2_000_000
+"""The same limits for a wrong variant, whose search also stops at the first bug."""
 MISSED = "not found | | "
-MOST_STATES = 2_000_000
-A_LOT = 100_000
-"""What is said of a space that filled the memory first; where exactly depends on the machine."""
+MAX_STATES = 2_000_000
+"""The state limit for one row of the state counts."""
+OUT_OF_MEMORY_STATES = 100_000
+"""The lower bound reported for a search that runs out of memory, since the exact count depends on the machine."""
+FRONTIERS_HEADING, STATE_COUNTS_HEADING = "## Faults that each protocol survives", "## State counts"
+
+
+def legend() -> list[str]:
+    """Return a table that explains the short names of timeout modes and networks."""
+    return [
+        "| term | meaning |",
+        "|---|---|",
+        *(f"| {mode.value} timeouts | {mode.description} |" for mode in (Timeouts.LATE, Timeouts.EARLY)),
+        *(f"| {network.value} network | {network.description} |" for network in Network),
+        "",
+    ]
 
 
 def claims_page() -> str:
-    """Return the page of claims."""
+    """Return the text of ``claims.md``."""
     return "\n".join(
         [
-            "# What the study notes claim",
+            "# Commonly taught claims",
             "",
-            "Made by `docs/generate.py` from `models/claims/`. `everyway claims` decides them; `everyway claims paxos` "
-            "shows the cases of",
-            "one system, and `everyway claims --report claims.html` a diagram of every counterexample and witness.",
+            "Each claim about a classic protocol is true, false, or true under an assumption that it omits.",
+            "It is followed by the reason, the [paper](#references) that settles it, and the results of its checks.",
+            "Names in parentheses are model variants; `as-noted` is the protocol as it is commonly taught.",
             "",
-            "Each sentence of the notes is true, false, or true under an assumption that it does not make. Under it "
-            "stands what is true",
-            "of which model, as the checks find it; names in parentheses are variants, most of them with a mistake.",
+            "`everyway claims` runs all checks, `everyway claims paxos` those of one system, and",
+            "`everyway claims --report claims.html` draws every counterexample and witness.",
+            "`docs/generate.py` generates this page from `everyway/claims/`.",
             "",
+            *legend(),
             *(
                 line
                 for system in dict.fromkeys(claim.system for claim in CLAIMS)
                 for line in [f"## {SYSTEMS[system]}", "", *_claims_of(system)]
             ),
+            "## References",
+            "",
+            *(f"- {citation}: {title}" for citation, title in REFERENCES.items()),
+            "",
         ]
     )
 
@@ -72,9 +97,6 @@ def _claim(claim: Claim) -> Iterator[str]:
     yield ""
     reference = f" ({claim.reference})" if claim.reference else ""
     yield f"**{claim.ruling.value.capitalize()}:** {claim.sentence} *{claim.why}*{reference}"
-    if claim.line:
-        yield ""
-        yield f"Notes, {claim.line}: {claim.words}"
     yield ""
     for case in claim.cases:
         yield f"- {_format(case)}"
@@ -86,20 +108,38 @@ def _format(case: Case | Calculation) -> str:
     if isinstance(case, Calculation):
         return f"{describe_model(case.subject)}, {case.words}: {format_value(case.formula)}"
     _, _, parameters = name_of(case).partition(", ")
-    steps = f"{case.length} step{'' if case.length == 1 else 's'}" if case.length else ""
+    steps = counted(case.length, "step") if case.length else ""
     details = "; ".join(filter(None, [case.when, steps, parameters, bounds_of(case)]))
     return f"{statement(case, case.expected.value)}" + (f" ({details})" if details else "")
 
 
-def state_counts_page() -> str:
-    """Return the page of state counts; everything is checked for it."""
+def library_page(frontiers: str | None = None, state_counts: str | None = None) -> str:
+    """Return the text of ``library.md``. A section that is not given is copied from the current page."""
+    page = LIBRARY.read_text(encoding="utf-8")
+    first, second = page.index(FRONTIERS_HEADING), page.index(STATE_COUNTS_HEADING)
+    return "\n".join(
+        [
+            "# The protocol library",
+            "",
+            "Results for every built-in model: [the faults that it survives](#faults-that-each-protocol-survives),",
+            "[the bugs of its wrong variants](#bugs-in-the-wrong-variants), and [its state counts](#state-counts).",
+            "`everyway list` shows the models, and `docs/generate.py` generates this page.",
+            "",
+            *legend(),
+            frontiers or page[first : second - 1],
+            state_counts or page[second:],
+        ]
+    )
+
+
+def state_counts_section() -> str:
+    """Return the section on state counts, by checking every model and variant."""
     lines = [
-        "# State counts",
+        STATE_COUNTS_HEADING,
         "",
-        "Made by `docs/generate.py`: every model of the library and every variant, with its default parameters and no",
-        "faults, explored to the end with all of its promises. States that differ only in the names of interchangeable",
-        "nodes count as one; so the same counts come out of every engine and on every machine. Seconds are those of",
-        "one machine, and say only which are quick.",
+        "Each model and variant is searched with its default parameters, all of its promises and no faults.",
+        "States that differ only by a permutation of interchangeable nodes count as one. The counts are the same for",
+        "every engine and machine; the seconds are from one machine and only show which models are quick.",
         "",
         "| model | variant | parameters and bounds | states | transitions | depth | seconds |",
         "|---|---|---|--:|--:|--:|--:|",
@@ -114,42 +154,43 @@ def state_counts_page() -> str:
 
 
 def state_count(kind: type[Model]) -> str:
-    """Return what is told of one model: bounds, states, transitions, depth and seconds."""
+    """Return one model's table cells: bounds, states, transitions, depth and seconds."""
     system = as_system(kind)
     parameters = ", ".join(str(getattr(system, "protocol", system)).split(", ")[1:])
     started = time.perf_counter()
-    report = check(system, limits=Limits(max_states=MOST_STATES))
+    report = check(system, limits=Limits(max_states=MAX_STATES))
     seconds = time.perf_counter() - started
     statistics = report.statistics
     bounds = "; ".join(words for words in (parameters, getattr(system, "bounds", "")) if words)
     counts = f"{statistics.states:,} | {statistics.transitions:,} | {statistics.depth}"
     if not report.is_complete:
-        least = MOST_STATES if report.stopped_by == "max_states" else A_LOT
+        least = MAX_STATES if report.stopped_by == "max_states" else OUT_OF_MEMORY_STATES
         counts = f"more than {least:,} | |"
     return f"{bounds} | {counts} | {seconds:.1f}"
 
 
-def frontiers_page() -> str:
-    """Return the page of what each protocol survives; it is climbed for every one of them, and every wrong variant."""
+def frontiers_section() -> str:
+    """Return the sections on survived faults and on bugs, by searching every protocol and wrong variant."""
     found: list[str] = []
     missed: list[str] = []
     for name, variant in wrong_variants():
-        row = mistake_of(name, variant)
+        row = bug_of(name, variant)
         print(name, variant, row, file=sys.stderr, flush=True)
         (found if row != MISSED else missed).append(f"| {name} | {variant} | {row} |")
     return "\n".join(
         [
-            "# What the library's protocols survive",
+            FRONTIERS_HEADING,
             "",
-            "Made by `docs/generate.py`: what the first checks of `everyway check MODEL` show of each protocol, and",
-            "what they find wrong with the variants that have a mistake. [What a protocol survives](frontier.md)",
-            f"says how to read it. A climb ends here after {CHECKS} checks or {STATES:,} states; that of a variant",
-            f"after {MOST_CHECKS} or {MOST_STATES_IN_ALL:,}, unless its mistake is found before. More time shows more.",
+            f"These are the results of `everyway check MODEL`, stopped after {PROTOCOL_CHECKS} checks or "
+            f"{PROTOCOL_STATES:,} states. A longer search",
+            "covers more combinations of faults. [What a protocol survives](frontier.md) explains the notation.",
             "",
             *(line for name in PLACES if issubclass(model(name), Protocol) for line in frontier_of(name)),
-            "## Mistakes",
+            "## Bugs in the wrong variants",
             "",
-            f"{len(found)} of the {len(found) + len(missed)} variants that are called wrong are found so.",
+            f"The same search finds the bug in {len(found)} of the {len(found) + len(missed)} variants that are "
+            "marked as wrong. It stops at the first",
+            f"bug, or after {VARIANT_CHECKS} checks or {VARIANT_STATES:,} states.",
             "",
             "| model | variant | promise | broken by | steps |",
             "|---|---|---|---|--:|",
@@ -161,8 +202,10 @@ def frontiers_page() -> str:
 
 
 def frontier_of(name: str) -> list[str]:
-    """Return what is told of one protocol."""
-    found = climb(model(name), workers=1, within=math.inf, on_progress=stop_after(CHECKS, STATES))
+    """Return the lines that report the faults that one protocol survives."""
+    found = climb(
+        model(name), workers=1, within=math.inf, on_progress=stop_after(PROTOCOL_CHECKS, PROTOCOL_STATES)
+    )
     print(name, f"{found.seconds:.1f} s", file=sys.stderr, flush=True)
     system = found.check.system
     alike: dict[str, list[str]] = {}
@@ -171,11 +214,11 @@ def frontier_of(name: str) -> list[str]:
         alike.setdefault(words, []).append(standing.property.name)
     setting = f"{system}; {system.timeouts.value} timeouts, {system.network_description}"
     lines = [f"- **{', '.join(names)}**: {words}" for words, names in alike.items()]
-    return [f"## {name}", "", setting, "", *lines, ""]
+    return [f"### {name}", "", setting, "", *lines, ""]
 
 
 def wrong_variants() -> list[tuple[str, str]]:
-    """Return the model and the name of each variant that has a mistake."""
+    """Return the model and the name of each variant that is marked as wrong."""
     return [
         (name, variant)
         for name in PLACES
@@ -185,9 +228,9 @@ def wrong_variants() -> list[tuple[str, str]]:
     ]
 
 
-def mistake_of(name: str, variant: str) -> str:
-    """Return which promise a wrong variant breaks, by what, and in how many steps, as cells."""
-    stop = stop_after(MOST_CHECKS, MOST_STATES_IN_ALL, stop_at_first_bug=True)
+def bug_of(name: str, variant: str) -> str:
+    """Return a wrong variant's table cells: the violated promise, the faults needed, and the number of steps."""
+    stop = stop_after(VARIANT_CHECKS, VARIANT_STATES, stop_at_first_bug=True)
     found = climb(model(name).variants()[variant], workers=1, within=math.inf, on_progress=stop)
     if not found.mistakes:
         return MISSED
@@ -229,14 +272,17 @@ def draw_pictures(folder: Path) -> None:
 
 
 def build_site() -> None:
-    """Build the site in ``build/site``; raise ``CalledProcessError`` if a link of it leads nowhere."""
+    """Build the site in ``build/site``; raise ``CalledProcessError`` if it has a broken link."""
     for name, command in RUNS.items():
         _everyway(command, "--report", str(HERE / "runs" / f"{name}.html"))
     subprocess.run([sys.executable, "-m", "zensical", "build", "--strict"], cwd=HERE.parent, check=True)
 
 
 def _everyway(command: str, *more: str) -> None:
-    """Run a command where a page's code is saved: ``backend.py``, or ``tutorial_2.py`` with its first two blocks."""
+    """Run a command in a temporary folder that holds the Python code of the page that it names.
+
+    ``backend.py`` has all code blocks of ``backend.md``, and ``tutorial_2.py`` the first two of ``tutorial.md``.
+    """
     with tempfile.TemporaryDirectory() as folder:
         for page in HERE.glob("*.md"):
             blocks = re.findall(r"```python\n(.*?)```", page.read_text(encoding="utf-8"), re.S)
@@ -250,7 +296,7 @@ def _everyway(command: str, *more: str) -> None:
         subprocess.run(words, check=False, stdout=subprocess.DEVNULL, cwd=folder)
 
 
-PAGES = {"claims": claims_page, "state-counts": state_counts_page, "frontiers": frontiers_page}
+PAGES = ("claims", "state-counts", "frontiers")
 
 
 if __name__ == "__main__":
@@ -258,12 +304,16 @@ if __name__ == "__main__":
     asked = sys.argv[1:] or ["pictures", "summaries", *PAGES]
     unknown = [name for name in asked if name not in known]
     if unknown:
-        sys.exit(f"unknown page {', '.join(unknown)}. Known: {', '.join(known)}.")
+        sys.exit(f"unknown target {', '.join(unknown)}. Known: {', '.join(known)}.")
     if "pictures" in asked:
         draw_pictures(HERE / "pictures")
     if "summaries" in asked:
         SUMMARIES.write_text(summaries(), encoding="utf-8")
     if "site" in asked:
         build_site()
-    for name in PAGES.keys() & set(asked):
-        (HERE / f"{name}.md").write_text(PAGES[name](), encoding="utf-8")
+    if "claims" in asked:
+        (HERE / "claims.md").write_text(claims_page(), encoding="utf-8")
+    if "frontiers" in asked:
+        LIBRARY.write_text(library_page(frontiers=frontiers_section()), encoding="utf-8")
+    if "state-counts" in asked:
+        LIBRARY.write_text(library_page(state_counts=state_counts_section()), encoding="utf-8")

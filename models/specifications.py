@@ -21,9 +21,9 @@ def _all(names: Iterable[str]) -> tuple[str, ...]:
 
 @frozen
 class TransactionCommit:
-    """All resource managers commit, or all abort (Gray & Lamport, "Consensus on transaction commit", 2006,
-    section 2).
+    """All resource managers commit, or all abort.
 
+    Gray & Lamport, "Consensus on transaction commit" (2006), section 2.
     A state holds each resource manager's status: working, prepared, committed or aborted.
     """
 

@@ -1,4 +1,4 @@
-"""The page of frontiers says what a climb finds."""
+"""``docs/library.md`` matches what the automatic search finds."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from everyway import Protocol
 from everyway.models.catalogue import PLACES, model
 
 DOCS = Path(__file__).resolve().parent.parent / "docs"
-PAGE = (DOCS / "frontiers.md").read_text(encoding="utf-8")
-ROWS = dict(re.findall(r"^\| ([a-z0-9-]+ \| [a-z0-9-]+) \| (.*) \|$", PAGE.partition("|---")[2], re.M))
-"""What is told of each wrong variant."""
+PAGE = (DOCS / "library.md").read_text(encoding="utf-8").partition("## State counts")[0]
+ROWS = dict(re.findall(r"^\| ([a-z0-9-]+ \| [a-z0-9-]+) \| (.*) \|$", PAGE.rpartition("--:|")[2], re.M))
+"""The table cells of each wrong variant."""
 SMALL = ["2pc", "split-vote", "alternating-bit"]
-FOUND_SOON = [
+QUICK_BUGS = [
     "2pc | commit-on-majority",
     "2pc | participant-log-lost",
     "alternating-bit | no-bit",
@@ -35,26 +35,31 @@ def generate() -> ModuleType:
     return module
 
 
-def test_every_protocol_and_every_wrong_variant_is_there(generate: ModuleType) -> None:
+def test_every_protocol_and_every_wrong_variant_is_listed(generate: ModuleType) -> None:
     protocols = [name for name in PLACES if issubclass(model(name), Protocol)]
-    assert re.findall(r"^## ([a-z0-9-]+)$", PAGE, re.M) == protocols, (
+    assert re.findall(r"^### ([a-z0-9-]+)$", PAGE, re.M) == protocols, (
         "run `python docs/generate.py frontiers`"
     )
     assert sorted(ROWS) == sorted(" | ".join(pair) for pair in generate.wrong_variants())
 
 
-def test_nearly_all_mistakes_of_the_library_are_found() -> None:
+def test_regenerating_one_section_keeps_the_other(generate: ModuleType) -> None:
+    assert generate.library_page() == (DOCS / "library.md").read_text(encoding="utf-8")
+    assert generate.library_page(state_counts="new") == PAGE + "new"
+
+
+def test_nearly_all_bugs_of_the_library_are_found() -> None:
     missed = [name for name, row in ROWS.items() if row.startswith("not found")]
     assert len(missed) <= len(ROWS) // 10, missed
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SMALL)
-def test_the_frontier_of_a_small_protocol(generate: ModuleType, name: str) -> None:
+def test_the_frontier_of_a_small_protocol_is_as_listed(generate: ModuleType, name: str) -> None:
     assert "\n".join(generate.frontier_of(name)) in PAGE
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", FOUND_SOON)
-def test_a_mistake_is_found(generate: ModuleType, name: str) -> None:
-    assert generate.mistake_of(*name.split(" | ")) == ROWS[name]
+@pytest.mark.parametrize("name", QUICK_BUGS)
+def test_a_bug_is_found_as_listed(generate: ModuleType, name: str) -> None:
+    assert generate.bug_of(*name.split(" | ")) == ROWS[name]

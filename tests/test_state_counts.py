@@ -1,4 +1,4 @@
-"""The page of state counts says what is counted."""
+"""The state counts in ``docs/library.md`` match what the checker finds."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from everyway import check
 from everyway.invariants.property import PropertyKind
 from everyway.models.catalogue import PLACES, model
 
-PAGE = Path(__file__).resolve().parent.parent / "docs" / "state-counts.md"
+PAGE = Path(__file__).resolve().parent.parent / "docs" / "library.md"
 TINY, SMALL = 60, 1_000
-"""Models with so few states are counted in the quick run, and in the slow one."""
+"""Models below these state counts are checked in the quick run and in the slow run, respectively."""
 
 ROWS = [
     [cell.strip() for cell in line.strip("|").split("|")]
-    for line in PAGE.read_text(encoding="utf-8").splitlines()
+    for line in PAGE.read_text(encoding="utf-8").partition("## State counts")[2].splitlines()
     if re.match(r"\| [a-z0-9]", line) and not line.startswith("| model")
 ]
 
@@ -29,7 +29,7 @@ def test_every_model_and_variant_has_a_row():
     )
 
 
-def test_no_model_or_variant_holds_for_want_of_anything_to_happen():
+def test_every_model_and_variant_has_a_reachability_property():
     kinds = [kind for name in PLACES for kind in [model(name), *model(name).variants().values()]]
     without = [
         kind.title()

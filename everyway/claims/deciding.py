@@ -60,6 +60,8 @@ class Decision:
     loop: int | None = None
     """For a liveness property: the number of steps before the cycle that repeats forever."""
     expected_steps: int | None = None
+    conditions: str = ""
+    """The same as ``bounds``, with timeouts and network described in plain words."""
 
 
 @frozen
@@ -135,6 +137,7 @@ def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
         picture,
         verdict.loop,
         case.length,
+        _bounds(system, case.property, plain=True),
     )
 
 
@@ -241,10 +244,10 @@ def _name(subject: Any) -> str:
     return str(subject) if isinstance(subject, Protocol) else spaced(type(subject).__name__)
 
 
-def _bounds(system: Any, prop: Property) -> str:
+def _bounds(system: Any, prop: Property, *, plain: bool = False) -> str:
     if not isinstance(system, System):
         return ""
-    parts = [system.bounds]
+    parts = [system.conditions if plain else system.bounds]
     if prop.kind is PropertyKind.TEMPORAL:
         parts.append(describe_fairness(system))
     return "; ".join(parts)

@@ -86,7 +86,7 @@ def as_json(judged: Sequence[Judgement], *, is_whole: bool = True) -> dict[str, 
 
 
 def _case_values(decision: Decision) -> dict[str, Any]:
-    values = attrs.asdict(decision, filter=lambda field, _: field.name != "picture")
+    values = attrs.asdict(decision, filter=lambda field, _: field.name not in ("picture", "conditions"))
     for name in ("words", "subject", "property", "bounds", "sentence"):
         values[name] = values[name] or None
     return {**values, "seconds": round(decision.seconds, 3)}
@@ -138,7 +138,7 @@ def _row(decision: Decision) -> Iterator[str]:
         steps = "" if decision.expected_steps is None else f" in {decision.expected_steps} steps"
         found += f'<br><span class="bad">✗ expected: {escape(decision.expected)}{steps}</span>'
     _, _, parameters = decision.subject.partition(", ")
-    bounds = "; ".join(filter(None, [parameters, decision.bounds]))
+    bounds = "; ".join(filter(None, [parameters, decision.conditions]))
     states = f"{decision.states:,}" if decision.states else ""
     steps = "" if decision.steps is None else str(decision.steps)
     yield (

@@ -57,10 +57,10 @@ def statement(case: Case, found: str) -> str:
     """
     name = case.property.name
     promise = name if name in _NOUNS else f"“{name}”"
-    network = f" on a {case.network.value} network" if case.network else ""
+    network = f" when {case.network.description}" if case.network else ""
     circumstances = enumerated([*_describe_conditions(case)])
     under = f" under {circumstances}" if circumstances else ""
-    return f"{describe_model(case.subject)} {_VERBS[found]} {promise}{network}{under}"
+    return f"{describe_model(case.subject)} {_VERBS[found]} {promise}{under}{network}"
 
 
 def describe_model(subject: Any) -> str:

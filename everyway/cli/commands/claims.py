@@ -52,9 +52,7 @@ def claims(
             metavar="[SYSTEM|CLAIM]...",
         ),
     ] = None,
-    quick: Annotated[
-        bool, typer.Option("--quick", help="Leave out the cases that take more than a moment.")
-    ] = False,
+    quick: Annotated[bool, typer.Option("--quick", help="Skip the slow cases.")] = False,
     cases: Annotated[
         bool, typer.Option("--cases", help="Show the cases even if no system or claim is named.")
     ] = False,
@@ -177,7 +175,7 @@ def details(decision: Decision) -> str:
     steps = f"{counted(decision.steps, 'step')}, " if decision.steps else ""
     states = steps + counted(decision.states, "state")
     _, _, parameters = decision.subject.partition(", ")
-    return "; ".join(filter(None, [decision.words, states, parameters, decision.bounds]))
+    return "; ".join(filter(None, [decision.words, states, parameters, decision.conditions]))
 
 
 def expected(decision: Decision) -> str:
@@ -210,7 +208,7 @@ def _print_summary(judged: list[Judgement], left: int, out: Console, ascii_only:
     if left:
         say(
             out,
-            f"Interrupted: {left} claim{' is' if left == 1 else 's are'} left.",
+            f"Interrupted: {counted(left, 'claim')} not checked.",
             "yellow",
             ascii_only=ascii_only,
         )
