@@ -1,4 +1,7 @@
-"""The properties of atomic commit (Bernstein, Hadzilacos & Goodman 1987, section 7.3, AC1-AC5).
+"""The properties of atomic commit (Bernstein, Hadzilacos & Goodman 1987, section 7.3).
+
+In that book's numbering, ``agreement`` is AC1, ``decision_stability`` AC2 and ``commit_validity`` AC3; ``non_blocking``
+and ``recovery`` are forms of AC5.
 
 They apply to all nodes with a field ``decision`` (a ``Decision`` or None); nodes with a field ``vote`` (a ``Vote`` or
 None) are participants. Crashed nodes count too.

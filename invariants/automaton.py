@@ -97,7 +97,7 @@ def _expanded(new: Formulas) -> list[_Place]:
             continue
         part, *rest = todo
         if part in now or part == TRUE:
-            # An "until" fulfilled by True counts as fulfilled.
+            # Record TRUE too: an "until" whose right side is TRUE must count as fulfilled.
             waiting.append((rest, now | {part}, later))
             continue
         held = now | {part}

@@ -1,7 +1,7 @@
-"""Validates lassos: is an infinite run fair, and does it satisfy a temporal formula?
+"""Validates lassos: checks whether an infinite run is fair and satisfies a temporal formula.
 
-Every counterexample to a promise over time is checked here before it is shown, independently of the search. A run is a
-list of (action, state after it); ``loop`` is the position that the last state returns to.
+Every counterexample to a temporal property is checked here before it is shown, independently of the search. A run is a
+list of (action, next state); ``loop`` is the position that the last state returns to.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ Run = Sequence[tuple[Any, Any]]
 
 
 def properties_to_evaluate(properties: Iterable[Property]) -> list[Property]:
-    """Return the properties to evaluate on states and steps; promises over time are replaced by their atoms.
+    """Return the properties to evaluate on states and steps; temporal properties are replaced by their atoms.
 
     The premise of a ``recoverable`` property is added as an atom.
     """
@@ -36,7 +36,7 @@ def properties_to_evaluate(properties: Iterable[Property]) -> list[Property]:
 
 
 def premises_of(promise: Property) -> list[Property]:
-    """Return the premise of a ``recoverable`` property or a promise over time as an atom; empty if it has none."""
+    """Return the premise of a ``recoverable`` or temporal property as an atom; empty if it has none."""
     if promise.when is None:
         return []
     if promise.kind is PropertyKind.RECOVERABLE:

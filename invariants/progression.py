@@ -21,7 +21,7 @@ _FALSE: Clauses = frozenset()
 
 
 class Progression:
-    """The remaining formulas of one promise, as numbers; 0 is the whole formula.
+    """Numbers the remaining formulas of one temporal property and steps between them; 0 is the whole formula.
 
     >>> from everyway.invariants.temporal import eventually
     >>> done = eventually(lambda state: state == 3, name="done")
@@ -39,7 +39,7 @@ class Progression:
         self._steps: dict[tuple[int, Letter], tuple[int, bool]] = {}
 
     def step(self, number: int, letter: Letter) -> tuple[int, bool]:
-        """Return the remaining formula after a state, and whether a run that stays in the state satisfies the promise.
+        """Return the remaining formula after a state, and whether stuttering in that state satisfies the property.
 
         Args:
             number: the remaining formula before the state.

@@ -22,7 +22,7 @@ Predicate = Callable[..., Any]
 
 
 class PropertyKind(Enum):
-    """The kind of claim; the value is shown in reports."""
+    """The kind of a property; the value is shown in reports."""
 
     ALWAYS = "always"
     """True in every reachable state."""
@@ -39,16 +39,16 @@ class PropertyKind(Enum):
     TEMPORAL = "over time"
     """True for every fair run; see ``temporal.py``."""
     ATOM = "atom"
-    """No claim, but a predicate used in a promise over time."""
+    """Not a property by itself, but a state predicate within a temporal formula."""
 
 
 class Role(Enum):
-    """How an atom is used in a formula, which decides what a string means as the result of its predicate."""
+    """How a formula uses an atom. This determines the meaning of a string that its predicate returns."""
 
     GOAL = "goal"
     """A string is the reason why the predicate is false."""
     NEGATED_GOAL = "negated goal"
-    """Like ``GOAL``, but false helps the promise to hold, so a string that may be a name is an error."""
+    """Like ``GOAL``, but a false result favours the property, so an ambiguous one-word string is an error."""
     PREMISE = "premise"
     """A non-empty string is true, as in Python."""
     FORBIDDEN = "forbidden"
@@ -67,7 +67,7 @@ class Broken:
 
 
 def broken(reason: str, nodes: Any = ()) -> Broken:
-    """Return this from a predicate to say why it is false and which nodes (or ids) are responsible.
+    """Return a false result for a predicate, with the ``reason`` and the responsible ``nodes`` (nodes or ids).
 
     >>> broken("P1 committed although P2 aborted", ["P1", "P2"]).nodes
     ('P1', 'P2')
@@ -80,7 +80,10 @@ def broken(reason: str, nodes: Any = ()) -> Broken:
 
 @frozen
 class Property:
-    """One property to check."""
+    """A property to check, also called a promise. Create one with ``always``, ``eventually`` or a similar function.
+
+    ``&``, ``|`` and ``~`` combine ``always``, ``never`` and temporal properties into a temporal property.
+    """
 
     name: str
     kind: PropertyKind
@@ -92,7 +95,7 @@ class Property:
     repairs: bool = True
     """For ``recoverable``: whether recovery may rely on node restarts and partition heals."""
     formula: Any = None
-    """For promises over time: the formula, see ``temporal.py``."""
+    """For temporal properties: the formula; see ``temporal.py``."""
     refines: Any = None
     """For ``implements``: the specification and the mapping; see ``refinement.py``."""
     role: Role = field(default=Role.GOAL, kw_only=True, repr=False)
@@ -107,7 +110,7 @@ class Property:
             )
 
     def judge(self, *arguments: Any) -> Broken | None:
-        """Return None if a state or step satisfies the property, or else why not.
+        """Evaluate the property on a state or step: return None if it is satisfied, or else the reason why not.
 
         For ``never`` the predicate must be false. Raises ``ModelError`` if the predicate raises, or returns an invalid
         value.
@@ -176,13 +179,13 @@ class Property:
         )
 
     def __and__(self, other: Property) -> Property:
-        """Return the promise over time that both hold."""
+        """Return the temporal property that every fair run satisfies both operands."""
         from .temporal import both
 
         return both(self, other)
 
     def __or__(self, other: Property) -> Property:
-        """Return the promise over time that every run satisfies at least one of the two."""
+        """Return the temporal property that every fair run satisfies at least one operand."""
         from .temporal import either
 
         return either(self, other)
@@ -198,7 +201,7 @@ class Property:
         return either(other, self)
 
     def __invert__(self) -> Property:
-        """Return the promise over time that no run satisfies this one."""
+        """Return the temporal property that no fair run satisfies this one."""
         from .temporal import opposite
 
         return opposite(self)
@@ -230,7 +233,7 @@ def _describe(value: Any) -> str:
 
 
 def _advice(answer: Any, is_premise: bool) -> str:
-    """Return what to do about an invalid result of a predicate."""
+    """Return advice for the error message about a predicate's invalid result."""
     if isinstance(answer, Property):
         return "A predicate is about one state. Combine promises outside of it, with &, | and ~, or by nesting them."
     if inspect.isroutine(answer):
@@ -295,9 +298,13 @@ def always(predicate: Predicate, *, name: str = "", when: Predicate | None = Non
 @overload
 def always(*, name: str = "", when: Predicate | None = None) -> Decorated: ...
 def always(predicate: Predicate | None = None, *, name: str = "", when: Predicate | None = None) -> Any:
-    """Claim that a predicate is true in every reachable state, or in those where ``when`` is true.
+    """Declare an invariant: a predicate that is true in every reachable state. Usable as a decorator.
 
-    Usable as a decorator. By default the property is named after the predicate, whose docstring describes it.
+    Args:
+        predicate: a function of the state that returns True or False, or instead of False a reason or ``broken(...)``.
+            The first paragraph of its docstring describes the property in reports.
+        name: the property's name; by default that of the predicate.
+        when: a premise; the predicate is checked only in states where this function is true.
 
     >>> @always
     ... def agreement(world):
@@ -314,7 +321,11 @@ def never(predicate: Predicate, *, name: str = "", when: Predicate | None = None
 @overload
 def never(*, name: str = "", when: Predicate | None = None) -> Decorated: ...
 def never(predicate: Predicate | None = None, *, name: str = "", when: Predicate | None = None) -> Any:
-    """Claim that a predicate is true in no reachable state; it may return the reason as a string."""
+    """Claim that a predicate is false in every reachable state. Usable as a decorator.
+
+    Instead of True, the predicate may return a string that explains the violation. ``name`` and ``when`` are as for
+    ``always``.
+    """
     return _decorator(predicate, PropertyKind.NEVER, name, when)
 
 
@@ -323,7 +334,11 @@ def every_step(predicate: Predicate, *, name: str = "", when: Predicate | None =
 @overload
 def every_step(*, name: str = "", when: Predicate | None = None) -> Decorated: ...
 def every_step(predicate: Predicate | None = None, *, name: str = "", when: Predicate | None = None) -> Any:
-    """Claim that ``predicate(before, action, after)`` is true for every reachable step."""
+    """Claim that ``predicate(before, action, after)`` is true for every reachable step. Usable as a decorator.
+
+    ``before`` and ``after`` are states. ``name`` is as for ``always``; the premise ``when`` takes the same three
+    arguments as the predicate.
+    """
     return _decorator(predicate, PropertyKind.EVERY_STEP, name, when)
 
 
@@ -332,7 +347,10 @@ def possible(predicate: Predicate, *, name: str = "") -> Property: ...
 @overload
 def possible(*, name: str = "") -> Decorated: ...
 def possible(predicate: Predicate | None = None, *, name: str = "") -> Any:
-    """Claim that some reachable state satisfies a predicate; the check shows a shortest path to it."""
+    """Claim that some reachable state satisfies a predicate. Usable as a decorator.
+
+    The check shows a shortest path to such a state. ``name`` defaults to that of the predicate.
+    """
     return _decorator(predicate, PropertyKind.POSSIBLE, name)
 
 
@@ -351,11 +369,14 @@ def recoverable(
 ) -> Any:
     """Claim that a state satisfying the predicate can be reached from every reachable state (AG EF).
 
-    The path there uses no further faults. With ``repairs=False`` it uses no restarts and heals either, so the live
-    nodes must get there by themselves.
+    The path to that state may use no further faults. Usable as a decorator.
 
-    ``when`` restricts the claim to states where it is true, and so does the protocol's ``state_constraint``: exhausting
-    a bound of the model is not a deadlock.
+    Args:
+        predicate: a function of the state that identifies the goal.
+        name: the property's name; by default that of the predicate.
+        when: restricts the claim to states where this function is true. The protocol's ``state_constraint`` does the
+            same, so exhausting a bound of the model is not a violation.
+        repairs: whether the path may use restarts and heals. If False, the live nodes must reach the goal alone.
     """
     return _decorator(predicate, PropertyKind.RECOVERABLE, name, when, repairs)
 

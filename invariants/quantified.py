@@ -20,7 +20,7 @@ from .property import Broken, Property, PropertyKind
 
 @frozen
 class Part:
-    """The claim about one node or pair."""
+    """The relation applied to one particular node or pair of nodes."""
 
     relation: Callable[..., Any] = field(repr=False)
     names: tuple[str, ...]

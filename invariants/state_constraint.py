@@ -27,7 +27,7 @@ from .temporal import Atom, Either, Formula, finally_, globally
 
 
 def apply_constraints(properties: Iterable[Property], system: Any) -> list[Property]:
-    """Restrict the properties of whole runs to the system's state constraint and boundary."""
+    """Restrict temporal, ``recoverable`` and deadlock properties to the system's state constraint and boundary."""
     found = list(properties)
     if (constraint := _constraint_of(system)) is not None:
         found = [_constrained(prop, constraint) for prop in found]

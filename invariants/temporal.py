@@ -1,4 +1,4 @@
-"""Promises over time: liveness properties, which every fair run must satisfy.
+"""Temporal (liveness) properties, which every fair run must satisfy.
 
 They are formulas of linear temporal logic without "next" (Pnueli 1977; Manna & Pnueli 1992), so stuttering does not
 affect them. Atoms are Python predicates over a state, as for ``always``. A run that ends repeats its last state.
@@ -170,11 +170,11 @@ def truth(formula: Formula, letters: Sequence[frozenset[Property]], loop: int) -
     raise TypeError(f"no formula: {formula!r}")
 
 
-# The promises.
+# The temporal properties.
 
 
 Subject = Predicate | Property
-"""A predicate over a state, or a nested promise over time."""
+"""A predicate over a state, or a nested temporal property."""
 
 
 def _formula(subject: Subject, role: str, name: str = "") -> Formula:
@@ -248,7 +248,7 @@ def _from_promise(predicate: Predicate, promise: Property) -> Property:
 
 
 def has_goal(promise: Property) -> bool:
-    """Return whether a promise has one predicate as its goal; combined and nested promises over time have none."""
+    """Return whether a property has a single goal predicate; combined and nested temporal properties have none."""
     return promise.predicate is not _nothing
 
 
@@ -276,7 +276,9 @@ def eventually(goal: Subject, *, name: str = "") -> Property: ...
 @overload
 def eventually(*, name: str = "") -> Callable[[Predicate], Property]: ...
 def eventually(goal: Any = None, *, name: str = "") -> Any:
-    """Claim that on every fair run a predicate is eventually true, at least once. Usable as a decorator.
+    """Claim that on every fair run ``goal`` is true at least once (F goal). Usable as a decorator.
+
+    ``goal`` is a predicate over a state, or a nested temporal property. ``name`` defaults to that of the goal.
 
     >>> @eventually
     ... def decided(world):
@@ -293,7 +295,10 @@ def always_eventually(goal: Subject, *, name: str = "") -> Property: ...
 @overload
 def always_eventually(*, name: str = "") -> Callable[[Predicate], Property]: ...
 def always_eventually(goal: Any = None, *, name: str = "") -> Any:
-    """Claim that on every fair run a predicate is true infinitely often. Usable as a decorator."""
+    """Claim that on every fair run ``goal`` is true infinitely often (GF goal).
+
+    The arguments are as for ``eventually``. Usable as a decorator.
+    """
     return _always_eventually(goal, name=name)
 
 
@@ -302,7 +307,10 @@ def eventually_always(goal: Subject, *, name: str = "") -> Property: ...
 @overload
 def eventually_always(*, name: str = "") -> Callable[[Predicate], Property]: ...
 def eventually_always(goal: Any = None, *, name: str = "") -> Any:
-    """Claim that on every fair run a predicate is true from some point on. Usable as a decorator."""
+    """Claim that on every fair run ``goal`` is true from some point on (FG goal). ``stabilises`` is an alias.
+
+    The arguments are as for ``eventually``. Usable as a decorator.
+    """
     return _eventually_always(goal, name=name)
 
 
@@ -316,7 +324,8 @@ def leads_to(premise: Subject, goal: None = None, *, name: str = "") -> Callable
 def leads_to(premise: Subject, goal: Any = None, *, name: str = "") -> Any:
     """Claim that on every fair run, whenever ``premise`` is true, ``goal`` is true then or later.
 
-    With only the premise it is a decorator for the goal: ``@leads_to(asked)``.
+    Both are predicates over a state, or nested temporal properties. Given only the premise, it is a decorator for the
+    goal: ``@leads_to(asked)``. By default ``name`` is derived from the arguments' names.
     """
     if goal is None:
         return lambda later: _from_promise(later, leads_to(premise, later, name=name or _words(later)))
@@ -337,7 +346,8 @@ def until(before: Subject, goal: None = None, *, name: str = "") -> Callable[[Pr
 def until(before: Subject, goal: Any = None, *, name: str = "") -> Any:
     """Claim that on every fair run ``goal`` is eventually true, and ``before`` is true until then.
 
-    With only ``before`` it is a decorator for the goal: ``@until(waiting)``.
+    Both are predicates over a state, or nested temporal properties. Given only ``before``, it is a decorator for the
+    goal: ``@until(waiting)``. By default ``name`` is derived from the arguments' names.
     """
     if goal is None:
         return lambda later: _from_promise(later, until(before, later, name=name or _words(later)))
@@ -366,7 +376,7 @@ def never_again(predicate: Predicate | None = None, *, name: str = "") -> Any:
 
     def stays(before: Any, action: Any, after: Any) -> Any:
         if (was_false := held.judge(before)) is not None:
-            # A step from a name to False is a violation if the name means true.
+            # A one-word string followed by False is ambiguous: it is a violation if the string meant true.
             if was_false.reason and may_be_a_name(was_false.reason) and predicate(after) is False:
                 answer = predicate(before)
                 if isinstance(answer, str):
@@ -408,20 +418,20 @@ def _operand(promise: Any, operator: str) -> Formula:
 
 
 def both(one: Property, other: Property, *, name: str = "") -> Property:
-    """Claim that both promises over time hold; also written ``one & other``."""
+    """Claim that both temporal properties hold; also written ``one & other``."""
     formula = Both(_operand(one, "&"), _operand(other, "&"))
     words = name or f"{one.name} and {other.name}"
     return _promise(formula, words, _nothing, lead=f"On every fair run: {one.name}, and {other.name}.")
 
 
 def either(one: Property, other: Property, *, name: str = "") -> Property:
-    """Claim that every fair run satisfies at least one of two promises over time; also written ``one | other``."""
+    """Claim that every fair run satisfies at least one of two temporal properties; also written ``one | other``."""
     formula = Either(_operand(one, "|"), _operand(other, "|"))
     words = name or f"{one.name} or {other.name}"
     return _promise(formula, words, _nothing, lead=f"On every fair run: {one.name}, or {other.name}.")
 
 
 def opposite(promise: Property, *, name: str = "") -> Property:
-    """Claim that no fair run satisfies a promise over time; also written ``~promise``."""
+    """Claim that no fair run satisfies a temporal property; also written ``~promise``."""
     formula = _negation(_operand(promise, "~"))
     return _promise(formula, name or f"not {promise.name}", _nothing, lead=f"On no fair run: {promise.name}.")

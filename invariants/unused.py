@@ -1,4 +1,4 @@
-"""Finds the promises that a model's file defines but nothing uses, as no check would ever decide them."""
+"""Finds promises that a model's file defines but never uses, and that therefore are never checked."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _TEST_FILES = ("test_*.py", "*_test.py", "tests/**/*.py", "../tests/**/*.py")
 
 
 def unused_promises(system: Any, checked: Sequence[Property] = ()) -> tuple[Finding, ...]:
-    """Return a notice for each promise that is defined beside a model, and that nothing refers to.
+    """Return a notice for each promise that is defined in a model's module but never referred to.
 
     A promise is used if the model lists it, if it is being checked, or if its name is read: in its own file (by a
     variant, another protocol or a formula), or in a module or a test that imports that file.
@@ -63,8 +63,8 @@ def _is_users_module(name: str) -> bool:
 
 
 def _listed(model: Any) -> list[Property]:
-    """Return the promises of a model, which it may have found without naming them."""
-    with suppress(EverywayError, AttributeError):  # reported where the promises are asked for
+    """Return the result of a model's ``promises()``, which may collect promises without naming them."""
+    with suppress(EverywayError, AttributeError):  # the check itself reports this error
         listed = call_declaration(model, "promises")
         return [
             one
@@ -99,7 +99,7 @@ def _unreferenced(module: ModuleType) -> Iterator[tuple[str, Property]]:
 
 
 def _globals_read(table: symtable.SymbolTable) -> Iterator[str]:
-    """Yield the global names that are read in a scope or below it; a local variable of the same name is no use."""
+    """Yield the global names read in a scope or its children, ignoring local variables of the same name."""
     for symbol in table.get_symbols():
         if symbol.is_referenced() and (symbol.is_global() or not isinstance(table, symtable.Function)):
             yield symbol.get_name()

@@ -1,20 +1,17 @@
-"""The modelling language and its reference semantics.
+"""The modelling language and its reference semantics. Nothing here depends on how a system is explored.
 
-A protocol (``protocol.py``) has nodes (``node.py``) whose methods are handlers (``handler.py``) that return
-steps (``step.py``) and send messages (``message.py``) over a network (``network.py``), or call each other
-(``calls.py``). With a fault budget (``faults.py``) it makes a system (``system.py``): a transition system over
-worlds (``world.py``) whose steps are actions (``action.py``), watched by observers (``observer.py``). ``rounds.py``
-says where late timeouts fire, with the ``components.py`` of a graph, and ``map.py`` has a map that a state can hold.
-Nothing here knows how a system is explored.
+A protocol (``protocol.py``) consists of nodes (``node.py``). Their methods are handlers (``handler.py``), which return
+steps (``step.py``) that send messages (``message.py``) over a network (``network.py``) or call other nodes
+(``calls.py``). A protocol and a fault budget (``faults.py``) form a system (``system.py``): a transition system whose
+states are worlds (``world.py``) and whose transitions are labelled with actions (``action.py``). Observers
+(``observer.py``) record history for properties. ``rounds.py`` finds the bottom SCCs in which late timeouts fire.
 
-Nodes may share variables, such as a table (``variables.py``). A protocol that has nothing else (``shared.py``) is a
-transition system by itself. What both kinds of models have in common is in ``model.py``.
+Nodes may also share variables, such as a database table (``variables.py``). A model that has only variables
+(``shared.py``) is a transition system by itself. ``model.py`` has the base class of both kinds of model.
 
-``plain.py`` writes values for JSON.
-
-``behaviour.py`` calls handlers and caches their results, so a result may depend on nothing but the arguments.
-``model_code.py`` finds the functions and variables of a model, in bytecode (``references.py``) and in objects
-(``contents.py``). ``determinism.py`` recompiles the functions to expose dependence on set order, clocks and randomness,
+``behaviour.py`` calls handlers and caches their results, so handlers must be pure. To enforce that, ``model_code.py``
+finds a model's functions and variables, in bytecode (``references.py``) and in objects (``contents.py``).
+``determinism.py`` recompiles the functions to expose dependence on set order, clocks and randomness.
 ``dropped_steps.py`` finds steps that are never returned, and ``equality.py`` rejects values that are equal but
 distinguishable.
 """

@@ -21,7 +21,7 @@ class Kind(Enum):
     __hash__ = object.__hash__  # Enum.__hash__ is Python code, and kinds are hashed for every step
 
     CHOICE = "choice"
-    """A node acted spontaneously."""
+    """A node took a spontaneous step (``@choice``)."""
     DELIVERY = "delivery"
     """A node received a message."""
     TIMEOUT = "timeout"
@@ -53,7 +53,7 @@ _REPAIRS = frozenset({Kind.RESTART, Kind.HEAL})
 
 @frozen(cache_hash=True)
 class Action(Watchable):
-    """One step of a system. Two steps of one state never have equal actions."""
+    """The label of one step of a system. Two steps from the same state never have equal actions."""
 
     kind: Kind
     node: NodeId | None = None
@@ -71,13 +71,13 @@ class Action(Watchable):
     label: str = ""
     """What the node did, e.g. "count vote"."""
     note: str = ""
-    """The reason, for steps without a message."""
+    """The reason for the step, shown in diagrams; see ``Step.because``."""
     sent: tuple[Envelope, ...] = ()
-    """Messages sent."""
+    """The messages that the step sent."""
     unsent: tuple[Envelope, ...] = ()
     """Messages not sent because the node crashed during the step."""
     writes: tuple[Entry, ...] = ()
-    """The shared variables that it wrote, also if these had the same values before."""
+    """The shared variables that the step wrote, including those whose value did not change."""
     crashed: bool = False
     """Whether the node crashed during the step."""
     wrote: bool = True
@@ -87,13 +87,13 @@ class Action(Watchable):
     is_late: bool = False
     """For a timeout: whether it fired only because nothing else could happen."""
     is_false: bool = False
-    """Whether the node was wrong: the node that it suspects was up, or the timeout fired too soon."""
+    """Whether this is a false suspicion (the suspected node was up) or a premature timeout."""
     is_repeated: bool = False
-    """Whether some messages were not sent as they were still on their way from before."""
+    """Whether some messages were not resent because earlier copies were still in flight."""
 
     @property
     def is_fault(self) -> bool:
-        """Whether the step uses up a fault budget; no promise may rely on it."""
+        """Whether the step consumes a fault budget. Fairness never forces such a step."""
         return self.kind in _FAULTS or self.crashed or self.is_false
 
     @property

@@ -1,4 +1,4 @@
-"""Assumptions: the faults that a protocol, or one of its promises, was not made for."""
+"""Fault assumptions: the faults that a protocol, or one of its promises, is not designed to tolerate."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from .faults import FAULT_KINDS, Faults
 
 @frozen
 class Assumption:
-    """That there are no more than so many faults of some kinds; ``assume`` makes one."""
+    """An upper bound on the number of faults of some kinds. Create one with ``assume``."""
 
     promises: tuple[str, ...]
-    """The names of the promises that rely on it; none for all."""
+    """The names of the promises that rely on this assumption; empty if all do."""
     at_most: tuple[tuple[str, int], ...]
-    """The kinds of faults, each with the most that there may be."""
+    """Pairs of a kind of fault and the maximum number of such faults."""
 
     def allows(self, promise: str, faults: Faults) -> bool:
-        """Return whether a promise is meant to be kept under some faults, as far as this is concerned."""
+        """Return whether ``faults`` satisfies this assumption, or the named promise does not rely on it."""
         if self.promises and promise not in self.promises:
             return True
         budgets = dict(faults)
@@ -26,16 +26,16 @@ class Assumption:
 
 
 def assume(*promises: str, **at_most: int) -> Assumption:
-    """Say which faults a protocol was not made for, in its ``assumes``.
+    """Declare how many faults a protocol is designed to tolerate. List the result in ``Protocol.assumes``.
 
     >>> reliable_links = assume(losses=0)
     >>> somebody_decides = assume("non-blocking", crashes=0, partitions=0)
 
     Args:
-        promises: the names of the promises that rely on it; by default all do.
-        at_most: how many faults of each kind there may be: ``losses``, ``crashes`` and the others of ``Faults``.
+        promises: the names of the promises that rely on the assumption; by default all do.
+        at_most: the maximum number of faults of each kind: ``losses``, ``crashes`` or another field of ``Faults``.
 
-    Raises ``UsageError`` for a kind of fault that there is not, or if none is named.
+    Raises ``UsageError`` if a kind of fault is unknown, or if none is given.
     """
     for kind in at_most:
         if kind not in FAULT_KINDS:

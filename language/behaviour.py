@@ -45,15 +45,15 @@ KINDS = {
 
 @frozen
 class NeedsCell:
-    """What a node does depends on a variable whose value it was not given."""
+    """The result of a handler call that read a variable whose value was not supplied."""
 
     place: int
-    """The variable's cell."""
+    """The index of the cell that it needs."""
 
 
 Answer = tuple[HandlerOutcome, ...] | NeedsCell
 Seen = frozenset[Entry]
-"""The variables that a node was given."""
+"""The values of the variables that are supplied to a handler."""
 NOTHING: Seen = frozenset()
 
 
@@ -65,13 +65,13 @@ class Invocation:
     state: Node
     envelope: Envelope | None = None
     about: NodeId | None = None
-    """The node that is suspected, or whose answer does not come."""
+    """The node that is suspected, or the callee whose answer timed out."""
     is_false: bool = False
     handler: str = ""
-    """The only handler that is called; empty for all, or all that use no variables."""
+    """The single handler to call; empty for all handlers, or for all that use no variables."""
     seen: Seen = NOTHING
     before: Node | None = field(default=None, eq=False)
-    """The node before, if the occasion itself changes its calls; it follows from the rest."""
+    """The node's state before the event opened or closed a call. The other fields determine it."""
 
 
 class _Missing(Enum):
@@ -87,15 +87,15 @@ _NOTHING = Fraction(0)
 class Behaviour:
     """The behaviour of a protocol's nodes, computed on demand and cached.
 
-    A node that uses variables answers by what it reads: it is asked with none of them, and if it is ``NeedsCell``, again
-    with that one, until it has seen enough.
+    Results are cached by the variables that a handler actually reads. It is first called without any values. While the
+    result is ``NeedsCell``, the caller adds the value of that cell and calls again.
 
     Args:
         names: the nodes' names.
         code: the handlers' code, for detecting impurity.
         seen_values: records every state and message.
         timeouts_are_late: whether a timeout fires only when nothing else can happen.
-        is_kept: tells whether a message stays on its way when it is delivered, as on a set network.
+        is_kept: returns whether a message stays in flight after delivery, as on a set network.
         processes: the names of the nodes that can be called.
         crashes: whether a node may crash during a step.
         layout: the protocol's variables.
@@ -124,7 +124,7 @@ class Behaviour:
         self._code = code
         self._seen_values = seen_values
         self._unconfirmed: list[tuple[Invocation, Handler, Any, tuple[NodeId, ...]]] = []
-        """Calls not yet repeated with instrumented code: invocation, handler, answers, awaited nodes."""
+        """Calls not yet repeated with instrumented code, as (invocation, handler, results, awaited nodes)."""
         self.calls = 0
         """Number of handler calls, cache hits not included."""
 
@@ -152,7 +152,7 @@ class Behaviour:
     ) -> Answer:
         """Return the outcomes of a choice, a timeout or a restart.
 
-        ``handlers`` are those to ask, which are ``asked_together``; by default all.
+        ``handlers`` is one of the ``handler_groups``; by default all handlers for the occasion are called.
         """
         handlers = handlers_for(type(state), occasion) if handlers is None else handlers
         alone = handlers[0].name if handlers and handlers[0].uses_variables else ""
@@ -193,7 +193,7 @@ class Behaviour:
         )
 
     def on_trigger(self, state: Node, seen: Seen = NOTHING, *, wait: Wait) -> Answer:
-        """Return the choices and timeouts of a ``Server`` that wait for time, either now or after time has passed."""
+        """Return the choices and timeouts of a ``Server`` that wait for time; ``wait`` says whether time passes."""
         if (state, wait) not in self._triggered:
             is_late = wait is Wait.UNTIL_DUE
             self._triggered[state, wait] = tuple(
@@ -260,7 +260,7 @@ class Behaviour:
         return None if is_deferred and not outcomes else tuple(outcomes)
 
     def _call_handler(self, invocation: Invocation, handler: Handler) -> Any:
-        """Call a handler and check that it did not modify its arguments; return its ``_answers``."""
+        """Call a handler, check that it did not modify its arguments, and return the result of ``_run_handler``."""
         self.calls += 1
         arguments = _arguments(invocation)
         if not self._code.functions:
@@ -286,9 +286,9 @@ class Behaviour:
     def _answers(
         self, invocation: Invocation, handler: Handler, state: Node, arguments: tuple[Any, ...], seen: Seen
     ) -> tuple[tuple[Any, tuple[Entry, ...], frozenset[int]], ...]:
-        """Return a handler's steps, or LATER, once for each way to ``pick``.
+        """Run a handler once for each combination of ``now.pick`` results.
 
-        With them come the variables that it writes, and the cells that a timeout read or wrote.
+        Each item holds the steps or LATER, the variables written, and for a timeout the cells read or written.
         """
         if not handler.uses_variables:
             return ((_steps_of(invocation, handler, state, None, arguments), (), frozenset()),)
@@ -307,7 +307,7 @@ class Behaviour:
         return tuple(answers)
 
     def _reader(self, seen: Seen) -> Read:
-        """Return what gives the values of variables, and raises ``MissingCell`` for those that were not given."""
+        """Return a function that reads a cell, and raises ``MissingCell`` if its value was not supplied."""
         held = {self._layout.place_of(entry): entry.value for entry in seen}
 
         def read(place: int) -> Any:
@@ -426,7 +426,7 @@ class Behaviour:
         for entry in writes:
             self._first_equal(entry, place, entry.variable)
         before = invocation.before or invocation.state
-        is_server = isinstance(state, Server)  # what it says belongs to a call of its own
+        is_server = isinstance(state, Server)  # each of its messages belongs to a separate call
         only_resends = state == before and not all(map(self._is_kept, action.sent)) and not is_server
         if only_resends and writes:
             read = self._reader(invocation.seen)
@@ -454,7 +454,7 @@ class Behaviour:
         return [Envelope(sender, name, message, send.call, send.number) for name in to], send.is_ordered
 
     def _first_equal(self, value: Any, place: Callable[[], str], of: str = "") -> Any:
-        """Return the first state or message that equals this one."""
+        """Intern a state or message: return the first value seen that equals it."""
         try:
             return self._seen_values.add(value, of)
         except TypeError:
@@ -489,7 +489,7 @@ def _ignoring(invocation: Invocation) -> HandlerOutcome:
     state, envelope = invocation.state, invocation.envelope
     action = Action(Kind.DELIVERY, node=state.id, envelope=envelope, label="ignore it")
     is_answer = envelope is not None and envelope.call is Call.ANSWER
-    # Whoever ignores a request is at none then; but an ignored answer has ended its call.
+    # An ignored request leaves the node idle, but an ignored answer still closes its call.
     return HandlerOutcome(action, state if is_answer else invocation.before or state, state)
 
 
@@ -520,7 +520,7 @@ def _partial_sends(
 
 
 def _with_writes(invocation: Invocation, handler: Handler, steps: Any) -> Any:
-    """Return the one step that a handler takes together with what it writes."""
+    """Return the single step of a handler that wrote variables; raise ``ModelError`` if it has several or defers."""
     if steps is LATER:
         raise ModelError(
             f"{_place(invocation, handler)} writes variables and returns LATER.\n"
@@ -598,7 +598,7 @@ def _place(invocation: Invocation, handler: Handler) -> str:
     occasion = invocation.occasion.value
     if invocation.envelope:
         occasion = type(invocation.envelope.message).__name__
-    if invocation.state._runs():  # the handler is none of the model's
+    if invocation.state._runs():  # the handler belongs to everyway.code, not to the model
         return f"node {invocation.state.id} (on {occasion})"
     try:
         source = inspect.getsourcefile(type(invocation.state))
@@ -670,7 +670,7 @@ def _difference(before: Any, after: Any) -> str:
 
 
 def _first_difference(answers: Any, repeated_answers: Any) -> str:
-    """Describe how the answers to a repeated question differ; see ``Behaviour._answers``."""
+    """Describe how the results of two calls with the same arguments differ; see ``Behaviour._run_handler``."""
     if len(answers) != len(repeated_answers):
         return f"it picks among {len(answers)} options, then among {len(repeated_answers)}"
     pairs = zip(answers, repeated_answers, strict=True)

@@ -12,7 +12,7 @@ from .errors import EverywayError, ModelError, origin
 
 @frozen
 class Boundary:
-    """A model's method ``within_boundary``; a call raises ``ModelError`` unless the method returns True or False."""
+    """Wraps a model's ``within_boundary`` method, and raises ``ModelError`` unless that returns True or False."""
 
     _method: Callable[[Any], Any]
     _place: str

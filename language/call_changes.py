@@ -10,31 +10,31 @@ from .network import Link
 
 @frozen
 class Ending:
-    """A call that ends without an answer on its way."""
+    """The end of a call for which no answer was sent."""
 
     caller: NodeId
     callee: NodeId
     by_caller: bool
-    """Whether the caller hangs up; else the callee gives up all requests of the caller."""
+    """True if the caller hangs up; False if the callee abandons all of the caller's requests."""
     number: int | None = None
-    """The call in which the caller hangs up; None for all."""
+    """The number of the call that the caller hangs up; None for all calls."""
 
     def applied(self, link: Link) -> Link:
-        """Return the link from the caller to the callee after it."""
+        """Return the link from the caller to the callee with this change applied."""
         calls = link.calls
         return evolve(link, calls=calls.hung_up(self.number) if self.by_caller else calls.abandoned())
 
 
 @frozen
 class Filing:
-    """A server gives a number to the request that it has received."""
+    """A server assigns a number to the request that it has just received."""
 
     caller: NodeId
     callee: NodeId
     number: int
 
     def applied(self, link: Link) -> Link:
-        """Return the link from the caller to the callee after it."""
+        """Return the link from the caller to the callee with this change applied."""
         return evolve(link, calls=link.calls.filed(self.number))
 
 

@@ -1,4 +1,4 @@
-"""Calls: what a step of a process does to those that it has open, and to the request that it works on."""
+"""Request-response calls: how a step changes a process's open calls and the request that it is serving."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from .step import Send, Step
 
 
 def received(state: Node, envelope: Envelope) -> Node | None:
-    """Return a node as it handles a message; None if it is a request that must wait, as the node is busy."""
+    """Return a node's state for handling a message; None if the message is a request and the node is busy."""
     if envelope.call is None or not isinstance(state, Process) or isinstance(state, Server):
         return state
     if envelope.call is Call.ANSWER:
@@ -25,9 +25,9 @@ def received(state: Node, envelope: Envelope) -> Node | None:
 
 
 def after_step(before: Process, after: Node, step: Step) -> tuple[Node, tuple[Send, ...]]:
-    """Return a process after a step, with its calls, and what it sends, with the receiver of an answer.
+    """Return a process's state after a step, with its calls updated, and its sends, with answers addressed.
 
-    Raises ``ModelError`` if nobody waits for the answer, or if the handler set the calls itself.
+    Raises ``ModelError`` if the process answers without a request, calls itself, or sets ``caller`` or ``calls``.
     """
     if isinstance(before, Server):
         return after, step.sends
@@ -56,7 +56,7 @@ def after_step(before: Process, after: Node, step: Step) -> tuple[Node, tuple[Se
 
 
 def changes(outcome: HandlerOutcome, action: Action, after: Node) -> Iterable[Change]:
-    """Return what a step, or what a crash left of it, changes of calls after it has sent its messages."""
+    """Return the changes that a step, possibly interrupted by a crash, makes to calls after sending its messages."""
     if isinstance(outcome.before, Server) and not action.crashed:
         return outcome.changes
     return endings(outcome.before, after, action.sent, action.envelope)
@@ -65,13 +65,13 @@ def changes(outcome: HandlerOutcome, action: Action, after: Node) -> Iterable[Ch
 def endings(
     before: Node, after: Node, sent: Iterable[Envelope] = (), received: Envelope | None = None
 ) -> Iterator[Ending]:
-    """Yield the calls that a step or a crash ended, other than by an answer that it sent.
+    """Yield the calls that a step or a crash closed without an answer.
 
     Args:
-        before: the node as it handled the message, if there was one.
-        after: the node after the step, or after the crash that cut it short.
-        sent: what it sent.
-        received: the message that it handled, if there was one.
+        before: the node's state when it handled the message, if any.
+        after: its state after the step, or after the crash that interrupted the step.
+        sent: the messages that it sent.
+        received: the message that it handled, if any.
     """
     if not isinstance(before, Process) or not isinstance(after, Process):
         return

@@ -76,7 +76,7 @@ class Clocks:
         return found
 
     def first_copies(self, world: World) -> tuple[Envelope, ...]:
-        """Return the messages in flight at the start that have a clock; they are sent as the run begins."""
+        """Return the initial messages that have a clock. They count as sent at time zero."""
         return tuple(envelope for envelope, _ in self._ordered([(one, None) for one in world.in_flight()]))
 
     def heads(self, copies: tuple[Envelope, ...], situation: Situation) -> Iterator[int]:
@@ -96,7 +96,7 @@ class Clocks:
         sent = [(envelope, None) for envelope in action.sent]
         kept: list[tuple[Envelope, int | None]] = [(envelope, n) for n, envelope in enumerate(copies)]
         envelope = action.envelope
-        if envelope is None or envelope not in copies:  # has no clock
+        if envelope is None or envelope not in copies:  # no message with a clock is involved
             yield Matching(None, self._ordered([*kept, *sent]))
             return
         is_fifo = self._is_fifo(envelope)

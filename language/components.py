@@ -1,4 +1,4 @@
-"""Strongly connected components of a graph: the vertices of one reach each other."""
+"""Strongly connected components (SCCs) of a directed graph."""
 
 from __future__ import annotations
 
@@ -6,15 +6,15 @@ from collections.abc import Sequence
 from typing import Any
 
 FEW = 200_000
-"""Number of edges up to which plain Python is done before SciPy is even loaded."""
+"""Up to this number of edges, pure Python finishes in less time than importing SciPy takes."""
 
 
 def components(begins: Any, targets: Any) -> Any:
-    """Return the number of each vertex's strongly connected component.
+    """Return the SCC number of each vertex of a graph in compressed sparse row form.
 
     Args:
-        begins: the index of each vertex's first edge, and the number of edges at the end.
-        targets: the target of each edge. No vertex may have two edges to the same target: SciPy would not terminate.
+        begins: the index of each vertex's first edge, followed by the number of edges.
+        targets: the target of each edge. Parallel edges are not allowed: SciPy would not terminate.
     """
     import numpy as np
 
@@ -25,14 +25,14 @@ def components(begins: Any, targets: Any) -> Any:
 
     count = len(begins) - 1
     index = np.int32 if len(targets) < 1 << 31 else np.int64
-    # Broadcast one weight instead of allocating an array, and share the others with SciPy.
+    # Broadcast one weight instead of allocating an array, and let SciPy use the other arrays without copying.
     weights = np.broadcast_to(np.float64(1), len(targets))
     matrix = csr_array((weights, targets, begins.astype(index)), shape=(count, count), copy=False)
     return connected_components(matrix, directed=True, connection="strong")[1]
 
 
 def components_of(count: int, before: Any, after: Any) -> Any:
-    """Return the same, given the two ends of each edge in any order; the same edge may be there several times."""
+    """Return the SCC number of each of ``count`` vertices, given the edges' sources and targets; edges may repeat."""
     import numpy as np
 
     edges = np.sort(np.asarray(before, np.int64) * count + np.asarray(after, np.int64))
@@ -41,7 +41,7 @@ def components_of(count: int, before: Any, after: Any) -> Any:
 
 
 def _found_in_turn(begins: Sequence[int], targets: Sequence[int]) -> list[int]:
-    """Find them one after the other (Tarjan, "Depth-first search and linear graph algorithms", 1972, section 4)."""
+    """Iterative version of Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972, section 4)."""
     count, seen, found = len(begins) - 1, 0, 0
     rank, lowest, ahead, group = [0] * count, [0] * count, list(begins), [-1] * count
     open_ones: list[int] = []
@@ -56,7 +56,7 @@ def _found_in_turn(begins: Sequence[int], targets: Sequence[int]) -> list[int]:
             for edge in range(ahead[here], begins[here + 1]):
                 there = targets[edge]
                 if not rank[there]:
-                    ahead[here] = edge  # seen again on the way back, with what it reaches
+                    ahead[here] = edge  # revisit this edge on return, to update the lowlink
                     way.append(there)
                     break
                 if group[there] < 0:

@@ -1,4 +1,4 @@
-"""What an object contains, and snapshots of it for detecting changes in place."""
+"""Lists the objects that an object contains, and takes snapshots to detect in-place changes."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from typing import Any
 from .errors import ModelError
 
 ATOMS = frozenset({int, str, bool, type(None), bytes})
-"""Immutable types that contain nothing, and whose equal values cannot be told apart."""
+"""Immutable types that contain no other objects, and whose equal values are indistinguishable."""
 MAX_PARTS = 200_000
 """Number of objects in a variable that are compared by content; any further ones are compared by identity."""
 
@@ -41,7 +41,7 @@ _RECORDS = frozenset(
         ("threading", "Semaphore"),
     }
 )
-"""Library classes, by module and name, whose attributes hold data of their user and no caches."""
+"""Library classes, as (module, name), whose attributes hold user data and no caches."""
 _INTERNAL_ATTRIBUTES = frozenset({"__weakref__", "__dict__", "_attrs_cached_hash", "_watch"})
 CachedFunction = type(functools.cache(id))
 _CODE = (FunctionType, type, ModuleType, staticmethod, classmethod, property, CachedFunction)
@@ -84,7 +84,7 @@ def _builtin_parts(value: Any) -> list[Any] | None:
     if kind is MethodType:
         return [value.__func__, value.__self__]
     if kind in (BuiltinFunctionType, MethodWrapperType):
-        # A call of the global generator is an error of its own, and other code may advance it.
+        # Calls of the global random generator are reported separately, and unrelated code may advance it.
         return None if value.__self__ is vars(random).get("_inst") else [value.__name__, value.__self__]
     return [value.get(None)] if kind is ContextVar else None
 
@@ -110,7 +110,7 @@ def attributes_of(value: Any) -> Iterator[tuple[str, Any]]:
     with suppress(AttributeError):
         stored = object.__getattribute__(value, "__dict__")
     if any((base.__module__, base.__name__) == ("_thread", "_local") for base in kind.__mro__):
-        stored = vars(value)  # that of the current thread
+        stored = vars(value)  # the attributes for the current thread
     for name, part in list(stored.items()):
         if name not in _INTERNAL_ATTRIBUTES and not _is_cached(value, name, part):
             yield name, part
@@ -120,7 +120,7 @@ def attributes_of(value: Any) -> Iterator[tuple[str, Any]]:
             if name.startswith("__") and not name.endswith("__"):
                 name = f"_{base.__name__.lstrip('_')}{name}"
             if name not in _INTERNAL_ATTRIBUTES:
-                with suppress(Exception):  # not set; attrs computes a cached property here
+                with suppress(Exception):  # the slot may be unset, or a cached property of attrs may fail
                     yield name, getattr(value, name)
 
 

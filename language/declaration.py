@@ -65,7 +65,7 @@ def check_declared(value: Any) -> None:
                     code="not-frozen",
                 )
     text: Any = ""
-    with suppress(Exception):  # reported when the text is needed
+    with suppress(Exception):  # an exception is reported later, when the text is needed
         text = kind.__str__(value)
     if text is None:
         raise ModelError(f"{kind.__name__}.__str__ returned None, but it returns a string.")
@@ -84,7 +84,7 @@ def call_declaration(model: Any, name: str) -> Any:
         answer = method()
         return list(answer) if isinstance(answer, Iterator) else answer
     except UsageError:
-        raise  # concerns a parameter given by the user
+        raise  # the user gave a bad parameter; the model is not at fault
     except EverywayError as error:
         raise ModelError(f"{place}: {error}", code=error.code) from error
     except NotImplementedError as error:

@@ -50,9 +50,9 @@ else:
 
 
 def module_aliases(module: str, aliases: Mapping[str, tuple[str, Any]]) -> Callable[[str], Any]:
-    """Return a module's ``__getattr__`` for its old names, each given with its replacement's name and value.
+    """Return a module-level ``__getattr__`` for deprecated names; ``aliases`` maps each to its new name and value.
 
-    ``from module import *`` does not warn, as it does not show that an old name is used.
+    ``from module import *`` does not warn, because it does not show that a deprecated name is used.
     """
 
     def get(name: str) -> Any:
@@ -71,13 +71,13 @@ def module_aliases(module: str, aliases: Mapping[str, tuple[str, Any]]) -> Calla
 def with_old_arguments(
     function: F, old: Mapping[str, Any], translate: Callable[..., Call], *, optional: str = ""
 ) -> F:
-    """Return a function that also takes the arguments of an earlier release.
+    """Wrap a function so that it also accepts the arguments of an earlier release.
 
     Args:
         function: the function, or the ``__init__`` of a class.
-        old: the old keywords with their defaults, which its signature gains.
-        translate: takes the arguments of a call, and returns those for ``function``.
-        optional: a required parameter that calls in the old form do not have.
+        old: the old keywords and their defaults; they are added to the signature.
+        translate: converts the arguments of a call to those for ``function``.
+        optional: the name of a required parameter that old-style calls omit.
     """
 
     @functools.wraps(function)

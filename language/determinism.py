@@ -61,7 +61,7 @@ class SetOrder(Enum):
 
 
 class _Current:
-    """The current order, whether a set was iterated in it, and whether instrumented code runs at all."""
+    """The current set order, whether any set was iterated in it, and whether instrumented code is running."""
 
     order = SetOrder.FORWARDS
     was_used = False
@@ -81,7 +81,7 @@ def using_order(order: SetOrder, before_call: BeforeCall | None = None) -> Itera
 
 
 def is_repeating() -> bool:
-    """Return whether a question is asked once more, to see if instrumented code answers it as before."""
+    """Return whether the current call is a repetition with instrumented code, made to check purity."""
     return _Current.is_repeating
 
 
@@ -94,7 +94,10 @@ def set_order_was_used(*, keep: bool = False) -> bool:
 
 @contextmanager
 def confirming(confirmed: set[Any], question: Hashable) -> Iterator[None]:
-    """Return a context for repeating a costly question. If no set is iterated, other orders need not repeat it."""
+    """Return a context for repeating an expensive call with instrumented code.
+
+    If the call iterates over no set, its key is added to ``confirmed``, so that other orders need not repeat it.
+    """
     outer = set_order_was_used()
     try:
         yield
@@ -189,7 +192,10 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
 def _nondeterministic_callee(
     function: Any, arguments: tuple[Any, ...], named: dict[str, Any]
 ) -> tuple[Any, str] | None:
-    """Return the clock or the like that a call reaches without instrumented code, and by which default, if by one."""
+    """Return the nondeterministic function that a call would reach outside instrumented code, or None.
+
+    The second item names the default factory that calls it, if any, for the error message.
+    """
     while type(function) is partial:
         function, arguments, named = function.func, (*function.args, *arguments), function.keywords | named
     if _is_nondeterministic(function) or (not named and _has_nondeterministic_default(function, arguments)):
@@ -250,7 +256,7 @@ def _is_nondeterministic(function: Any) -> bool:
 
 
 def _has_nondeterministic_default(function: Any, arguments: tuple[Any, ...]) -> bool:
-    """Return whether a call leaves out the argument that would make it deterministic: a seed, or a time."""
+    """Return whether a call omits the argument that would make it deterministic: a seed or a time."""
     if function is random.Random or function is time.asctime:
         return not arguments
     return function is time.strftime and len(arguments) < 2
@@ -298,7 +304,7 @@ def _instrumented(file: str, source: str) -> dict[tuple[str, int, int], CodeType
 
 
 def codes_in(module: CodeType) -> dict[tuple[str, int, int], CodeType]:
-    """Return the code of all functions in the code of a module, by their ``position_of``."""
+    """Return the code objects of all functions in a module's code, keyed by ``position_of``."""
     found: dict[tuple[str, int, int], CodeType] = {}
     waiting = [module]
     while waiting:
@@ -330,7 +336,7 @@ _FRAME_FUNCTIONS = frozenset({"super", "locals", "globals", "vars", "dir", "eval
 
 
 class _Instrumenter(ast.NodeTransformer):
-    """Inserts calls of ``reordered``, ``pop_item`` and ``call``, and of ``check_discarded`` for ``discarded``."""
+    """Inserts calls to ``reordered``, ``pop_item`` and ``call``, and wraps ``discarded`` in ``check_discarded``."""
 
     def __init__(self, discarded: Iterable[ast.expr]) -> None:
         self._discarded = set(discarded)
@@ -406,7 +412,7 @@ class _Instrumenter(ast.NodeTransformer):
         """Return a call of one of this module's functions, located at ``place``."""
         module = ast.copy_location(ast.Name(HOOKS, ast.Load()), place)
         function = ast.copy_location(ast.Attribute(module, name, ast.Load()), place)
-        # Python says that an error arose where the name of the method ends, also in a call over several lines.
+        # Keep error line numbers: Python attributes a multi-line call to the line where the method name ends.
         method = place.func if isinstance(place, ast.Call) else None
         end = (method.end_lineno, method.end_col_offset) if isinstance(method, ast.Attribute) else None
         function.end_lineno, function.end_col_offset = end or (place.lineno, place.col_offset)

@@ -126,7 +126,7 @@ def check_discarded(value: Any, line: int) -> Any:
 
 
 def _generates_steps(value: Any) -> bool:
-    """Return whether a value is a generator of a node that has not finished making steps."""
+    """Return whether a value is an unfinished generator of a node method that makes steps."""
     if type(value) is not GeneratorType or (frame := value.gi_frame) is None:
         return False
     is_of_node = issubclass(type(frame.f_locals.get("self")), Node)
@@ -134,7 +134,7 @@ def _generates_steps(value: Any) -> bool:
 
 
 def check_methods(kind: type[Node], functions: dict[FunctionType, None]) -> None:
-    """Raise ``ModelError`` if a method of a node class drops a step, whether or not the search would get there.
+    """Raise ``ModelError`` if a method of a node class drops a step, even in code that the search never reaches.
 
     Args:
         kind: the class.

@@ -1,4 +1,4 @@
-"""Equality: checks that equal values in a model's states cannot be told apart.
+"""Checks that equal values in a model's states are indistinguishable.
 
 A search keeps only one of several equal states. But in Python ``0 == False`` and ``1 == 1.0``, members of different
 ``IntEnum`` classes may be equal, and attrs fields may be excluded from comparison. A handler that distinguishes such
@@ -26,7 +26,7 @@ MAX_NESTING = 100
 
 
 class SeenValues:
-    """Every value that each field of each class has taken.
+    """Interns states and messages, and records every value that each of their fields has taken.
 
     Raises ``ModelError`` for a value that equals an earlier one but is distinguishable from it, and for mutable values
     that are compared by identity.
@@ -34,23 +34,23 @@ class SeenValues:
 
     def __init__(self) -> None:
         self._values: dict[tuple[str, type], list[tuple[str, dict[Hashable, Any]]]] = {}
-        """For each owner and class the instances, and then the values of each field."""
+        """For each owner and class: the interned instances, followed by the interned values of each field."""
 
     def add(self, state: Any, of: str = "") -> Any:
-        """Add an instance of an attrs class, such as a node's state or a message, and each of its fields.
+        """Intern an instance of an attrs class, such as a node's state or a message, and each of its fields.
 
-        Returns the instance that was there first, if there is an equal one. Its fields refer to the values that were
-        there first, too: so what a step did not change is recognized without a look into it.
+        Returns the first instance seen that equals ``state``. Because fields are interned too, a field that a step did
+        not change is recognised by identity, without a deep comparison.
 
         Args:
             state: the instance.
-            of: its owner, if instances with other owners may differ in fields excluded from comparison.
+            of: its owner, if instances of different owners may differ in fields excluded from comparison.
         """
         kind: Any = type(state)
         if _declared(kind) is None:
-            kind = object  # a message may be any value, and then equal one of another class
+            kind = object  # a message may be any value, so it may equal a value of another class
         if (of, kind) not in self._values:
-            # The equality of some classes tells True from 1, so their fields may hold both.
+            # Some classes compare exactly (True differs from 1), so their fields may hold both.
             declared = () if getattr(kind, "_is_compared_exactly", False) else _declared(kind) or ()
             self._values[of, kind] = [(name, {}) for name in ("", *declared)]
         (_, instances), *fields = self._values[of, kind]
@@ -70,14 +70,14 @@ class SeenValues:
 
 
 def refuse_lookalikes(values: Iterable[Hashable], where: str) -> None:
-    """Raise ``ModelError`` if two of some values are equal but distinguishable."""
+    """Raise ``ModelError`` if any two of the values are equal but distinguishable."""
     seen: dict[Hashable, Hashable] = {}
     for value in values:
         refuse_difference(seen.setdefault(value, value), value, where)
 
 
 def refuse_difference(first: Any, value: Any, where: str) -> None:
-    """Raise ``ModelError`` if two equal values are distinguishable; ``where`` says what holds them."""
+    """Raise ``ModelError`` if two equal values are distinguishable; ``where`` names their location for the message."""
     if (difference := difference_of(first, value)) is not None:
         raise ModelError(describe_difference(difference, where))
 

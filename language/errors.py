@@ -1,4 +1,4 @@
-"""Errors that everyway explains to its users, and where in a model they arose."""
+"""The errors that everyway reports to users, and helpers that locate them in a model's source."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class EverywayError(Exception):
     """Base of all errors shown to users; the message says what is wrong, where, and what to do."""
 
     code = "error"
-    """A stable word for scripts; ``docs/programs.md`` lists them."""
+    """A stable identifier of the kind of error, for scripts."""
 
     def __init__(self, message: str = "", *, code: str = "") -> None:
         super().__init__(message)
@@ -34,17 +34,17 @@ class ModelError(EverywayError):
 
 
 class PlacedError(ModelError):
-    """A model error that says itself where it arose, as the handler that was called is none of the model's."""
+    """A model error whose message already includes its location, because the handler belongs to everyway."""
 
 
 class UndeclaredFieldError(ModelError):
-    """A node crashed, and the model does not say whether one of its fields survives that."""
+    """A node crashed after changing a field that is declared neither ``durable`` nor ``volatile``."""
 
     code = "undeclared-field"
 
 
 class UsageError(EverywayError):
-    """An option, name or argument does not exist or makes no sense."""
+    """An option, name or argument given by the user is unknown or invalid."""
 
     code = "usage"
 
@@ -65,7 +65,7 @@ def did_you_mean(wrong: str, known: Iterable[str]) -> str:
 
 @contextmanager
 def forbid_exit() -> Iterator[None]:
-    """Raise ``ModelError`` when a model calls ``sys.exit()``, whose exit code would be taken for a verdict."""
+    """Convert ``sys.exit()`` in a model to ``ModelError``, because its exit code would be mistaken for a verdict."""
     try:
         yield
     except SystemExit as error:
@@ -92,7 +92,7 @@ def place_in_model(error: BaseException) -> str:
 
 
 def origin(error: BaseException) -> str:
-    """Return the file and line where an error was raised; for a missing attribute, where that was asked for."""
+    """Return the file and line where an error was raised; for a missing attribute, where it was accessed."""
     trace = error.__traceback__
     while trace and trace.tb_next and not _looks_up_attribute(trace.tb_next.tb_frame):
         trace = trace.tb_next

@@ -20,14 +20,14 @@ from .naming import enumerated
 
 
 class Strength(Enum):
-    """Under which condition a step must eventually be taken."""
+    """The strength of a fairness condition: when an enabled step must eventually be taken."""
 
     NONE = "none"
-    """Never, as long as other steps are taken."""
+    """The step may be postponed for ever while other steps are taken."""
     WEAK = "weak"
-    """If it is continuously enabled from some point on."""
+    """The step must be taken if it is continuously enabled from some point on."""
     STRONG = "strong"
-    """If it is enabled infinitely often."""
+    """The step must be taken if it is enabled infinitely often."""
 
 
 def _strength(value: Any) -> Strength:
@@ -54,7 +54,7 @@ def _grain(value: Any) -> str:
 
 
 GRAINS = ("action", "process")
-"""What must go on: every action of a process, or only the process."""
+"""The units that fairness can apply to: each action of a process, or the process as a whole."""
 
 
 def _part(default: Strength) -> Any:
@@ -69,11 +69,11 @@ class FairnessClass:
     """Identifies the class."""
     strength: Strength
     must_go_on: bool = True
-    """Whether a run may not end while a step of the class is enabled, fair or not."""
+    """Whether a run must continue while a step of this class is enabled, regardless of ``strength``."""
 
     @property
     def is_urgent(self) -> bool:
-        """Whether a run may not stay for ever in a state that enables the class."""
+        """Whether a run is forbidden to stay for ever in a state that enables this class."""
         return self.must_go_on or self.strength is not Strength.NONE
 
 
@@ -92,23 +92,23 @@ class Fairness:
     """
 
     deliveries: Strength = _part(Strength.WEAK)
-    """Per message, whether received or dropped at a crashed node."""
+    """Fairness for each message: it is received, or dropped at a crashed node."""
     choices: Strength = _part(Strength.WEAK)
-    """Per node and ``@choice`` handler."""
+    """Fairness for each ``@choice`` handler of each node."""
     timeouts: Strength = _part(Strength.WEAK)
-    """Per node and timeout. Late ones must fire if they are due again and again, not only all the time."""
+    """Fairness for each timeout of each node. For late timeouts, weak fairness is treated as strong."""
     suspicions: Strength = _part(Strength.WEAK)
-    """Per node and crashed node."""
+    """Fairness for each node's suspicion of each crashed node."""
     restarts: Strength = _part(Strength.NONE)
-    """Per crashed node."""
+    """Fairness for the restart of each crashed node."""
     heals: Strength = _part(Strength.NONE)
-    """The end of a partition."""
+    """Fairness for the healing of a partition."""
     exempt: frozenset[str] = field(default=frozenset(), converter=_names)
-    """Handlers that need never run, such as a client's request."""
+    """The names of handlers that never have to run, such as a client's request."""
     per: str = field(default="action", converter=_grain)
-    """``"action"``, or ``"process"``: a node keeps making choices, but may prefer some for ever.
+    """``"action"``, or ``"process"``: each node keeps taking choices, but may starve some of them.
 
-    Where there are no nodes, the actions with the same first argument are one process.
+    In a ``Shared`` model, the actions with the same first argument form one process.
     """
 
     @classmethod
@@ -154,7 +154,8 @@ class Fairness:
             case Kind.CHOICE | Kind.TIMEOUT:
                 strength = self.choices if action.kind is Kind.CHOICE else self.timeouts
                 if action.is_late and strength is Strength.WEAK:
-                    # It is due only while nothing else happens, such as another node's asking again: its time runs out.
+                    # Any other step, such as another node's retry, disables a late timeout, so weak fairness would
+                    # never force it to fire.
                     strength = Strength.STRONG
                 is_exempt = action.handler in self.exempt
                 is_one = self.per == "process" and action.kind is Kind.CHOICE and not is_exempt

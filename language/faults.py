@@ -37,7 +37,7 @@ class Timeouts(Enum):
 
 @frozen
 class Budget:
-    """How many faults of one kind may occur in a run, and where.
+    """The maximum number of faults of one kind in a run, and where they may occur.
 
     ``only`` names nodes, roles or message classes; empty means any. A message fault applies to messages whose
     class, sender or receiver is named.
@@ -70,7 +70,9 @@ class Budget:
 
 
 def at_most(count: Count, *only: str | type) -> Budget:
-    """Return a budget of ``count`` faults, restricted to the named nodes, roles or message classes.
+    """Return a budget of ``count`` faults, restricted to the nodes, roles or message classes named in ``only``.
+
+    Without names, the faults may occur anywhere. Raises ``UsageError`` if ``count`` is text but not a whole number.
 
     >>> str(at_most(1, "C"))
     '1 (C only)'
@@ -108,9 +110,10 @@ def _budget_field(default: int | None = 0) -> Any:
 
 @frozen
 class Faults:
-    """The faults that may occur in a run, at any time; each a number, ``at_most(...)``, or text such as ``"1:C"``.
+    """The fault budget of a run: how many faults of each kind may occur, at any point.
 
-    Raises ``UsageError`` for anything else, or a negative number.
+    Each field accepts a number, ``at_most(...)``, or text such as ``"1:C"``. Raises ``UsageError`` for any other value,
+    or a negative number.
 
     >>> Faults(crashes=1, losses=at_most(2, "Abort")).losses.count
     2
@@ -121,7 +124,7 @@ class Faults:
     duplicates: Budget = _budget_field()
     """Duplicated messages."""
     crashes: Budget = _budget_field()
-    """Node crashes, also between two sends."""
+    """Node crashes, including those between two sends of one step."""
     restarts: Budget = _budget_field()
     """Node restarts."""
     partitions: Budget = _budget_field()
@@ -131,7 +134,7 @@ class Faults:
     suspicions: Budget = _budget_field()
     """False suspicions: a failure detector suspects a node that is up."""
     premature: Budget = _budget_field()
-    """Late timeouts that fire too soon: although something else can still happen."""
+    """Premature timeouts: late timeouts that fire although another step is still possible."""
 
     def __iter__(self) -> Iterator[tuple[str, Budget]]:
         """Yield each kind of fault with its budget; ``heals`` only if limited."""

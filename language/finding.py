@@ -7,10 +7,10 @@ from attrs import field, frozen
 
 @frozen
 class Finding:
-    """One finding: a stable code for scripts, and a sentence.
+    """One finding: a stable code for scripts, and a sentence for people.
 
     A *notice* reports something that never happened in the search, so a property may hold vacuously. An *assumption*
-    reports something that the search took for granted, so the verdict is only as good as the assumption.
+    reports something that the search took for granted, so the verdict holds only if the assumption does.
     """
 
     code: str

@@ -1,6 +1,6 @@
 """The decorators that mark a node's methods as handlers, and the lookup of handlers on a class.
 
-A handler that takes one more parameter, ``now``, reads and writes the protocol's variables by it.
+A handler with an extra parameter named ``now`` reads and writes the protocol's shared variables through it.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _MARK = "__everyway_trigger__"
 
 
 class Occasion(Enum):
-    """When a handler is called."""
+    """The kind of event for which a handler is called."""
 
     __hash__ = object.__hash__  # Enum.__hash__ is Python code, and occasions are hashed for every call
 
@@ -64,10 +64,12 @@ def _marked(method: Method, trigger: Trigger) -> Method:
 
 
 def on(*messages: type) -> Callable[[Method], Method]:
-    """Call the method when a message of one of these classes or their subclasses is delivered.
+    """Mark a method as the handler for messages of these classes and their subclasses.
 
-    The method may take the message and the sender's id: ``def vote(self, message, sender)``. It returns the
-    node's possible steps; ``None`` discards the message; ``LATER`` leaves it in flight for later delivery.
+    The method may take the message and the sender's id: ``def vote(self, message, sender)``. It returns the node's
+    possible steps. Returning ``None`` discards the message, and ``LATER`` leaves it in flight for later delivery.
+
+    Raises ``ModelError`` if no class is given, or if an argument is not a class.
     """
     for message in messages:
         if not isinstance(message, type):
@@ -88,18 +90,18 @@ def timeout(
     *, awaiting: Awaiting | None = None, since: Since | None = None
 ) -> Callable[[Method], Method]: ...
 def timeout(method: Any = None, *, awaiting: Awaiting | None = None, since: Since | None = None) -> Any:
-    """Call the method when a timeout fires; it returns ``None`` while no timer is running.
+    """Mark a method as the handler for a timeout. The method returns ``None`` while no timer is running.
 
-    ``awaiting`` says whose messages the node waits for: the name of a field, property or method, or a function of
-    the node, that returns a node id, several, or None; it may take ``now``, too. A *late* timeout then fires only if
-    none of these nodes will time out itself and send first, and the diagram names them.
-
-    In a ``Process``, ``awaiting="calls"`` is for its calls: the method is called for each that is open, may take the
-    called node's id, and closes it.
-
-    ``since`` matters only under time bounds (``docs/time.md``). By default every step of the node resets the timer.
-    Given one or more names of fields or properties, or a function of the node, only a change of that value resets it:
-    ``since="phase"`` makes one deadline per phase.
+    Args:
+        method: the method, when ``@timeout`` is used without parentheses.
+        awaiting: the nodes whose messages this node waits for. Give the name of a field, property or method, or a
+            function of the node, that returns a node id, several ids or None; it may also take ``now``. A late timeout
+            then fires only if none of these nodes will time out and send first, and diagrams name them. In a
+            ``Process``, ``awaiting="calls"`` makes a timeout for each open call: the method may take the callee's id,
+            and the call is closed.
+        since: what resets the timer under time bounds (``docs/time.md``); by default every step of the node does. Given
+            one or more names of fields or properties, or a function of the node, only a change of that value resets it:
+            ``since="phase"`` makes one deadline per phase.
     """
 
     def mark(target: Method) -> Method:
@@ -109,7 +111,7 @@ def timeout(method: Any = None, *, awaiting: Awaiting | None = None, since: Sinc
 
 
 def choice(method: Method) -> Method:
-    """Call the method at any time, for spontaneous actions of the node, its user or its database.
+    """Mark a method as a spontaneous action of the node, its user or its database, which may run at any time.
 
     The action is disabled while the method returns ``None``.
     """
@@ -117,7 +119,7 @@ def choice(method: Method) -> Method:
 
 
 def restart(method: Method) -> Method:
-    """Call the method when the node restarts after a crash, with its volatile fields reset.
+    """Mark a method as the handler that runs when the node restarts after a crash, with its volatile fields reset.
 
     A node without such a method, or one that returns ``None``, restarts without further action.
     """
@@ -125,7 +127,7 @@ def restart(method: Method) -> Method:
 
 
 def suspect(method: Method) -> Method:
-    """Call the method, ``def gone(self, node)``, when the failure detector reports a node as down.
+    """Mark a method, ``def gone(self, node)``, as the handler for a failure detector's report that a node is down.
 
     This can happen for every node that is down and, within the budget ``suspicions``, for nodes that are up.
     Return ``None`` to ignore the report.
@@ -149,7 +151,7 @@ class Handler:
     uses_variables: bool = False
     """Whether it takes ``now``."""
     ends_calls: bool = False
-    """Whether it is a timeout of the calls that a process has open, and closes them."""
+    """Whether it is a timeout for a process's open calls, which closes the call that timed out."""
 
     @property
     def words(self) -> str:
@@ -158,7 +160,7 @@ class Handler:
 
     @property
     def full_name(self) -> str:
-        """E.g. ``Participant.vote``."""
+        """The qualified name, e.g. ``Participant.vote``."""
         return f"{self.owner}.{self.name}"
 
     def call(self, node: Node, now: Now | None, *arguments: Any) -> Any:
@@ -246,9 +248,9 @@ def handlers_for(kind: type[Node], occasion: Occasion) -> tuple[Handler, ...]:
 
 
 def handler_groups(kind: type[Node], occasion: Occasion) -> tuple[tuple[Handler, ...], ...]:
-    """Return the handlers for one occasion, in groups that are asked together.
+    """Return the handlers for one occasion, in groups that are called and cached together.
 
-    One that uses variables is asked alone, so once for each combination of values that it reads itself.
+    A handler that uses variables forms its own group, so it runs once per combination of the values that it reads.
     """
     if (kind, occasion) not in _together:
         found = handlers_for(kind, occasion)

@@ -20,29 +20,29 @@ class HandlerOutcome:
     action: Action
     state: Node
     before: Node
-    """The node as its handler saw it, but with the call that a timeout closes."""
+    """The node's state as the handler saw it; for a timeout of a call, that call is still open."""
     interrupted: tuple[Action, ...] = ()
-    """The action interrupted by a crash, one variant per set of messages already sent."""
+    """The variants of the action in which the node crashes, one for each set of messages already sent."""
     awaited: tuple[NodeId, ...] = ()
     """For a timeout: the nodes whose messages it waits for."""
     only_resends: bool = False
-    """Whether the node only sends messages, and changes nothing: it may have sent the same before."""
+    """Whether the step sends messages without changing any state, so that it may be a retransmission."""
     changes: tuple[Change, ...] = ()
-    """What a ``Server`` changes of its calls after sending."""
+    """The changes that a ``Server`` makes to its calls after sending."""
     touched: frozenset[int] = frozenset()
-    """For a timeout: the cells of variables that it read or wrote. It is put off while others write them."""
+    """For a timeout: the variable cells that it read or wrote. It is postponed while other nodes write them."""
     timers: TimerUpdate | None = None
-    """What a ``Server`` does to its timers."""
+    """The change to the timers of a ``Server``."""
 
     @property
     def is_triggered(self) -> bool:
-        """Whether the step waits for a timer, or may come after any time."""
+        """Whether the step waits for time to pass: for a timer, or for an arbitrary delay."""
         return self.timers is not None and self.timers.trigger is not None
 
     def without(self, on_their_way: Collection[Envelope], *, is_timed: bool = False) -> HandlerOutcome | None:
-        """Return what is left of saying something again when some messages are still on their way; an answer always is.
+        """Return this retransmission without the messages that are still in flight. Answers are always sent.
 
-        None if that is nothing: the node had no other reason to act, unless its time has run out.
+        Returns None if a choice or a timeout then has no effect, unless time bounds apply: it then resets a timer.
         """
 
         def fresh(envelopes: tuple[Envelope, ...]) -> tuple[Envelope, ...]:
@@ -51,7 +51,7 @@ class HandlerOutcome:
         sent = fresh(self.action.sent)
         if sent == self.action.sent:
             return self
-        # A crash before the first message or after the last is a step of its own.
+        # A crash before the first message or after the last one is covered by a separate crash step.
         cuts = [
             evolve(cut, sent=fresh(cut.sent), unsent=fresh(cut.unsent), is_repeated=True)
             for cut in self.interrupted

@@ -12,7 +12,7 @@ SEEN = "_has_room_at_definition"
 
 
 def bind(method: Any, instance: object, owner: type) -> Any:
-    """Return a class attribute as an instance sees it."""
+    """Bind a class attribute to an instance, as attribute access does."""
     return method.__get__(instance, owner) if hasattr(type(method), "__get__") else method
 
 
@@ -28,7 +28,7 @@ def takes_world(method: Any, owner: type) -> bool:
 
 
 def is_assigned_later(protocol: type, base: type) -> bool:
-    """Return whether a ``has_room`` that was assigned after a class statement overrides ``state_constraint``."""
+    """Return whether ``state_constraint`` is overridden by a ``has_room`` assigned after the class was defined."""
     for kind in protocol.__mro__[: protocol.__mro__.index(base)]:
         own = vars(kind)
         method = own.get("has_room")

@@ -1,4 +1,4 @@
-"""A persistent map: what a dict is to ordinary code, as a value that a state can hold."""
+"""An immutable, hashable replacement for ``dict`` that can be part of a state."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ def _entries(content: Any) -> frozenset[tuple[Any, Any]]:
 
 @frozen(eq=False, repr=False)
 class Map(Mapping[K, V], Generic[K, V]):
-    """An immutable map with a default. Each change returns a new one.
+    """An immutable, hashable map with a default value. Each update returns a new map.
 
-    An entry that equals the default is no entry, so equal maps are equal states however they came about. The entries
-    are in the order of their keys, whatever the order in which they were put.
+    Entries equal to the default are not stored, so maps with the same contents are the same state. Iteration is in
+    sorted key order, regardless of insertion order.
 
     Args:
-        content: the entries, as a mapping or as pairs.
+        entries: the initial entries, as a mapping or as pairs.
         default: the value of all other keys.
 
     >>> clock = Map(default=0).put("A", 2).put("B", 1)
@@ -56,8 +56,8 @@ class Map(Mapping[K, V], Generic[K, V]):
     @overload
     def get(self, key: K, default: V | D) -> V | D: ...
     def get(self, key: Any, default: Any = None) -> Any:
-        """Return the value of an entry; where there is none, what is given here, not the map's own default."""
-        # A dict beside them would take longer to make, for the few entries that there are.
+        """Return the value stored for ``key``, or else the ``default`` argument (not the map's own default)."""
+        # Maps are small, so a linear scan is faster than building a dict.
         for one, value in self.entries:
             if one == key:
                 return value
@@ -74,17 +74,17 @@ class Map(Mapping[K, V], Generic[K, V]):
         return any(one == key for one, _ in self.entries)
 
     def put(self, key: K, value: V) -> Map[K, V]:
-        """Return the map in which a key has this value."""
+        """Return a copy in which ``key`` has this value."""
         return self.merged({key: value})
 
     def merged(self, other: Mapping[K, V]) -> Map[K, V]:
-        """Return the map with the entries of another one, which count where both have some."""
+        """Return a copy updated with the entries of ``other``, which take precedence."""
         return (
             Map(frozenset({**dict(self.entries), **other}.items()), default=self.default) if other else self
         )
 
     def without(self, *keys: K) -> Map[K, V]:
-        """Return the map in which some keys have the default again."""
+        """Return a copy in which these keys are reset to the default."""
         return Map({key: value for key, value in self.entries if key not in keys}, default=self.default)
 
     def __eq__(self, other: object) -> bool:

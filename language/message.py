@@ -42,31 +42,31 @@ class Message:
 
 
 class Call(Enum):
-    """What a message is in a call of one node to another."""
+    """The role of a message in a call from one node to another."""
 
     __hash__ = object.__hash__  # Enum.__hash__ is Python code, and envelopes are hashed all the time
 
     REQUEST = "request"
     FORGOTTEN = "forgotten request"
-    """A request whose caller has hung up, which the callee does not know."""
+    """A request whose caller has hung up. The callee cannot detect that."""
     ANSWER = "answer"
 
 
 @frozen(cache_hash=True)
 class Envelope:
-    """A message in flight."""
+    """A message in flight, with its ``sender`` and its receiver (``to``)."""
 
     sender: NodeId
     to: NodeId
     message: Any
     call: Call | None = None
-    """What it is in a call; None for any other message."""
+    """The message's role in a call; None for an ordinary message."""
     number: int | None = None
-    """Which of the calls between the two it belongs to, if there may be several; see ``Calls``."""
+    """The number of its call, if several can be open between the two nodes; see ``Calls``."""
 
     @property
     def ends(self) -> tuple[NodeId, NodeId]:
-        """The link that it is on, from and to; an answer comes back on that of its request."""
+        """The (source, target) of the link that carries it. An answer travels on the link of its request."""
         return (self.to, self.sender) if self.call is Call.ANSWER else (self.sender, self.to)
 
     def __str__(self) -> str:
@@ -74,7 +74,7 @@ class Envelope:
 
 
 def in_order(envelopes: Collection[Envelope]) -> tuple[Envelope, ...]:
-    """Return some envelopes in an order that is the same in every process."""
+    """Return envelopes sorted in an order that is the same in every process."""
     return tuple(sorted(envelopes, key=envelope_order) if len(envelopes) > 1 else envelopes)
 
 

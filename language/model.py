@@ -1,4 +1,4 @@
-"""What every model has, whatever it is made of: parameters, promises and variants."""
+"""The base class of all models, with parameters, promises and variants."""
 
 from __future__ import annotations
 
@@ -24,8 +24,7 @@ _BOUNDS = "everyway_bounds"
 _MORE = "everyway_more"
 
 More = Literal["", "wider", "helps", "narrows"]
-"""What more of a parameter does: ``wider``: more can happen, so a little of it is enough to begin with; ``helps``: the
-protocol gets a better chance, such as one more retry; ``narrows``: less can happen, such as fewer candidates."""
+"""The effect of increasing a parameter on the possible behaviours; see ``parameter``."""
 
 
 def parameter(
@@ -36,16 +35,20 @@ def parameter(
     no_more_than: float | None = None,
     more: More = "",
 ) -> T:
-    """Declare a parameter of a protocol; the command line offers it as an option.
+    """Declare a parameter of a model. The command line offers it as an option.
 
     Args:
         default: the default value.
-        help: the help text.
+        help: the help text of the option.
         at_least: the minimum, for numbers.
         no_more_than: the maximum, for numbers.
-        more: what more of it does, for a check that chooses its bounds itself; by default ``wider``, unless the number
-            of nodes depends on it. ``"helps"``: never less than the default; ``"narrows"``: only where there are too
-            many states without.
+        more: the effect of a larger value, for checks that choose their own bounds. ``"wider"``: more behaviours are
+            possible, so the search starts small; this is assumed unless the number of nodes depends on the parameter.
+            ``"helps"``: the protocol is more likely to succeed, as with one more retry, so no value below the default
+            is tried. ``"narrows"``: fewer behaviours are possible, so it is used only if the state space is too large
+            otherwise.
+
+    Constructing the model with a value outside the bounds raises ``UsageError``.
     """
     metadata = {_HELP: help, _BOUNDS: (at_least, no_more_than), _MORE: more}
     made: Any = field(default=default, metadata=metadata, validator=_within_bounds)
@@ -78,7 +81,7 @@ class Parameter:
     bounds: tuple[float | None, float | None] = (None, None)
     """The minimum and the maximum, for numbers."""
     more: More = ""
-    """What more of it does."""
+    """The effect of a larger value; see ``parameter``."""
 
     def parse(self, text: str) -> Any:
         """Parse a value given on the command line.
@@ -123,7 +126,7 @@ class Model:
     variant: ClassVar[str] = ""
     """The variant's name, for a subclass that changes its base model."""
     fairness: ClassVar[Fairness] = Fairness()
-    """The default fairness for promises over time."""
+    """The default fairness for temporal properties."""
 
     def promises(self) -> Iterable[Any]:
         """Return the properties checked by default."""

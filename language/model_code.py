@@ -1,4 +1,4 @@
-"""The code of a model: every function that its handlers, predicates and observers may call, and the variables they use.
+"""Finds a model's code: all functions that its handlers, predicates and observers may call, and their variables.
 
 Results of this code are cached, so they may depend on nothing but the arguments. Two checks enforce that:
 
@@ -54,12 +54,12 @@ class Variable:
     """Its description, e.g. "the global variable 'holder' of locks.py"."""
     get: Callable[[], Any]
     put: Callable[[Any], None] | None = None
-    """Gives it another value, or takes away the one that it has if that is ``_EMPTY``; None if nobody can."""
+    """Sets the variable, or deletes it if given ``_EMPTY``; None if the variable cannot be rebound."""
     used_by: dict[str, None] = field(factory=dict)
     first: Any = None
     """A snapshot of its value when the check began."""
     text: str = ""
-    """That value as text."""
+    """The initial value as text, for error messages."""
 
 
 class ModelCode:
@@ -83,7 +83,8 @@ class ModelCode:
         roots = list(roots)
         self._runs_production_code = any(isinstance(root, Node) and root._runs() for root in roots)
         """Cached functions of production code may open resources, so they are not run a second time."""
-        # A model may be installed, or named like a standard module; a partial or a built-in method is neither.
+        # The roots' packages count as model code even if installed, or named like a standard module. Partials and
+        # built-in methods do not identify such a package.
         owners = [root for root in roots if type(root) is MethodType or is_code(root)]
         self._packages = {(getattr(root, "__module__", None) or "").partition(".")[0] for root in owners}
         self._packages.discard("builtins")
@@ -97,7 +98,7 @@ class ModelCode:
 
     def check_unchanged(self) -> None:
         """Raise ``ModelError`` if a variable used by the code has changed since the check began."""
-        # A snapshot computes cached properties again, which is the only time that they run instrumented.
+        # Taking a snapshot recomputes cached properties, which is their only chance to run instrumented.
         with self.instrumented(SetOrder.FORWARDS) if self._has_cached_properties else nullcontext():
             self._compare_variables()
 
@@ -152,14 +153,14 @@ class ModelCode:
             self._record_variables()
 
     def is_model_type(self, kind: type) -> bool:
-        """Return whether what objects of a class hold belongs to the model."""
+        """Return whether the attributes of a class's instances count as the model's data."""
         return kind in (SimpleNamespace, threading.local) or self._is_model_module(kind.__module__)
 
     def _add_callee(self, callee: Any) -> bool:
         """Add a function or class of the model that is being called; return whether it is new."""
         code = callee.__func__ if type(callee) is MethodType else callee
         code = code if issubclass(type(code), (FunctionType, type)) else type(code)
-        # Nested functions are made anew in every call, from code that is instrumented already.
+        # Nested functions are created on every call, from code that is already instrumented.
         if (
             id(code) in self._seen
             or "<locals>" in code.__qualname__
@@ -278,7 +279,7 @@ class ModelCode:
         return []
 
     def _is_model_function(self, function: FunctionType) -> bool:
-        """Return whether the model's source has a function; ``functools.wraps`` makes ``__module__`` unreliable."""
+        """Return whether a function is defined in the model; ``functools.wraps`` makes ``__module__`` unreliable."""
         code, module = function.__code__, function.__globals__.get("__name__")
         is_generated = (
             code.co_filename.startswith("<attrs")
@@ -371,7 +372,7 @@ def _installed() -> tuple[str, ...]:
     return (
         os.path.dirname(os.__file__),
         *site.getsitepackages(),
-    )  # sysconfig would take 8 ms to tell the same
+    )  # sysconfig is 8 ms slower
 
 
 def _is_constant(value: Any) -> bool:

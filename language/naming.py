@@ -1,4 +1,4 @@
-"""Names and values as text, and a deterministic order of values."""
+"""Formats names and values for reports, and defines a deterministic order of values."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from typing import Any
 import attrs
 
 LONGEST_SOURCE = 60
-"""So much of a lambda's source is its name."""
+"""A lambda is named by its source, truncated to this many characters."""
 _HUMP = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
 
 
@@ -84,7 +84,7 @@ def shown(value: Any) -> str:
 
 
 def _has_words(value: Any) -> bool:
-    """Return whether a value's class says how it is written."""
+    """Return whether a value's class defines its own ``__str__``."""
     return any("__str__" in vars(kind) for kind in type(value).__mro__[:-1])
 
 
@@ -99,7 +99,7 @@ def order_key(value: Any) -> tuple[Any, ...]:
 
 @lru_cache(maxsize=1 << 10)
 def _order_of(kind: Any) -> Callable[[Any], tuple[Any, ...]]:
-    """Return what gives the sort keys of a type's values."""
+    """Return the sort key function for values of a type."""
     name = kind.__qualname__
     if kind is NoneType:
         return lambda _: (0,)
@@ -133,7 +133,7 @@ def _natural(text: str) -> tuple[Any, ...]:
 
 
 def function_name(function: Any) -> str:
-    """Return a function's name in words; of a lambda its source, and nothing if there is none.
+    """Return a function's name in words; for a lambda, its source, or an empty string if that is unavailable.
 
     >>> function_name(function_name)
     'function name'
@@ -157,6 +157,6 @@ def _lambda_source(function: Any) -> str:
 def _lambdas(file: str) -> tuple[ast.Lambda, ...]:
     try:
         tree = ast.parse("".join(linecache.getlines(file)))
-    except SyntaxError:  # what was typed in, or made by a program
+    except SyntaxError:  # interactive or generated code
         return ()
     return tuple(node for node in ast.walk(tree) if isinstance(node, ast.Lambda))

@@ -1,17 +1,17 @@
-"""Networks: what may happen to a message on its way.
+"""Network models: what may happen to a message in flight.
 
-What is on its way from one node to another is a **link**. Its messages are kept in one of these ways:
+A **link** holds the messages in flight from one node to another, in one of these containers:
 
-- ``Bag``: unordered; each copy is delivered once. The default.
-- ``Queue``: in the order of sending; only the oldest can be delivered.
-- ``Connection``: a queue in which nothing is repeated. A message is lost only if the connection breaks off, and then so
-  is everything that was sent after it.
-- ``MessageSet``: unordered, and messages stay: each may be delivered any number of times, late or never. This includes
-  loss, duplication and reordering, as in many TLA+ specifications.
+- ``Bag``: unordered; each copy is delivered once. This is the default.
+- ``Queue``: FIFO; only the oldest message can be delivered.
+- ``Connection``: a queue without duplication. A message is lost only if the connection breaks, and then all later
+  messages are lost too.
+- ``MessageSet``: unordered, and delivery removes nothing, so a message may arrive any number of times or never. This
+  covers loss, duplication and reordering, as in many TLA+ specifications.
 
-Beside its messages a link carries ``Calls``, which run over connections of their own on every network. Only an
-at-least-once link duplicates them (``RepeatableCalls``); it keeps its messages in a bag. All of these are immutable:
-``put`` and ``take`` return a new one.
+A link also carries ``Calls``, which use their own connections on every kind of network. Only an at-least-once link
+duplicates requests (``RepeatableCalls``); it keeps its messages in a bag. All containers are immutable: ``put`` and
+``take`` return a new one.
 """
 
 from __future__ import annotations
@@ -30,14 +30,21 @@ T = TypeVar("T")
 
 
 class Network(Enum):
-    """How a link keeps its messages."""
+    """The delivery guarantees of a link.
+
+    - ``BAG``: messages may be reordered, and each is delivered once.
+    - ``SET``: each message may be delivered any number of times or never, without a fault budget.
+    - ``FIFO``: messages arrive in the order in which they were sent.
+    - ``CONNECTION``: like ``FIFO`` without duplicates; a loss also loses all later messages in flight.
+    - ``AT_LEAST_ONCE``: like ``BAG``, but the requests of calls can be duplicated too.
+    """
 
     BAG = "bag"
     SET = "set"
     FIFO = "fifo"
     CONNECTION = "connection"
     AT_LEAST_ONCE = "at-least-once"
-    """A bag on which ``duplicates`` also strikes the requests of calls, as with webhooks and job queues."""
+    """A bag in which the ``duplicates`` budget also applies to requests, as with webhooks and job queues."""
 
     @property
     def description(self) -> str:
@@ -57,7 +64,7 @@ class Network(Enum):
 
     @property
     def empty_link(self) -> Link:
-        """A link on which nothing is on its way."""
+        """A link with nothing in flight."""
         return _empty_link(self)
 
 
@@ -92,11 +99,11 @@ class Bag:
         return self._with(envelope, -1)
 
     def lost(self, envelope: Envelope) -> tuple[Bag, ...]:
-        """Return what may be left after the network loses a copy."""
+        """Return the possible bags after the loss of one copy."""
         return (self.take(envelope),)
 
     def repeated(self, envelope: Envelope) -> tuple[Bag, ...]:
-        """Return what there may be after the network duplicates a message."""
+        """Return the possible bags after a message is duplicated."""
         return (self.put(envelope),)
 
     def _with(self, envelope: Envelope, more: int) -> Bag:
@@ -131,11 +138,11 @@ class MessageSet:
         return self
 
     def lost(self, envelope: Envelope) -> tuple[MessageSet, ...]:
-        """Return nothing: a message may stay undelivered for ever anyway."""
+        """Return no successors: a message may stay undelivered for ever anyway."""
         return ()
 
     def repeated(self, envelope: Envelope) -> tuple[MessageSet, ...]:
-        """Return nothing: a message can be delivered repeatedly anyway."""
+        """Return no successors: a message can be delivered repeatedly anyway."""
         return ()
 
     def deliverable(self) -> tuple[Envelope, ...]:
@@ -163,12 +170,12 @@ class Queue:
         return evolve(self, messages=self.messages[:place] + self.messages[place + 1 :])
 
     def lost(self, envelope: Envelope) -> tuple[Queue, ...]:
-        """Return what may be left after the network loses a copy; in a queue it matters which one."""
+        """Return the possible queues after the loss of one copy; the result depends on which copy is lost."""
         left = [self.messages[:place] + self.messages[place + 1 :] for place in self._places(envelope)]
         return tuple(Queue(rest) for rest in dict.fromkeys(left))
 
     def repeated(self, envelope: Envelope) -> tuple[Queue, ...]:
-        """Return what there may be after the network duplicates a message; the copy follows the original."""
+        """Return the possible queues after a message is duplicated; the copy directly follows the original."""
         more = [
             (*self.messages[:place], envelope, *self.messages[place:]) for place in self._places(envelope)
         ]
@@ -188,14 +195,14 @@ class Queue:
 
 @frozen(cache_hash=True)
 class Connection(Queue):
-    """A queue that repeats nothing. It loses messages only when it breaks off; what is sent later takes a new one."""
+    """A queue without duplication that loses messages only when it breaks. Later sends use a new connection."""
 
     def lost(self, envelope: Envelope) -> tuple[Queue, ...]:
-        """Return what may be left after the connection breaks off before a message arrives."""
+        """Return the possible queues after the connection breaks, which loses this message and all later ones."""
         return tuple(Connection(self.messages[:place]) for place in self._places(envelope))
 
     def repeated(self, envelope: Envelope) -> tuple[Queue, ...]:
-        """Return nothing: over a connection nothing comes twice."""
+        """Return no successors: a connection never duplicates a message."""
         return ()
 
 
@@ -204,27 +211,27 @@ Messages = Bag | MessageSet | Queue
 
 @frozen(cache_hash=True)
 class Calls:
-    """The calls of one node to another, the *caller* and the *callee*.
+    """The calls from one node, the *caller*, to another, the *callee*.
 
-    A ``Process`` has at most one open call to each other node, and works on one request at a time; a ``Server`` may
-    have several. Calls have no names of their own, which would tell apart what is the same. The caller counts those
-    that it has open, from 0, and the callee the requests that it works on. ``Envelope.number`` is the number that
-    its sender or receiver gives to the call.
+    A ``Process`` has at most one open call to each other node and serves one request at a time; a ``Server`` may have
+    several of both. Calls have no unique ids, which would distinguish otherwise equal states. Instead the caller
+    numbers its open calls from 0, and the callee numbers the requests that it is serving. ``Envelope.number`` is the
+    number that the sender or the receiver uses for the call.
 
-    The caller may hang up: it gives up, crashes or calls again. An answer on its way is gone then. A request is still
-    carried out, as the callee does not know; it is *forgotten*. Of equal forgotten requests only one is kept, so that
-    callers may try again without end.
+    The caller *hangs up* when it gives up, crashes or calls again. An answer in flight is then discarded. A request in
+    flight is still executed, because the callee cannot know; such a request is *forgotten*. Equal forgotten requests
+    are merged, so that unbounded retries yield finitely many states.
     """
 
     open: tuple[Envelope | None, ...] = ()
-    """What is on its way in each open call: the request, its answer, or nothing."""
+    """For each open call, the message in flight: the request, the answer, or None."""
     forgotten: frozenset[Envelope] = frozenset()
-    """Requests on their way whose caller has hung up."""
+    """The requests in flight whose caller has hung up."""
     at_work: tuple[int | None, ...] = ()
-    """For each request that the callee works on, the number of the open call; None if it is forgotten."""
+    """For each request that the callee is serving, the number of its open call; None if the caller has hung up."""
 
     def put(self, envelope: Envelope) -> Calls:
-        """Open a call with a request, or answer one. A request without a number takes the place of all open calls."""
+        """Send a request or an answer. A request without a number replaces all open calls."""
         number = envelope.number or 0
         if envelope.call is Call.REQUEST:
             if envelope.number is None:
@@ -238,7 +245,7 @@ class Calls:
         return evolve(self, open=_replaced(self.open, asked, evolve(envelope, number=None)), at_work=at_work)
 
     def take(self, envelope: Envelope) -> Calls:
-        """Deliver a request, which is the last that the callee works on then, or an answer, which ends the call."""
+        """Deliver a request, appending it to those being served, or an answer, which closes the call."""
         number = envelope.number or 0
         if envelope.call is Call.ANSWER:
             return self._closed(number)
@@ -246,13 +253,13 @@ class Calls:
         return evolve(self.without(envelope), at_work=(*self.at_work, asked))
 
     def without(self, envelope: Envelope) -> Calls:
-        """Return what is left when a request or an answer does not arrive. Its caller hears nothing."""
+        """Return the calls after a request or an answer is lost. The caller is not notified."""
         if envelope.call is Call.FORGOTTEN:
             return evolve(self, forgotten=self.forgotten - {envelope})
         return evolve(self, open=_replaced(self.open, envelope.number or 0, None))
 
     def hung_up(self, number: int | None = None) -> Calls:
-        """Return what is left when the caller hangs up, in one call or in all that are open."""
+        """Return the calls after the caller hangs up one call, or all calls if ``number`` is None."""
         if number is None:
             rest = self
             for last in reversed(range(len(self.open))):
@@ -264,30 +271,30 @@ class Calls:
         return evolve(self._closed(number), forgotten=forgotten)
 
     def _closed(self, number: int) -> Calls:
-        """Return what is left without an open call. What the callee still does for it is forgotten."""
+        """Remove an open call. If the callee is still serving it, the request becomes forgotten."""
         at_work = tuple(
             None if one is None or one == number else one if one < number else one - 1 for one in self.at_work
         )
         return evolve(self, open=_without(self.open, number), at_work=at_work)
 
     def abandoned(self) -> Calls:
-        """Return what is left when the callee gives up all that it works on, without an answer."""
+        """Return the calls after the callee abandons all its requests without answering."""
         return evolve(self, at_work=())
 
     def filed(self, number: int) -> Calls:
-        """Return what is left when the callee gives another number to the request that it has received last."""
+        """Return the calls after the callee renumbers the request that it received last."""
         return evolve(self, at_work=_inserted(self.at_work[:-1], number, self.at_work[-1]))
 
     def repeated(self, envelope: Envelope) -> tuple[Calls, ...]:
-        """Return nothing: over a connection nothing comes twice."""
+        """Return no successors: calls use connections, which never duplicate."""
         return ()
 
     def deliverable(self) -> tuple[Envelope, ...]:
-        """Return the requests and answers that can be delivered next, which are all."""
+        """Return the requests and answers that can be delivered next: all that are in flight."""
         return self.content()
 
     def content(self) -> tuple[Envelope, ...]:
-        """Return all requests and answers on their way."""
+        """Return all requests and answers in flight."""
         if self is NO_CALLS:
             return ()
         waiting = [(number, one) for number, one in enumerate(self.open) if one]
@@ -300,20 +307,20 @@ class Calls:
 class RepeatableCalls(Calls):
     """Calls with at-least-once delivery: the network may duplicate a request.
 
-    A copy is a forgotten request: it is carried out before, during or after the original, and its answer goes nowhere.
+    A copy is a forgotten request: it runs before, during or after the original, and its answer is discarded.
     """
 
     copies: Bag = Bag()
-    """The copies on their way. Unlike ``forgotten`` they are counted, which the budget keeps finite."""
+    """The duplicates in flight. Unlike ``forgotten`` they are not merged; the budget bounds their number."""
 
     def without(self, envelope: Envelope) -> Calls:
-        """Return what is left when a request, a copy of one or an answer does not arrive."""
+        """Return the calls after a request, a duplicate or an answer is lost."""
         if envelope.call is Call.FORGOTTEN and envelope not in self.forgotten:
             return evolve(self, copies=self.copies.take(envelope))
         return super().without(envelope)
 
     def repeated(self, envelope: Envelope) -> tuple[Calls, ...]:
-        """Return what there is after the network duplicates a request; answers are not duplicated."""
+        """Return the possible calls after a request is duplicated; answers are never duplicated."""
         if envelope.call is Call.ANSWER:
             return ()
         return (evolve(self, copies=self.copies.put(evolve(envelope, call=Call.FORGOTTEN, number=None))),)
@@ -323,7 +330,7 @@ class RepeatableCalls(Calls):
         return tuple(dict.fromkeys(self.content()))
 
     def content(self) -> tuple[Envelope, ...]:
-        """Return all requests and answers on their way, including copies."""
+        """Return all requests and answers in flight, including duplicates."""
         return super().content() + self.copies.content()
 
 
@@ -344,7 +351,7 @@ NO_CALLS = Calls()
 
 @frozen(cache_hash=True)
 class Link:
-    """What is on its way from one node to another, and the answers to calls on their way back."""
+    """The messages and requests in flight from one node to another, and the answers to those requests."""
 
     messages: Messages
     calls: Calls = NO_CALLS
@@ -365,13 +372,13 @@ class Link:
         return self if messages is self.messages else Link(messages, self.calls)
 
     def lost(self, envelope: Envelope) -> tuple[Link, ...]:
-        """Return what may be left after the network loses a message."""
+        """Return the possible links after a message is lost."""
         if envelope.call:
             return (evolve(self, calls=self.calls.without(envelope)),)
         return tuple(map(self._with, self.messages.lost(envelope)))
 
     def repeated(self, envelope: Envelope) -> tuple[Link, ...]:
-        """Return what there may be after the network duplicates a message."""
+        """Return the possible links after a message is duplicated."""
         if envelope.call:
             return tuple(evolve(self, calls=calls) for calls in self.calls.repeated(envelope))
         return tuple(map(self._with, self.messages.repeated(envelope)))
@@ -387,16 +394,16 @@ class Link:
 
 @frozen(cache_hash=True)
 class Mailbox:
-    """The links to one node, by sender; those on which nothing is on its way are left out."""
+    """The non-empty links to one node, by sender."""
 
     links: frozenset[tuple[NodeId, Link]] = frozenset()
 
     def link(self, sender: NodeId, network: Network) -> Link:
-        """Return the link from a node; ``network`` is its kind, in case that nothing is on its way."""
+        """Return the link from ``sender``, or an empty link of the kind ``network`` if nothing is in flight."""
         return dict(self.links).get(sender, network.empty_link)
 
     def with_link(self, sender: NodeId, link: Link, network: Network) -> Mailbox:
-        """Return the mailbox with another link from a node."""
+        """Return a copy in which the link from ``sender`` is replaced."""
         links = {name: held for name, held in self.links if name != sender}
         if link != network.empty_link:
             links[sender] = link
@@ -414,10 +421,10 @@ class Mailbox:
         return self._content
 
     @cached_property
-    def _content(self) -> tuple[Envelope, ...]:  # properties ask in many states that share a mailbox
+    def _content(self) -> tuple[Envelope, ...]:  # cached, because many states share a mailbox
         return tuple(envelope for link in self._in_order() for envelope in link.content())
 
 
 def in_flight(mailboxes: Iterable[Mailbox], message: type) -> tuple[Envelope, ...]:
-    """Return the messages of a class in some mailboxes."""
+    """Return the messages of one class in these mailboxes."""
     return tuple(one for box in mailboxes for one in box.content() if isinstance(one.message, message))

@@ -20,20 +20,26 @@ from .watchable import Watchable
 T = TypeVar("T")
 
 SURVIVES = "everyway_survives_a_crash"
-"""Where a field keeps whether it survives a crash, in its metadata."""
+"""The key of a field's metadata that says whether the field survives a crash."""
 _IS_GIVEN = "everyway_sets_it"
 _GIVEN = {_IS_GIVEN: True, SURVIVES: False}
-"""Of a volatile field that everyway sets, and no handler."""
+"""The metadata of a volatile field that everyway manages and handlers must not set."""
 _REQUIRED: Any = object()
 
 
 def durable(default: T = _REQUIRED) -> T:
-    """Declare a field that survives a crash: it is written to disk before the step's messages are sent."""
+    """Declare a node field that survives a crash, as if written to disk before the step's messages are sent.
+
+    ``default`` is the field's initial value; without it, the field is a required argument of the node class.
+    """
     return _declare(default, survives=True)
 
 
 def volatile(default: T = _REQUIRED) -> T:
-    """Declare a field that a crash resets to its value in the initial state."""
+    """Declare a node field that a crash resets to its value in the initial state.
+
+    ``default`` is the field's initial value; without it, the field is a required argument of the node class.
+    """
     return _declare(default, survives=False)
 
 
@@ -63,13 +69,15 @@ class Node(Watchable):
     """The node's name; set from the keys of the protocol's ``nodes()``."""
 
     role: ClassVar[str] = ""
-    """The node's role; by default the name of the first class below ``Node``."""
+    """The node's role, for reports and fault budgets; by default the name of its base class directly below ``Node``."""
     can_fail: ClassVar[bool] = True
-    """False for parts of the environment, such as a clock or a store assumed to be reliable: they never crash, take no
-    part in false suspicions, and their messages are neither lost nor duplicated."""
+    """Set to False for reliable parts of the environment, such as a clock or a store.
+
+    Such a node never crashes, takes no part in false suspicions, and its messages are neither lost nor duplicated.
+    """
 
     def become(self, **changes: Any) -> Step:
-        """Return the step that sets these fields."""
+        """Return the step that sets these fields to new values. Raises ``ModelError`` for an unknown field."""
         kind: Any = type(self)
         aliases = constructor_fields(kind)
         for name in changes:
@@ -95,14 +103,14 @@ class Node(Watchable):
         return Step(self)
 
     _is_under_test: ClassVar[bool] = False
-    """Whether what it runs is production code, in which mistakes matter, and not part of its surroundings."""
+    """Whether the node runs production code under test, as opposed to code that simulates its environment."""
 
     def _runs(self) -> Iterable[Any]:
-        """Return functions and classes that its handlers call, though its class does not name them."""
+        """Return the functions and classes that the handlers call but the node's class does not refer to."""
         return ()
 
     def _knows(self) -> Iterable[NodeId]:
-        """Return the names of other nodes that what it runs was given."""
+        """Return the names of the other nodes that were passed to this node's code."""
         return ()
 
     def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterable[Finding]:
@@ -118,7 +126,7 @@ class Node(Watchable):
 
     @staticmethod
     def _verifier(nodes: Mapping[NodeId, Node]) -> Callable[[], None] | None:
-        """Return what checks, after a search, that the code of some initial nodes kept no state outside of them.
+        """Return a function that checks, after the search, that the nodes' code kept no state outside the nodes.
 
         It is called before the search, once for all nodes that share this method.
         """
@@ -138,7 +146,7 @@ class Node(Watchable):
         for declared in varying or fields:
             value = getattr(self, declared.name)
             if isinstance(value, Enum):
-                return str(value.name or value.value).replace("_", " ")  # a Flag of nothing has no name
+                return str(value.name or value.value).replace("_", " ")  # an empty Flag has no name
         text = [
             name.replace("_", " ") if value is True else f"{name.replace('_', ' ')} {shown(value)}"
             for name, value, default in ((d.name, getattr(self, d.name), d.default) for d in varying)
@@ -149,44 +157,44 @@ class Node(Watchable):
 
 @frozen
 class Process(Node):
-    """A node that calls others and answers them, as over a connection; it serves one request at a time.
+    """A node that makes and answers request-response calls. It serves one request at a time.
 
-    ``self.call("db", Select())`` sends a request, and ``self.answer(Found())`` answers the one that the process works
-    on. Both return a step, and can follow ``self.become(...)``. Requests and answers are handled by ``@on(...)``, like
-    any message. Further requests wait while the process works on one or waits for an answer; other messages do not.
+    ``self.call("db", Select())`` sends a request, and ``self.answer(Found())`` answers the current one. Both return a
+    step and can be chained after ``self.become(...)``. Requests and answers are handled with ``@on(...)``, like any
+    message. While the process serves a request or waits for an answer, further requests wait; other messages do not.
 
-    An answer reaches only the call that asked for it. The caller *hangs up* when it answers its own caller, calls the
-    same node again, or crashes; or by ``.hang_up()``, for example when enough others have answered. The other node does
-    not notice, and carries out the request all the same.
+    An answer reaches only the call that requested it. The caller *hangs up* when it answers its own caller, calls the
+    same node again, crashes, or uses ``.hang_up()``, for example once a quorum has answered. The callee does not
+    notice, and still executes the request.
 
-    ``@timeout(awaiting="calls")`` marks the method that is called when an answer does not come. It closes that call,
-    and may take the id of the node that was called.
+    ``@timeout(awaiting="calls")`` marks the handler for an answer that does not arrive. It closes that call, and may
+    take the callee's id.
     """
 
     caller: NodeId | None = field(default=None, kw_only=True, metadata=_GIVEN)
-    """Who sent the request that it works on; set by everyway."""
+    """The sender of the request being served, or None; set by everyway."""
     calls: frozenset[NodeId] = field(default=frozenset(), kw_only=True, metadata=_GIVEN)
-    """The nodes whose answers it waits for; set by everyway."""
+    """The nodes whose answers the process is waiting for; set by everyway."""
 
     def call(self, to: NodeId | Iterable[NodeId], request: Any) -> Step:
         """Return the step that calls one or more processes; see ``Step.call``."""
         return Step(self).call(to, request)
 
     def answer(self, message: Any) -> Step:
-        """Return the step that answers the request that it is at; see ``Step.answer``."""
+        """Return the step that answers the current request; see ``Step.answer``."""
         return Step(self).answer(message)
 
 
 @frozen
 class Server(Process):
-    """A process that works on many requests at a time, and may call the same node several times at once.
+    """A process that serves many requests concurrently, and may have several open calls to the same node.
 
-    It keeps account of its calls itself, so nobody writes one by hand; ``everyway.code`` runs functions in it. Its
-    steps number the calls as ``Calls`` does, and its handlers for messages get the whole envelope.
+    ``everyway.code`` uses it to run functions; models do not subclass it. A server tracks its own calls: its steps
+    number them as ``Calls`` does, and its message handlers receive the whole envelope.
     """
 
     callers: frozenset[NodeId] = field(default=frozenset(), kw_only=True, metadata=_GIVEN)
-    """Whose requests it works on."""
+    """The nodes whose requests it is serving."""
 
 
 def _as_declared(kind: type[Node]) -> list[attrs.Attribute[Any]]:
@@ -199,7 +207,7 @@ def _as_declared(kind: type[Node]) -> list[attrs.Attribute[Any]]:
 
 
 def is_managed_field(field: attrs.Attribute[Any]) -> bool:
-    """Return whether everyway sets a field, and no handler."""
+    """Return whether a field is set by everyway rather than by handlers."""
     return _IS_GIVEN in field.metadata
 
 

@@ -1,4 +1,4 @@
-"""Plain values: what a model's values look like in JSON, for other programs and for logs."""
+"""Converts a model's values to JSON data, and compares them with JSON data from logs and other programs."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from .naming import order_key
 from .node import Node, is_managed_field
 
 TYPE = "type"
-"""Under this key stands the class of a message, or of another object."""
+"""The JSON key that holds the class name of a message or another object."""
 
 
 def plain(value: Any) -> Any:
-    """Return a value as ``json.dumps`` takes it: members of enums by name, sets sorted, objects with their class.
+    """Convert a value for ``json.dumps``: enum members become names, sets sorted lists, and objects dicts.
 
     >>> plain((1, frozenset({"P2", "P1"})))
     [1, ['P1', 'P2']]
@@ -51,10 +51,10 @@ def plain_fields(value: Any) -> dict[str, Any]:
 
 
 def agrees(told: Any, value: Any) -> bool:
-    """Return whether a value may be what somebody tells of it in JSON.
+    """Return whether JSON data is a valid description of a value.
 
-    An object may tell only some fields, a member of an enum be told by name or by value, and a message without content
-    by its class alone. How names are spelt does not matter.
+    An object may list only some fields. An enum member may be given by name or by value, and a message by its class
+    name alone. Names are compared with ``alike``.
 
     >>> agrees(["P2", "P1"], frozenset({"P1", "P2"}))
     True
@@ -92,7 +92,7 @@ def _any(told: Any, values: Any) -> bool:
 
 
 def alike(one: Any, other: str) -> bool:
-    """Return whether two names are the same but for capitals, hyphens, underscores and spaces.
+    """Return whether two names are equal, ignoring case, hyphens, underscores and spaces.
 
     >>> alike("pre-commit", "PreCommit")
     True

@@ -17,7 +17,7 @@ def printable(text: str) -> str:
     >>> print(printable("P1\\x1b[2J"), printable("a\\nb"), printable("Zoë, 東京"))
     P1\\x1b[2J a\\nb Zoë, 東京
     """
-    if text.isprintable():  # nearly always
+    if text.isprintable():  # fast path
         return text
     return "".join(one if is_printable(one) else ascii(one)[1:-1] for one in text)
 

@@ -33,17 +33,22 @@ class Protocol(Model):
     """
 
     network: ClassVar[Network] = Network.BAG
-    """What carries messages unless ``links`` or a check says otherwise."""
+    """The default network for all links; ``links`` and the ``network`` option of a check override it."""
     links: ClassVar[Mapping[tuple[str, str], Network | str]] = {}
-    """Other networks between two nodes, in both directions: ``{("api", "db"): Network.CONNECTION}``, by names, roles or
-    classes. The first entry that fits counts. On an ``"at-least-once"`` link, ``duplicates`` also strikes calls."""
+    """Networks for particular pairs of nodes, in both directions, e.g. ``{("api", "db"): Network.CONNECTION}``.
+
+    Nodes are given by name, role or class name, and the first matching entry applies. On an ``"at-least-once"`` link,
+    the ``duplicates`` budget also applies to calls.
+    """
     timeouts: ClassVar[Timeouts] = Timeouts.LATE
-    """When timeouts fire unless a check says otherwise."""
+    """When timeouts may fire; the ``timeouts`` option of a check overrides it."""
     assumes: ClassVar[tuple[Assumption, ...]] = ()
-    """The faults that it was not made for, as in ``(assume(losses=0),)``; what only they break is no mistake."""
+    """The protocol's fault assumptions, e.g. ``(assume(losses=0),)``. A violation outside them is not a bug."""
     may_be_unused: ClassVar[tuple[type | str, ...]] = ()
-    """Message classes, handler names and ``"timeouts"`` that only some faults or parameters bring into play. A check in
-    which they never occur lists them as unused, without a notice."""
+    """Message classes, handler names and ``"timeouts"`` that occur only with certain faults or parameters.
+
+    If they never occur in a check, they are listed as unused but cause no notice.
+    """
     tones: ClassVar[Mapping[str, str]] = {}
     """The tone (one of ``TONES``) of each node state in diagrams, by ``str(node)``."""
 
@@ -58,10 +63,10 @@ class Protocol(Model):
         return ()
 
     def variables(self) -> Mapping[str, Any]:
-        """Return the variables that nodes share, such as a table, each with its first value.
+        """Return the variables that nodes share, such as a database table, by name, with their initial values.
 
-        That is a value, ``one_of(...)`` several, or ``each(keys, value)``. Handlers that take a parameter ``now`` read
-        and write them.
+        An initial value is a plain value, ``one_of(...)`` for alternatives, or ``each(keys, value)`` for a map.
+        Handlers read and write the variables through a parameter named ``now``.
         """
         return {}
 
@@ -86,10 +91,10 @@ class Protocol(Model):
         return cls.is_final is not Protocol.is_final
 
     def state_constraint(self, world: World) -> bool:
-        """Return whether the world lies within the model's bounds, such as the number of terms or retries.
+        """Return whether a world lies within the model's bounds, such as the number of terms or retries.
 
-        Elsewhere ``recoverable`` properties and deadlocks are not checked, so exhausting a bound is not reported as a
-        deadlock. The search goes on there; ``within_boundary`` stops it.
+        Outside these bounds, ``recoverable`` properties and deadlocks are not checked, so exhausting a bound is not
+        reported as a deadlock. The search still continues there; use ``within_boundary`` to prune it.
         """
         return True
 

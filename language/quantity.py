@@ -1,7 +1,7 @@
 """Parsers for durations, counts and sizes, shared by the command line and the Python API.
 
-Each parser takes the name of the option or argument for its error messages. It converts text, and keeps the value of
-numbers and None, so that a function can apply it to an argument of either kind.
+Each parser takes the name of the option or argument for its error messages. Numbers and None keep their value, so a
+function can pass an argument to the parser whether or not it is text.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ def parse_count(value: Count | None, name: str) -> int | None:
     if isinstance(value, float) and value.is_integer():
         return int(value)
     if not isinstance(value, str):
-        return cast("int | None", value)  # the caller refuses other floats, or takes infinity for no limit
+        return cast("int | None", value)  # the caller rejects other floats, or treats infinity as no limit
     sign, text = _split_sign(value)
     if re.fullmatch(r"[1-9]\d{0,2}\.\d{3}", text):
         raise UsageError(

@@ -113,10 +113,10 @@ def _imported_modules(
 
 
 def _model_module(name: str, is_model_file: IsModelFile) -> ModuleType | None:
-    """Return a module if it belongs to the model; its package must have been imported.
+    """Return a module if it belongs to the model; its package must already be imported.
 
-    It is imported now, so that its variables can be recorded before a handler changes them. A script is left alone, as
-    the import statement may never run.
+    The module is imported early, so that its variables are recorded before a handler changes them. Scripts with side
+    effects are not imported, because the import statement may never run.
     """
     if (module := sys.modules.get(name)) is not None:
         return module if is_model_file(name, getattr(module, "__file__", None) or "") else None

@@ -1,7 +1,7 @@
-"""Rounds: where a system that is left to itself ends up, going round for ever or standing still.
+"""Finds the bottom SCCs of a system without timeouts and faults: its livelocks and quiescent states.
 
-Late timeouts fire there and nowhere else. That a worker polls a table, or a client asks a busy server again and again,
-is no reason for others to wait for ever.
+Late timeouts fire only in these states. If they fired only in quiescent states, a worker that polls a table, or a
+client that keeps retrying a busy server, would postpone the timeouts of all other nodes for ever.
 """
 
 from __future__ import annotations
@@ -16,28 +16,28 @@ from .message import Call, NodeId
 from .world import World
 
 MAX_LOOKAHEAD_WORLDS = 100_000
-"""How many worlds ahead are looked at: in a system that counts its polls there is no end of them, and no round."""
+"""Maximum number of states in the look-ahead. It is needed for systems that count their polls and never cycle."""
 
 
 @frozen(eq=False)
 class Round:
-    """States that a system comes back to again and again when it is left to itself, as no step leads out of them.
+    """A bottom strongly connected component of the graph of steps other than timeouts, faults and repairs.
 
-    In graph terms, a bottom strongly connected component of the steps without timeouts, faults and repairs.
+    Once the system is in it, only a timeout, a fault or a repair can take it out.
     """
 
     worlds: tuple[World, ...]
-    """Without what observers remember, as they have no influence."""
+    """The states, without the observers' memory, which cannot influence the protocol."""
     heard: frozenset[tuple[NodeId, NodeId]] = frozenset()
-    """Pairs of a node and another from which it takes a message in this round."""
+    """The pairs (receiver, sender) for which a message in this component is a sign of life."""
     written: frozenset[tuple[NodeId, int]] = frozenset()
-    """Pairs of a node and the cell of a variable that it writes in this round."""
+    """The pairs (node, cell) for which the node writes the cell in this component."""
 
     def is_heard(self, node: NodeId, awaited: Collection[NodeId], touched: Collection[int] = ()) -> bool:
-        """Return whether a node hears from one of those that it awaits; if it names none, from anybody.
+        """Return whether a node keeps hearing from an awaited node, or from any node if ``awaited`` is empty.
 
-        It hears from those whose messages it takes, and from those who write the variables that its timeout
-        ``touched``: so a lease in a table is renewed.
+        It hears from a node that sends it a sign of life, or that writes a cell which its timeout ``touched``. The
+        latter models the renewal of a lease in a table.
         """
         return any(who == node and (sender in awaited or not awaited) for who, sender in self.heard) or any(
             writer != node and cell in touched and (writer in awaited or not awaited)
@@ -46,9 +46,10 @@ class Round:
 
 
 def is_sign_of_life(action: Action, *, is_changed: bool) -> bool:
-    """Return whether a node takes a message as a sign of life: it changes by it, or says ``self.stay()``.
+    """Return whether a delivery counts as a sign of life from the sender, which resets the receiver's timeouts.
 
-    A mere answer is none, for a server answers everybody. The answer to a call is one, even if the node calls again.
+    It does if the receiver changes state or returns ``self.stay()``. It does not if the receiver only replies, because
+    a server replies to everyone. The answer to a call always counts, even if the receiver calls again.
     """
     if action.kind is not Kind.DELIVERY or action.envelope is None or not action.handler:
         return False
@@ -57,12 +58,12 @@ def is_sign_of_life(action: Action, *, is_changed: bool) -> bool:
 
 
 class Rounds:
-    """Finds the rounds of a system.
+    """Finds and caches the bottom SCCs of a system.
 
     Args:
-        steps: returns the steps out of a world that change a node or a message or write a variable, without timeouts,
+        steps: returns the steps from a world that change a node or a message or write a variable, excluding timeouts,
             faults and repairs.
-        is_within: tells whether a world is within the boundary of the search. No round goes beyond it.
+        is_within: returns whether a world is within the search boundary; worlds outside are in no component.
     """
 
     def __init__(
@@ -77,7 +78,7 @@ class Rounds:
         return self._all_steps(world) if self._is_within(world) else ()
 
     def of(self, world: World) -> Round | None:
-        """Return the round that a world is in; None if it is only on the way to one, or none is found."""
+        """Return the bottom SCC that contains a world; None if the world is transient or the look-ahead finds none."""
         world = evolve(world, memory=()) if world.memory else world
         if not self._is_within(world):
             return None
@@ -86,7 +87,7 @@ class Rounds:
         return self._known[world]
 
     def _leads_to_an_end(self, world: World) -> bool:
-        """See whether nothing more happens at the end of some way; then no world before it is in a round."""
+        """Follow one path, and return whether it ends in a quiescent or known world; earlier worlds are transient."""
         way: dict[World, None] = {}
         after: World | None = world
         while after is not None and after not in self._known:
@@ -96,16 +97,16 @@ class Rounds:
             steps = [there for _, there in self._steps(after)]
             onward = [there for there in steps if there != after]
             if steps and not onward:
-                return False  # it writes what is there already, for ever
+                return False  # a self-loop that rewrites the same values
             after = onward[-1] if onward else None
         if after is None:
             end, _ = way.popitem()
             self._known[end] = Round((end,))
-        self._known |= way  # whatever is known of the last one, none before it can be in its round
+        self._known |= way  # transient: they reach a known world, but are not in its SCC
         return True
 
     def _search(self, start: World) -> None:
-        """Find out which worlds ahead are in rounds: those in strongly connected components without a way out."""
+        """Explore from ``start``, compute the SCCs, and record those without outgoing edges."""
         number = {start: 0}
         steps: list[tuple[World, Action, World]] = []
         for world in (worlds := [start]):

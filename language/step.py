@@ -28,7 +28,7 @@ class Send:
     is_ordered: bool
     """Whether the copies are sent in the order of ``to``; false if the receivers were given as a set."""
     call: Call | None = None
-    """Whether it asks or answers; the receiver of an answer is known only when the step is taken."""
+    """Its role in a call, if any. The receiver of an answer is filled in when the step is taken."""
     number: int | None = None
     """The number of the call, in a ``Server``."""
 
@@ -52,11 +52,11 @@ class Step:
     writes_last: bool = False
     """Whether the state is written after sending, so that a crash in between loses it."""
     hangs_up: bool = False
-    """Whether a process closes the calls that were open before."""
+    """Whether the step closes all calls that the process had open."""
     changes: tuple[Change, ...] = ()
-    """What a ``Server`` changes of its calls after sending."""
+    """The changes that a ``Server`` makes to its calls after sending."""
     timers: TimerUpdate | None = None
-    """What a ``Server`` does to its timers."""
+    """The change to the timers of a ``Server``."""
 
     def send(self, to: NodeId | Iterable[NodeId], message: Any) -> Step:
         """Also send ``message`` to one or more nodes.
@@ -78,17 +78,17 @@ class Step:
         return Step(self.state, sends, self.label, self.note, self.weight, self.writes_last, self.hangs_up)
 
     def call(self, to: NodeId | Iterable[NodeId], request: Any) -> Step:
-        """Also call one or more processes, each of which may answer; see ``Process``."""
+        """Also send ``request`` to one or more processes, opening a call to each; see ``Process``."""
         sent = self.send(to, request)
         return evolve(sent, sends=(*self.sends, evolve(sent.sends[-1], call=Call.REQUEST)))
 
     def answer(self, message: Any) -> Step:
-        """Also answer the request that the process works on, and hang up the calls that are still open for it."""
+        """Also answer the current request with ``message``, and hang up the process's open calls."""
         reply = Send((), message, is_ordered=True, call=Call.ANSWER)
         return evolve(self, sends=(*self.sends, reply), hangs_up=True)
 
     def hang_up(self) -> Step:
-        """Also close the calls that were open before, such as those to the rest when enough have answered."""
+        """Also close the calls that were already open, such as the remaining ones once a quorum has answered."""
         return evolve(self, hangs_up=True)
 
     def named(self, label: str) -> Step:

@@ -51,7 +51,7 @@ class System:
         faults: the fault budget; by default there are no faults.
         timeouts: when timeouts may fire; by default the protocol's setting.
         network: the kind of network; by default the protocol's.
-        fairness: the fairness for promises over time; by default the protocol's.
+        fairness: the fairness for temporal properties; by default the protocol's.
 
     Raises:
         ModelError: if the protocol breaks a rule of the language.
@@ -98,7 +98,7 @@ class System:
         """Groups of interchangeable nodes."""
         servers = frozenset(name for name, node in first.items() if isinstance(node, Server))
         self.clocked = servers if self.timeouts is Timeouts.LATE else frozenset()
-        """The nodes whose timers have lengths, and fire in the order of one clock (``timers.py``)."""
+        """The nodes whose timers have durations and are ordered by a common clock (``timers.py``)."""
         self._kinds = tuple({type(node): None for start in self._starts for node in start.values()})
         self._seen_values = SeenValues()
         for value in (node for start in self._starts for node in start.values()):
@@ -127,7 +127,7 @@ class System:
         )
         self._roles = {name: role_of(type(node)) for name, node in first.items()}
         self.links = self._declared_links()
-        """The networks of the links that differ from the rest, by sender and receiver."""
+        """The networks of the links that have their own, by sender and receiver."""
         self._infallible = frozenset(name for name, node in first.items() if type(node).can_fail is False)
         for kind in self._kinds:
             for handler in handlers_of(kind):  # reports wrong handler signatures before the search
@@ -140,14 +140,14 @@ class System:
         self._check_budgets()
         self._check_fairness()
         self.is_timed = False
-        """Whether time bounds apply. Then a timeout fires, and starts anew, also if there is nothing new to say."""
+        """Whether time bounds apply. A timeout then fires and resets its timer even if it sends nothing new."""
         self.allows_resending = False
-        """Whether nodes say again what is still on its way, as proofs assume: that is more than a search looks at."""
+        """Whether nodes may resend messages that are still in flight, as proofs assume. Searches omit such steps."""
         self._splits = tuple(self._partitions())
         self._boundary = boundary_of(protocol)
         self._rounds = Rounds(self._changing_steps, self._is_within_boundary)
         self._expiring: dict[Round, tuple[set[NodeId], bool]] = {}
-        """What is known of the round that was asked about last."""
+        """Caches ``_expiring_nodes`` for the most recent bottom SCC."""
 
     # Properties of the system.
 
@@ -190,7 +190,7 @@ class System:
         )
 
     def is_kept(self, envelope: Envelope) -> bool:
-        """Return whether a message stays on its way when it is delivered, as on a set network."""
+        """Return whether a message stays in flight after delivery, as on a set network."""
         return envelope.call is None and self.network_between(*envelope.ends) is Network.SET
 
     def may_lose(self, sender: NodeId, to: NodeId) -> bool:
@@ -266,19 +266,19 @@ class System:
         yield from self._faults(world)
 
     def _own_steps(self, world: World) -> Iterator[tuple[Action, World]]:
-        """Yield what can happen without timeouts, faults and repairs."""
+        """Yield the steps other than timeouts, faults and repairs."""
         for outcome in self._node_steps(world):
             yield from self._apply_outcome(world, outcome)
         yield from self._drops(world)
 
     def _changing_steps(self, world: World) -> Iterator[tuple[Action, World]]:
-        """Yield those own steps that change a node or a message or write a variable, if no crash interrupts them."""
+        """Yield the ordinary steps that change a node or a message or write a variable, without crashes."""
         for action, after in self._own_steps(world):
             if not action.crashed and (action.writes or _changes_state(world, after)):
                 yield action, after
 
     def _is_within_boundary(self, world: World) -> bool:
-        """Return whether the look-ahead for rounds expands a world. There, observers have their initial states."""
+        """Return whether the look-ahead for bottom SCCs expands a world, with observers in their initial states."""
         return self._boundary is None or self._boundary(evolve(world, memory=self._memory))
 
     def _node_steps(self, world: World) -> Iterator[HandlerOutcome]:
@@ -306,7 +306,7 @@ class System:
             yield from self._given(world, ask, state)
 
     def _given(self, world: World, ask: Callable[..., Answer], *question: Any) -> tuple[HandlerOutcome, ...]:
-        """Return what a node does, giving it the variables that it reads."""
+        """Query a node's behaviour, supplying the variables that it reads on demand."""
         seen = NOTHING
         while isinstance(answer := ask(*question, seen), NeedsCell):
             seen |= {self.roster.layout.entry(answer.place, world.cells[answer.place])}
@@ -332,9 +332,9 @@ class System:
     def _timeouts(self, world: World, is_quiet: bool) -> Iterator[HandlerOutcome]:
         """Yield the timeouts that may fire.
 
-        A late timeout fires only in a round (``rounds.py``) in which its node hears nothing from those that it
-        awaits, and if none of these is about to time out itself, as that node acts first. In a cycle of waiting nodes
-        any may be first. Timeouts that change nothing, or only send what will be dropped, do not hold others back.
+        A late timeout fires only in a bottom SCC (``rounds.py``) in which its node hears nothing from the nodes that it
+        awaits. It also waits for an awaited node that is about to time out; in a cycle of waiting nodes any may go
+        first. Timeouts that change nothing, or only send messages that will be dropped, do not delay others.
         """
         ready = [] if self.timeouts is Timeouts.NEVER else list(self._armed(world))
         if not ready:
@@ -354,11 +354,11 @@ class System:
                 yield outcome
 
     def _who_expires(self, found: Round) -> tuple[set[NodeId], bool]:
-        """Return the nodes whose timeouts hold others back in a round, and whether one waits for no other.
+        """Return the nodes whose timeouts delay others in a bottom SCC, and whether one of them waits for no other.
 
-        A timeout that only sends to crashed nodes changes something once if they stay down, but again after every drop
-        while a restart is left. It must not hold others back then, or a larger budget would remove runs. It may
-        still close a cycle of waiting nodes, as it does without restarts.
+        A timeout that only sends to crashed nodes changes the state once if they stay down, but after every drop while
+        a restart is left. It must not delay others then, or a larger budget would remove runs. It may still close a
+        cycle of waiting nodes, as it does without restarts.
         """
         lasting: list[tuple[World, HandlerOutcome]] = []
         futile: list[tuple[World, HandlerOutcome]] = []
@@ -377,7 +377,7 @@ class System:
             futile = blocked
 
     def _without_doomed(self, world: World) -> World:
-        """Return a world without the links on which messages to a crashed node are dropped."""
+        """Return a world without the messages that can be dropped because their receiver is down."""
         if not self._has_left(world, "restarts"):
             return world
         for name, _, is_up in self._nodes_with_status(world):
@@ -390,12 +390,12 @@ class System:
         return world
 
     def _hears(self, found: Round, outcome: HandlerOutcome) -> bool:
-        """Return whether a round keeps resetting a timeout; timers of code run on."""
+        """Return whether the steps of a bottom SCC keep resetting a timeout. They never reset timers of code."""
         name = _actor(outcome)
         return name not in self.clocked and found.is_heard(name, outcome.awaited, outcome.touched)
 
     def awaited(self, outcome: HandlerOutcome) -> tuple[NodeId, ...]:
-        """Return the nodes whose timeouts go before this one. Between nodes that run code, the clock decides."""
+        """Return the nodes whose timeouts precede this one. Between nodes that run code, the clock decides."""
         if _actor(outcome) not in self.clocked:
             return outcome.awaited
         return tuple(name for name in outcome.awaited if name not in self.clocked)
@@ -407,7 +407,7 @@ class System:
         )
 
     def _armed(self, world: World) -> Iterator[HandlerOutcome]:
-        """Yield what nodes would do if their timeouts fired."""
+        """Yield the outcomes of all running timeouts, whether or not they may fire now."""
         for name, state, is_up in self._nodes_with_status(world):
             if is_up and name in self.clocked:
                 yield from self._given(world, partial(self._behaviour.on_trigger, wait=Wait.UNTIL_DUE), state)
@@ -415,16 +415,16 @@ class System:
                 yield from self._on_occasion(world, Occasion.TIMEOUT, state)
 
     def _due_now(self, world: World) -> Iterator[HandlerOutcome]:
-        """Yield the steps of code that may come amid other steps: timers that have run out, and starts of clients."""
+        """Yield the timed steps of code that need no time to pass: expired timers and starts of clients."""
         for name, state, is_up in self._nodes_with_status(world):
             if is_up and name in self.clocked:
                 yield from self._given(world, partial(self._behaviour.on_trigger, wait=Wait.NONE), state)
 
     def _premature_timeouts(self, world: World, *, are_clocked: bool) -> Iterator[tuple[Action, World]]:
-        """Yield the late timeouts that may fire too soon.
+        """Yield the premature timeouts.
 
-        They may in a round, too, beside those that are due. So a search that has not found that round yet lacks steps,
-        but has no wrong ones. Timers of code may also fire too soon where only other timers run.
+        They are also enabled in a bottom SCC, beside the timeouts that are due. So a search that has not yet found the
+        SCC misses steps but takes no wrong ones. Timers of code may fire prematurely even when only other timers run.
         """
         if self._has_left(world, "premature"):
             for name, state, is_up in self._nodes_with_status(world):
@@ -492,10 +492,10 @@ class System:
             lost = _spend_fault(self._with_link(world, *envelope.ends, rest), "losses")
             yield self._observed(world, Action(Kind.LOSS, envelope=envelope, outcome=number), lost)
 
-    # One node by itself, whoever else could act.
+    # The steps of a single node, regardless of what others could do.
 
     def outcomes_of(self, world: World, name: NodeId) -> Iterator[HandlerOutcome]:
-        """Yield what one node may do next, if timeouts may fire and others be suspected at any time."""
+        """Yield the possible next steps of one node, allowing timeouts and suspicions at any time."""
         state = world[name]
         if not world.is_up(name):
             return
@@ -512,7 +512,7 @@ class System:
                 yield from self._given(world, suspect, state, other)
 
     def taken(self, world: World, outcome: HandlerOutcome) -> Iterator[tuple[Action, World]]:
-        """Yield the step that an outcome is, and what a crash in the middle may leave of it."""
+        """Yield the step for an outcome, and its variants that a crash interrupts, each with the next world."""
         spent = world
         if outcome.action.kind is Kind.SUSPICION and outcome.action.is_false:
             spent = _spend_fault(world, "suspicions")
@@ -525,7 +525,7 @@ class System:
         return self._observed(world, Action(Kind.CRASH, node=name), gone, name)
 
     def restarts(self, world: World, name: NodeId) -> Iterator[tuple[Action, World]]:
-        """Yield the steps in which a node that is down comes up again."""
+        """Yield the steps in which a crashed node restarts."""
         risen = _spend_fault(_with(world, name, is_up=True), "restarts")
         recover = partial(self._behaviour.on_occasion, Occasion.RESTART)
         outcomes = self._given(world, recover, world[name])
@@ -541,8 +541,8 @@ class System:
     ) -> Iterator[tuple[Action, World]]:
         """Yield a node's step, and its variants interrupted by a crash if the budget allows one.
 
-        A node that does not change sends nothing again that is still on its way. So nobody needs to count how often it
-        asks, for the states to be finitely many.
+        A step that leaves the node unchanged does not resend messages that are still in flight. This keeps the state
+        space finite without a retry counter in the model.
         """
         name = _actor(outcome)
         base = world
@@ -581,7 +581,7 @@ class System:
         return evolve(world, cells=tuple(cells))
 
     def _sent(self, outcome: HandlerOutcome, action: Action, world: World) -> World:
-        """Return the world after a step, or what a crash left of it, has sent its messages and changed its calls."""
+        """Return the world after a step, possibly interrupted, has sent its messages and updated its calls."""
         changed = changes(outcome, action, world[_actor(outcome)])
         return self._with_changes(self.with_messages(world, action.sent), changed)
 
@@ -592,7 +592,7 @@ class System:
         return world
 
     def link(self, world: World, sender: NodeId, to: NodeId) -> Link:
-        """Return what is on its way from one node to another."""
+        """Return the link that holds the messages in flight from one node to another."""
         return world.mailboxes[self.roster.position[to]].link(sender, self.network_between(sender, to))
 
     def _with_link(self, world: World, sender: NodeId, to: NodeId, link: Link) -> World:
@@ -601,7 +601,7 @@ class System:
         return evolve(world, mailboxes=_replaced(world.mailboxes, position, mailbox))
 
     def with_messages(self, world: World, envelopes: Iterable[Envelope]) -> World:
-        """Return a world in which these messages are on their way, too."""
+        """Return a world in which these messages are also in flight."""
         for envelope in envelopes:
             link = self.link(world, *envelope.ends).put(envelope)
             world = self._with_link(world, *envelope.ends, link)
@@ -632,7 +632,8 @@ class System:
             name: the observer's name in the protocol.
             observer: its state before the step.
             event: the step.
-            is_kept: whether the result becomes part of a state, so that it must be unlike all others.
+            is_kept: whether the result is stored in a state, and so must be checked for equal but distinguishable
+                values.
 
         Raises ``ModelError`` if ``observe`` fails or does not return an observer.
         """
@@ -657,7 +658,7 @@ class System:
             )
         return after
 
-    # Names, budgets and splits.
+    # Names, budgets and partitions.
 
     def _nodes_with_status(self, world: World) -> Iterator[tuple[NodeId, Node, bool]]:
         return zip(self.roster.names, world.states, world.up, strict=True)
@@ -685,11 +686,11 @@ class System:
         return any(word in words for word in budget.only)
 
     def _words_for(self, name: NodeId) -> set[str]:
-        """Return by which words a node can be meant: its name, its role and its classes."""
+        """Return the names that refer to a node in budgets and links: its id, its role and its classes."""
         return {name, self._roles[name], *(kind.__name__ for kind in type(self._starts[0][name]).__mro__)}
 
     def _declared_links(self) -> dict[tuple[NodeId, NodeId], Network]:
-        """Return the networks that the protocol gives to single links; the first entry that fits counts."""
+        """Return the networks that the protocol declares for individual links; the first matching entry applies."""
         place, declared = f"{type(self.protocol).__name__}.links", self.protocol.links
         if not isinstance(declared, Mapping):
             raise ModelError(

@@ -20,31 +20,33 @@ from .message import NodeId
 TICKS_PER_SECOND = 63_000_000
 """A multiple of 3, 7 and 9, so that three sleeps of a third of a second tie with one of a second."""
 MAX_OUTLIVED = 100
-"""When a timer has outlived this many others, it may fire at any time from then on, though in order with other long
-timers. Otherwise a loop that polls every millisecond under a timeout of an hour would take millions of steps."""
+"""A timer that outlives this many others may then fire at any time, though in order with other long timers.
+
+Otherwise polling every millisecond under a one-hour timeout would take millions of steps.
+"""
 MIN_OUTLIVED = 8
-"""The timers that have outlived at least this many others at that point count as long, too."""
+"""When one timer reaches ``MAX_OUTLIVED``, those that have outlived this many others count as long too."""
 ANY_TIME = -1
 """The trigger of a step that needs no timer and may come at any time, such as the start of a client."""
 
 
 class Wait(Enum):
-    """What a triggered step does about time."""
+    """How a step that waits for time relates to the clock."""
 
     NONE = "none"
-    """It happens now, so its timer must have run out."""
+    """No time passes, so the step's timer must already have expired."""
     UNTIL_DUE = "until due"
-    """Time passes first. No other timer may run out before."""
+    """Time passes first, but not beyond the deadline of any other timer."""
     IGNORED = "ignored"
-    """It happens whatever the time: a premature timeout."""
+    """The step ignores the clock, as a premature timeout does."""
 
 
 @frozen(eq=False)
 class TimerUpdate:
-    """What a step does to the timers of its node."""
+    """The change that a step makes to its node's timers."""
 
     running: tuple[int | float, ...] = ()
-    """The timers afterwards: the index of one that ran before, or the seconds of a new one, as a float."""
+    """The timers after the step: an int is the index of an existing timer, a float the seconds of a new one."""
     trigger: int | None = None
     """The index of the timer that fires, or ``ANY_TIME``; None for a step that does not wait for time."""
     wait: Wait = Wait.IGNORED
@@ -68,7 +70,7 @@ class Timer:
     node: NodeId
     index: int
     ticks: int
-    """Its whole length."""
+    """Its total duration."""
     outlived: int = 0
     """The number of other timers that have fired since it was set, up to ``MAX_OUTLIVED``."""
 
@@ -78,11 +80,13 @@ Bounds = list[list[float]]
 
 @frozen(cache_hash=True)
 class Clock:
-    """The running timers, and the times that they may have left."""
+    """The running timers and the zone of their possible remaining times."""
 
     bounds: frozenset[tuple[Timer | None, Timer | None, int]] = frozenset()
-    """For each pair the most ticks by which the time left to the first exceeds that left to the second. None stands for
-    the present. It is a set so that renaming interchangeable nodes gives an equal clock."""
+    """Difference bounds: (a, b, n) means that a's remaining time exceeds b's by at most n ticks.
+
+    None stands for the present. It is a set, so that renaming interchangeable nodes gives an equal clock.
+    """
 
     def matrix(self) -> tuple[list[Timer], Bounds]:
         """Return the timers, and their bounds as a matrix whose row and column 0 are the present."""
@@ -118,7 +122,7 @@ def advance(clock: Clock, node: NodeId, update: TimerUpdate) -> Clock | None:
             bounds[fired][0] = 0
             _tighten(bounds)
             timers = _age(timers, bounds, fired)
-    # Each timer afterwards is an earlier one, or the present plus a length.
+    # Each timer after the step is an existing timer, or the present plus a duration.
     kept = [(timer, place, 0) for place, timer in enumerate(timers, 1) if timer.node != node]
     for index, timer in enumerate(update.running):
         if isinstance(timer, float):
@@ -135,8 +139,8 @@ def advance(clock: Clock, node: NodeId, update: TimerUpdate) -> Clock | None:
 
 
 def _age(timers: list[Timer], bounds: Bounds, fired: int) -> list[Timer]:
-    """Count a timer's firing for all others, and loosen the bounds between long and short timers."""
-    if timers[fired - 1].outlived == MAX_OUTLIVED:  # the times of the other long ones are known again
+    """Increment the other timers' ``outlived`` counts, and drop the bounds between long and short timers."""
+    if timers[fired - 1].outlived == MAX_OUTLIVED:  # a long timer fired: the others' times are known again
         return [evolve(timer, outlived=0) for timer in timers]
     counts = [min(timer.outlived + 1, MAX_OUTLIVED) for timer in timers]
     counts[fired - 1] = 0
@@ -152,6 +156,6 @@ def _age(timers: list[Timer], bounds: Bounds, fired: int) -> list[Timer]:
 
 
 def _tighten(bounds: Bounds) -> None:
-    """Replace each bound by the tightest that the others imply (Floyd and Warshall), so equal zones are equal."""
+    """Put the bounds in canonical form (Floyd-Warshall), so that equal zones compare equal."""
     for via, i, j in product(range(len(bounds)), repeat=3):
         bounds[i][j] = min(bounds[i][j], bounds[i][via] + bounds[via][j])

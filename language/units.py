@@ -28,7 +28,7 @@ _TERM = re.compile(rf"({_NUMBER})\s*([^\W\d_]*)\s*")
 
 
 def split_terms(text: str) -> list[tuple[Fraction, str]]:
-    """Return the numbers in a text, each with the unit after it in lower case; nothing if it holds anything else."""
+    """Split text into (number, lower-case unit) pairs; return an empty list if it contains anything else."""
     text, terms, position = text.strip().lower(), [], 0
     while position < len(text):
         term = _TERM.match(text, position)

@@ -1,4 +1,4 @@
-"""What can be watched: a copy that gets each field only when it is read, so that whoever made it knows what was."""
+"""Support for read tracking: copies that load each field on first access, which records the fields that were read."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 
 class Watchable:
-    """Base of nodes, observers and actions. ``explorer/recording.py`` makes copies of them that have a watch."""
+    """Base of nodes, observers and actions, of which the explorer makes read-tracking copies."""
 
     __slots__ = ("_watch",)
 
-    if not TYPE_CHECKING:  # every attribute would pass for known
+    if not TYPE_CHECKING:  # type checkers would otherwise accept any attribute
 
         def __getattr__(self, name):
-            """Return what is missing; Python asks here only then."""
+            """Load a field that is not set yet. Python calls this only after normal lookup fails."""
             watch = None if name == "_watch" else getattr(self, "_watch", None)
             if watch is None:
                 raise AttributeError(

@@ -22,8 +22,7 @@ N = TypeVar("N", bound=Node)
 
 @frozen
 class Roster:
-    """What all worlds of one system share: the names of nodes and observers, their positions, the network, and the
-    layout of the variables."""
+    """The data that all worlds of a system share: node and observer names, the network and the variable layout."""
 
     names: tuple[NodeId, ...]
     observers: tuple[str, ...]
@@ -57,7 +56,7 @@ class World:
     start: int = 0
     """Index of the run's initial state, which a crash resets volatile fields to; 0 if nodes cannot crash."""
     cells: tuple[Any, ...] = ()
-    """The values of the protocol's variables, as ``roster.layout`` says."""
+    """The values of the protocol's variables, in the order of ``roster.layout``."""
     clock: Clock | None = field(default=None, repr=False)
     """The running timers of production code; None without such code, or unless timeouts are late."""
 
@@ -65,7 +64,7 @@ class World:
         return self.states[self._position(node)]
 
     def __getattr__(self, name: str) -> Any:
-        # A field that is missing is one of a world that is only being made, such as a copy.
+        # A field is missing only while the world is under construction, as during a copy.
         if name in _FIELDS or name.startswith("_") or not self.roster.layout.names:
             raise AttributeError(f"a world has no attribute '{name}'")
         try:
@@ -74,7 +73,7 @@ class World:
             raise AttributeError(str(error)) from None
 
     def cell(self, place: int) -> Any:
-        """Return the value of a variable's cell, as ``roster.layout`` numbers them."""
+        """Return the value of the variable cell with this index in ``roster.layout``."""
         return self.cells[place]
 
     def __iter__(self) -> Iterator[Node]:
@@ -142,11 +141,14 @@ class World:
     def can_reach(self, sender: NodeId, to: NodeId) -> bool:
         """Return whether two nodes are on the same side of the partition, if there is one."""
         for name in (sender, to):
-            self._position(name)  # raises if there is none
+            self._position(name)  # raises for an unknown node
         return self.cut_off is None or (sender in self.cut_off) == (to in self.cut_off)
 
     def faults_left(self, kind: str) -> int:
-        """Return the remaining budget of one kind of fault, e.g. ``"losses"``."""
+        """Return the remaining budget of one kind of fault, e.g.
+
+        ``"losses"``; raise ``UsageError`` if it is unknown.
+        """
         if kind not in FAULT_KINDS:
             known = ", ".join(FAULT_KINDS)
             raise UsageError(
