@@ -1,11 +1,11 @@
 """Production code as nodes of a model: ``async def`` functions, their SQL, and fakes of the services that they call.
 
-``process`` runs functions when they are called, ``client`` and ``worker`` run those that begin by themselves, and
-``service`` is an object with plain methods. They call each other over connections, as every ``Process`` does.
+``process`` runs functions on request, ``client`` and ``worker`` run functions that start by themselves, and ``service``
+wraps an object with plain methods. These nodes call each other like any ``Process``.
 
-A process runs on an event loop that the checker controls (``event_loop.py``), in a sandbox (``sandbox.py``). It is
-remembered as its history (``execution.py``), and two histories are the same state if their frames and their memory are
-equal (``snapshot.py``, ``memory.py``).
+A process runs on an event loop that the checker controls (``event_loop.py``), in a sandbox (``sandbox.py``). Its state
+is stored as its history of events (``execution.py``). Two histories count as the same state if they lead to equal
+frames and equal memory (``snapshot.py``, ``memory.py``).
 """
 
 from .choices import pick

@@ -1,4 +1,4 @@
-"""Calls a method of a database adapter on a real event loop, and keeps it from opening connections of its own."""
+"""Calls the methods of a database adapter on a real event loop, and prevents it from opening its own connections."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ CONNECT_FUNCTIONS = (
     ("asyncpg", "connect"),
     ("asyncpg.connection", "connect"),
 )
-"""The functions by which the supported drivers open a connection, each with its module."""
+"""The (module, function) pairs with which the supported drivers open a connection."""
 MAX_DEPTH = 3
 """Number of references to follow from an adapter to its cursors, and from a cache to its keys."""
 
@@ -45,7 +45,7 @@ async def call_method(
     Args:
         adapter: the adapter.
         request: the method and its arguments.
-        explain: returns None for an exception that the caller should get, and else advice, which may be empty.
+        explain: returns None for an exception that the caller should receive, or else advice (possibly empty).
 
     Raises ``ModelError`` for an exception that ``explain`` has advice for, such as a syntax error in the SQL.
     """
@@ -102,7 +102,7 @@ async def snapshot_adapter(adapter: Any, connections: Sequence[Any]) -> tuple[An
 
 
 def _function_caches(adapter: Any, connections: Sequence[Any]) -> Iterator[str]:
-    """Yield the caches outside an adapter that remember results for it: of its methods, or keyed by its connection."""
+    """Yield the caches outside an adapter that hold its results: cached methods, or caches keyed by its connection."""
     keys = {id(one) for one in (adapter, *connections)}
     kind: Any = type(adapter)
     for name, function, is_method in _cached_functions(kind):
@@ -112,7 +112,7 @@ def _function_caches(adapter: Any, connections: Sequence[Any]) -> Iterator[str]:
 
 @lru_cache(maxsize=64)
 def _cached_functions(kind: Any) -> list[tuple[str, Any, bool]]:
-    """Return the cached methods of a class and the cached functions of its modules, and which are methods."""
+    """Return the cached methods of a class and the cached functions of its modules, as (name, function, is_method)."""
     found = []
     for base in kind.__mro__[:-1]:
         for space, is_method in (
@@ -149,7 +149,7 @@ def _cursors(value: Any, known: dict[int, Any], depth: int) -> Iterator[Any]:
 def wrapping(
     functions: Sequence[tuple[str, str]], wrap: Callable[[Callable[..., Any], str], Callable[..., Any]]
 ) -> Iterator[None]:
-    """Replace functions of the modules that are imported by ``wrap(function, module name)``, temporarily."""
+    """Temporarily replace functions of already imported modules with ``wrap(function, module name)``."""
     with ExitStack() as stack:
         for module, path in functions:
             owner: Any = sys.modules.get(module)
@@ -169,7 +169,7 @@ def wrapping(
 
 @contextmanager
 def refusing_connections(who: str) -> Iterator[None]:
-    """Raise ``ModelError`` when a driver is asked for a connection, even if the code catches that error."""
+    """Raise ``ModelError`` if the block opens a database connection, even if the code catches that error."""
     errors: list[ModelError] = []
 
     def wrap(_connect: Callable[..., Any], module: str) -> Callable[..., Any]:
@@ -198,7 +198,7 @@ async def resolve(value: Any) -> Any:
 
 
 def run_on_event_loop(work: Coroutine[Any, Any, T]) -> T:
-    """Run a coroutine on a real event loop, as drivers need threads and sockets; also where another loop runs."""
+    """Run a coroutine on a real event loop, which drivers need for threads and sockets. Works inside another loop."""
     outer = events._get_running_loop()
     events._set_running_loop(None)
     loop = _event_loop(os.getpid())

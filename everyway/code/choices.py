@@ -1,4 +1,4 @@
-"""Nondeterministic choices inside code: it is run once for each combination of answers."""
+"""Nondeterministic choices inside code, which is run once for each combination of results."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ T = TypeVar("T")
 
 
 class Choices:
-    """The choices of one execution: a given prefix, and then always the first option."""
+    """The choices of one execution: it follows a given prefix, and then always takes the first option."""
 
     def __init__(self, prefix: tuple[int, ...] = ()) -> None:
         self._prefix = prefix
@@ -65,7 +65,9 @@ def each_execution(execute: Callable[[Choices], T]) -> Iterator[T]:
 
 
 def pick(*options: T) -> T:
-    """Return one of some options: in a check every one is tried, and anywhere else one is drawn at random.
+    """Choose one of ``options`` nondeterministically.
+
+    A check explores every option. Outside a check, one is drawn at random. Raises ``UsageError`` if there are none.
 
     >>> pick("accepted")
     'accepted'

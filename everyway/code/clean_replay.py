@@ -63,7 +63,7 @@ class CleanReplay:
         self._runners = runners
         self._connection, theirs = Pipe()
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore", DeprecationWarning)  # for other threads, see MAX_SECONDS
+            warnings.simplefilter("ignore", DeprecationWarning)  # forking with threads; see MAX_SECONDS
             child = os.fork()
         if not child:
             self._connection.close()
@@ -72,7 +72,7 @@ class CleanReplay:
         self._close = weakref.finalize(self, _stop, os.getpid(), child, self._connection)
 
     def verify(self) -> None:
-        """Replay a sample of the histories. Raises ``ModelError`` if one has other effects than in the search."""
+        """Replay a sample of the histories. Raises ``ModelError`` if the effects differ from those in the search."""
         try:
             for number, (id, runner) in enumerate(self._runners):
                 for history in _sample(id, runner):
@@ -103,7 +103,7 @@ class CleanReplay:
     # In the fork.
 
     def _serve(self, connection: Any) -> NoReturn:
-        """Answer each question in a fork of its own, until the connection is closed."""
+        """Handle each request in a new fork, until the connection is closed."""
         try:
             signal.signal(signal.SIGINT, signal.SIG_IGN)
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
@@ -163,7 +163,7 @@ def _describe(effects: Effects) -> str:
 
 
 def _sample(id: NodeId, runner: Runner) -> list[History]:
-    """Return histories that together cover as many different pairs of an event and its effects as possible."""
+    """Choose histories greedily to cover as many distinct (event, effects) pairs as possible."""
     covered = {
         history: {
             (turn.event, runner.effects.get((id, history[: end + 1]))) for end, turn in enumerate(history)
@@ -187,7 +187,7 @@ def _stop(parent: int, child: int, connection: Any) -> None:
 
 
 class _Pickler(pickle.Pickler):
-    """Sends classes by their addresses, which a fork shares; so local classes can be sent, too."""
+    """Pickles local classes by address, which is the same in a fork."""
 
     def persistent_id(self, value: Any) -> int | None:
         return id(value) if isinstance(value, type) and "<locals>" in value.__qualname__ else None

@@ -1,4 +1,4 @@
-"""What a search has seen of a process, and the findings that follow from it."""
+"""Records which behaviour of a process a search has covered, and derives findings from it."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class Coverage:
         """The nodes at which the process has had several requests at once."""
         self.has_timers = False
         self._endings: dict[str, dict[str, None]] = {}
-        """For each function that has started, the exceptions in which it has ended; "" if it has returned."""
+        """For each function that has started, the exceptions that it has raised; "" stands for a normal return."""
         self._is_retrieved: dict[str, bool] = {}
         """For each exception that has ended a task or a callback, whether code has ever retrieved it."""
         self._unmerged: dict[Any, History] = {}
@@ -60,7 +60,7 @@ class Coverage:
         self._skipped_replays[reason] = None
 
     def findings(self, id: NodeId, program: Program, *, runs_for_ever: bool) -> Iterator[Finding]:
-        """Yield what the search has not covered; ``runs_for_ever`` says that functions need not end."""
+        """Yield what the search has not covered. With ``runs_for_ever``, functions are not expected to end."""
         yield from program.memory.findings
         for name, endings in self._endings.items():
             if endings and "" not in endings:

@@ -24,14 +24,14 @@ from .sqlite_engine import SQLite
 
 @frozen
 class Database(Process):
-    """A database with the adapter that is written for it. A call is one transaction, which survives a crash."""
+    """A node for a database and its adapter. Each call is one transaction, and committed data survives a crash."""
 
     _is_under_test = True
     engine: Engine
     state: DatabaseState = durable()
-    """The initial state, or the state that a crash would leave."""
+    """The durable state: what would remain after a crash."""
     connected: DatabaseState | None = volatile(None)
-    """The state, if the adapter or its connection remembers something that a crash would lose."""
+    """The full state, if the adapter or its connection holds state that a crash would lose; otherwise None."""
 
     @on(Request)
     def serve(self, request: Request) -> Step:
@@ -44,7 +44,7 @@ class Database(Process):
         return step.answer(message).named(f"answer {message}")
 
     def query(self, sql: str, *parameters: Any) -> list[tuple[Any, ...]]:
-        """Return the rows that a query finds, for properties: ``world["db"].query("SELECT status FROM payments")``."""
+        """Return the rows of a read-only query, for properties: ``world["db"].query("SELECT status FROM payments")``."""
         with reraising_interruptions():
             return self.engine.query(self.state, sql, parameters)
 
@@ -52,7 +52,7 @@ class Database(Process):
         return (self.engine.adapter,)
 
     def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterator[Finding]:
-        # The search may use either of two equal engines for both nodes.
+        # Two nodes may have equal engines, and the search may have used either one for both.
         seen = [
             node.engine.observed
             for node in nodes.values()
@@ -106,7 +106,7 @@ class Database(Process):
     def _how_to_read(self) -> str:
         return f'A promise reads a database with SQL: world["{self.id}"].query("SELECT ... FROM ...")'
 
-    if not TYPE_CHECKING:  # every attribute would pass for known
+    if not TYPE_CHECKING:  # type checkers would otherwise accept any attribute
 
         def __getattr__(self, name):
             try:
@@ -128,7 +128,7 @@ def _assumption(code: str, text: str) -> Finding:
 
 
 def _may_call(node: Node, database: NodeId) -> bool:
-    """Return whether a node may call a database: code calls what it was given, and a hand-written process anything."""
+    """Return whether a node may call a database. Code can call only the nodes passed to it; a ``Process`` any."""
     if isinstance(node, Server):
         return database in node._knows()
     return isinstance(node, Process) and not isinstance(node, Database | Service)
@@ -137,7 +137,7 @@ def _may_call(node: Node, database: NodeId) -> bool:
 def sqlite(
     adapter: Callable[..., Any], schema: str | Path, *, connect: Callable[..., Any] = sqlite3.connect
 ) -> Database:
-    """Return a node that runs an adapter's own SQL on SQLite, in memory.
+    """Return a node that runs an adapter's own SQL on an in-memory SQLite database.
 
     >>> class Payments:
     ...     def __init__(self, connection):
@@ -147,14 +147,16 @@ def sqlite(
     ...             self.connection.execute("INSERT INTO payments VALUES (?)", (key,))
     >>> db = sqlite(Payments, "CREATE TABLE payments (id TEXT PRIMARY KEY)")
 
-    A call of a method is one transaction: it happens at once, and a crash comes before it or after it. What it raises,
-    such as ``sqlite3.IntegrityError``, is raised where the call is awaited. Promises read the tables with
+    Each method call is one atomic transaction: a crash comes before it or after it. An exception such as
+    ``sqlite3.IntegrityError`` is raised in the caller, where the call is awaited. Promises read the tables with
     ``world["db"].query("SELECT id FROM payments")``.
 
     Args:
-        adapter: the class, which takes a connection. Its methods may be ``async``.
-        schema: the SQL that creates the tables, or the file that holds it.
-        connect: what opens a database, such as ``aiosqlite.connect`` or a function of your own that takes a path.
+        adapter: the adapter class, whose constructor takes a connection. Its methods may be ``async``.
+        schema: the SQL that creates the tables, or the ``Path`` of a file that contains it.
+        connect: the function that opens a database from a path, such as ``aiosqlite.connect``.
+
+    Raises ``UsageError`` if the schema cannot be read or fails, or if ``connect`` opens a file.
     """
     engine = SQLite(adapter, read_schema(schema), connect)
     return Database(engine=engine, state=engine.created())

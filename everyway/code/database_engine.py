@@ -1,8 +1,8 @@
 """The state of a database node, and how an engine restores it for a call.
 
-Every call runs on a new connection with a new adapter. Usually it is enough to load the saved content first. What
+Every call runs on a new connection with a new adapter. Usually it is enough to load the saved content first. State that
 cannot be loaded (the adapter's attributes, the connection's settings, a changed PostgreSQL catalog) is restored by
-replaying the calls since the last state that could.
+replaying the calls made since the last loadable state.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from .memory import refuse_open_connections
 from .messages import Failure, Request, Result
 
 STILL = "2000-01-01 00:00:00"
-"""The time, in UTC, that the SQL of adapters, schemas and promises sees."""
+"""The fixed time, in UTC, that the SQL of adapters, schemas and promises sees."""
 
 Replay = tuple[Request | None, ...]
-"""Calls in their order; None is a crash, after which there is a new connection with a new adapter."""
+"""A sequence of calls. None stands for a crash, which replaces the connection and the adapter."""
 
 
 class Content(Protocol):
-    """What a database stores, as a hashable value whose text is that of the rows."""
+    """The contents of a database, as a hashable value whose ``str`` shows the rows."""
 
     @property
     def is_loadable(self) -> bool:
@@ -55,11 +55,14 @@ class Session(Protocol):
         """Return what the database stores."""
 
     async def settings(self) -> Hashable:
-        """Return what the connection remembers between calls."""
+        """Return the connection state that persists between calls."""
 
 
 class Observations:
-    """What the SQL of a node has done so far. It is no part of the state; the node's findings come from it."""
+    """The features that a node's SQL has used so far.
+
+    They are not part of the state; findings are derived from them.
+    """
 
     def __init__(self) -> None:
         self.reads_clock = False
@@ -69,7 +72,7 @@ class Observations:
         self.changes_adapter = False
         self.bypasses_row_security = False
         self.weak_isolation: set[str] = set()
-        """Descriptions of how calls were less isolated than serializable transactions."""
+        """Descriptions of the ways in which calls had weaker isolation than SERIALIZABLE."""
         self.uncommitted: set[str] = set()
         """Methods whose writes were rolled back because they did not commit."""
         self.unknown_types: set[str] = set()
@@ -127,13 +130,13 @@ class DatabaseState:
 
 
 class Engine(ABC):
-    """Runs an adapter on some kind of database. Engines made from the same arguments are equal.
+    """Runs an adapter on one kind of database. Engines created with the same arguments are equal.
 
     Args:
-        adapter: the class, or a function that makes an adapter of a connection.
+        adapter: the adapter class, or a function that creates an adapter from a connection.
         schema: the SQL that creates the tables.
-        connect: what opens a connection.
-        url: the server, if the database has one and the user names it.
+        connect: the function that opens a connection.
+        url: the server given by the user, if any.
     """
 
     _is_compared_exactly = True
@@ -163,11 +166,11 @@ class Engine(ABC):
 
     @abstractmethod
     def open(self, content: Content | None) -> AbstractAsyncContextManager[Session]:
-        """Return a session on a database with this content, or else with that of the schema."""
+        """Open a session on a database with this content; if that is None, with the content that the schema creates."""
 
     @abstractmethod
     def query(self, state: DatabaseState, sql: str, parameters: Sequence[Any]) -> list[tuple[Any, ...]]:
-        """Return the rows that a query finds. Raises ``ModelError`` if it fails or writes."""
+        """Return the rows of a query. Raises ``ModelError`` if it fails or writes."""
 
     def created(self) -> DatabaseState:
         """Return the initial state."""
@@ -175,7 +178,7 @@ class Engine(ABC):
         return self.state_after(None, ())
 
     def state_after(self, base: Content | None, replay: Replay) -> DatabaseState:
-        """Return the state after some calls."""
+        """Return the state that results from loading ``base`` and replaying the calls."""
 
         async def run() -> DatabaseState:
             async with self._replayed(base, replay) as session:
@@ -186,7 +189,7 @@ class Engine(ABC):
         return run_on_event_loop(run())
 
     def cached_call(self, state: DatabaseState, request: Request) -> tuple[DatabaseState, Result | Failure]:
-        """Like ``called``, but only once for all callers, unless the adapter's purity is being checked."""
+        """Like ``called``, but cached for all callers. The cache is bypassed while the adapter's purity is checked."""
         if is_repeating() and (state, request) not in self._confirmed:
             with confirming(self._confirmed, (state, request)):
                 return self.called(state, request)
@@ -225,7 +228,7 @@ class Engine(ABC):
         return after, message
 
     async def _confirm_new_adapter(self, request: Request) -> None:
-        """Raise ``ModelError`` unless a new adapter is like the first one, as replaying relies on that."""
+        """Raise ``ModelError`` unless a new adapter equals the first one, which replay relies on."""
         async with self.open(None) as session:
             attributes, _ = await snapshot_adapter(session.adapter, session.connections)
         if self._new_session is not None and attributes != self._new_session[1]:
@@ -260,7 +263,7 @@ class Engine(ABC):
             self.observed.unknown_types |= unknown
             key = base, replay
         elif (settings, attributes) != self._new_session or self._constructor_runs_sql:
-            # A constructor that runs SQL may do something else on other content, so a new session is not like this one.
+            # A constructor that runs SQL may behave differently on other content, so this session cannot be recreated.
             key = settings, attributes
         elif content.is_loadable:
             base, replay = content, ()

@@ -1,7 +1,7 @@
 """Keeps Ctrl-C and time limits from being lost in the callbacks of database drivers.
 
-C code that calls back into Python, such as SQLite's authorizer or libpq's notice receiver, cannot pass an exception on.
-It reports it to a hook and continues, and the statement then fails or goes unrecorded for no reason of its own.
+C code that calls back into Python, such as SQLite's authorizer or libpq's notice receiver, cannot propagate an
+exception. It reports the exception to a hook and continues, and the statement then fails spuriously or goes unrecorded.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from everyway.explorer.deadline import _UnraisableHook
 
 
 class _Recorder(_UnraisableHook):
-    """Records interruptions. ``raise_in`` leaves a hook of this class in place."""
+    """Records interruptions. ``deadline.py`` does not replace a hook of this class."""
 
     def __init__(self) -> None:
         self.caught: list[BaseException] = []
@@ -34,7 +34,7 @@ class _Recorder(_UnraisableHook):
 
 @contextmanager
 def reraising_interruptions() -> Iterator[_Recorder]:
-    """Raise an interruption that a callback has swallowed, in place of the result or the error of the block."""
+    """Re-raise an interruption that a callback swallowed, in place of the block's result or error."""
     recorder, hooks = _Recorder(), (sys.unraisablehook, sys.excepthook)
     try:
         sys.unraisablehook, sys.excepthook = recorder, lambda _kind, error, _trace: recorder.record(error)

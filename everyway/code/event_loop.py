@@ -22,7 +22,7 @@ from .ownership import calling_library, calling_place
 from .sandbox import Sandbox
 
 MAX_CALLBACKS = 100_000
-"""More callbacks than this without a wait count as an infinite loop."""
+"""Running more callbacks than this without waiting counts as an infinite loop."""
 
 
 @frozen(eq=False)
@@ -33,12 +33,12 @@ class Timer:
     delay: float
     """In seconds."""
     moment: int
-    """The step of the process in which it was set."""
+    """The number of the process step in which it was set."""
     deadline: Deadline | None = None
 
 
 class _Numbered:
-    """Gives futures a hash that does not depend on their address, so a replay iterates over sets of them alike."""
+    """Gives futures an address-independent hash, so that sets of them iterate in the same order in every replay."""
 
     __slots__ = ()
     number: int
@@ -59,7 +59,7 @@ class Task(_Numbered, asyncio.Task[Any]):
     """A task of a ``StillLoop``."""
 
     job: Any
-    """The request that it works for, inherited from the task that created it."""
+    """The request that it serves, inherited from the task that created it."""
 
 
 class StillLoop:
@@ -77,7 +77,7 @@ class StillLoop:
         self._failed: list[tuple[str, str, Any]] = []
         self._moment = 0
         self._made = Counter[type]()
-        """The number of futures and of tasks that were made at this moment."""
+        """The number of futures and of tasks created in the current step."""
         self._is_over = False
         self._outer, self._outer_hooks = events._get_running_loop(), sys.get_asyncgen_hooks()
 
@@ -131,9 +131,10 @@ class StillLoop:
         raise endless()
 
     def due(self) -> list[Timer]:
-        """Return the timers that may fire next, the shortest first.
+        """Return the timers that may fire next, shortest first.
 
-        A timer fires after those that were set no later and for no longer. So no two that are due are equally long.
+        A timer cannot fire before one that was set no later with no longer a delay, so the results have distinct
+        delays.
         """
         return sorted(
             (
@@ -174,7 +175,7 @@ class StillLoop:
             sys.set_asyncgen_hooks(*self._outer_hooks)
 
     def report_set_order(self) -> None:
-        """Record that the code iterates over a set of tasks in fewer orders than are possible."""
+        """Record the assumption that not all iteration orders of a set of tasks were explored."""
         self._sandbox.assume(
             "task-order-assumed",
             f"{calling_place(sys._getframe())}, iterates over a set of tasks; not every order was explored",

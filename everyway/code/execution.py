@@ -1,7 +1,8 @@
-"""Running production code: one process, from its start through all that has happened to it.
+"""Runs one process of production code through its history of events.
 
-A coroutine cannot be copied, but it can be run again from the start with the same requests and answers, as workflow
-engines do. So the state of a process is its history, and many histories end in the same state (``snapshot.py``).
+A coroutine cannot be copied, but it can be replayed from the start with the same requests and answers, as workflow
+engines do. So the state of a process is stored as its history. Histories that end in equal snapshots are merged
+(``snapshot.py``).
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ T = TypeVar("T")
 
 @define(eq=False)
 class _Job:
-    """A function that runs."""
+    """One running invocation of a function of the program."""
 
     name: str
     caller: NodeId | None
@@ -50,7 +51,7 @@ class _Job:
 
 @define(eq=False)
 class _Question:
-    """A call that is open."""
+    """An open call to another node."""
 
     callee: NodeId
     request: Request
@@ -58,7 +59,7 @@ class _Question:
     job: _Job | None
     """The job for which it was made."""
     is_over: bool = False
-    """Whether the code no longer waits."""
+    """Whether the code has stopped waiting for the answer."""
 
 
 @frozen
@@ -68,16 +69,16 @@ class Effects:
     sends: tuple[Send, ...]
     changes: tuple[Change, ...]
     ended: tuple[tuple[str, Result | Failure], ...]
-    """The functions that it had started itself and that have ended, each with its result."""
+    """The self-started functions that ended in this step, each with its result."""
     timers: tuple[int | float, ...]
-    """The timers that run afterwards: the index of one that ran before, or the seconds of a new one."""
+    """The timers after the step: an int is the index of an existing timer, a float the seconds of a new one."""
     mistakes: tuple[tuple[type, str], ...]
     """The programming errors, each with its class and traceback."""
     is_paused: bool
-    """Whether callbacks are still ready, so that the next event comes between them."""
+    """Whether callbacks are still ready, so that the next event is interleaved with them."""
 
     def matches(self, other: Effects) -> bool:
-        """Return whether another run did the same. Programming errors are left out: only a traced run sees them all."""
+        """Return whether the effects are equal, apart from programming errors, which only a traced run sees in full."""
         return evolve(self, mistakes=()) == evolve(other, mistakes=())
 
     def __str__(self) -> str:
@@ -87,7 +88,7 @@ class Effects:
 
 
 class Remote:
-    """Another node, as the code sees it: whatever method is called, the node is asked."""
+    """A proxy for another node: each method call sends a request to that node."""
 
     def __init__(self, run: Run, id: NodeId) -> None:
         self._run, self._id = run, id
@@ -111,9 +112,9 @@ class Run:
     """A process that runs in a sandbox. ``close`` must be called before the sandbox is left.
 
     Args:
-        program: what it runs.
+        program: the program to run.
         id: the name of its node.
-        sandbox: the sandbox, which has been entered.
+        sandbox: the sandbox, already entered.
     """
 
     def __init__(self, program: Program, id: NodeId, sandbox: Sandbox) -> None:
@@ -126,7 +127,9 @@ class Run:
         self._loop = StillLoop(sandbox)
         self._inherited = contextvars.copy_context()
         self._context = self._inherited.copy()
-        if any(isinstance(one, decimal.Context) for one in self._inherited.values()):  # it changes in place
+        if any(
+            isinstance(one, decimal.Context) for one in self._inherited.values()
+        ):  # a decimal context is mutable
             self._context.run(decimal.setcontext, decimal.getcontext().copy())
         self._functions = program.functions
         self._given: dict[str, Any] = {}
@@ -178,9 +181,9 @@ class Run:
     # One step.
 
     def play(self, event: Event, choices: Choices) -> Iterator[int]:
-        """Let an event happen, and run until every task waits.
+        """Deliver an event, and run until every task waits.
 
-        Before each callback, where a real loop could queue another event, this yields the number that have run.
+        Yields the number of callbacks run so far before each callback, where a real loop could queue another event.
         """
         self._reset()
         choices.restart()  # an import may have aborted an earlier attempt
@@ -197,7 +200,7 @@ class Run:
         raise endless()
 
     def take(self, turn: Turn) -> None:
-        """Take a step that was taken before."""
+        """Repeat a recorded step."""
         for callbacks in self.play(turn.event, Choices(turn.choices)):
             if callbacks == turn.callbacks:
                 return
@@ -219,7 +222,7 @@ class Run:
                 self._loop.fire(timer, at_once=self._only_wakes_a_task(timer))
 
     def _only_wakes_a_task(self, timer: Timer) -> bool:
-        """Return whether no other code can see that a timer has fired until its task runs, so the two are one step."""
+        """Return whether a timer's firing is invisible until its task runs, so that both can be one step."""
         callback: Any = timer.handle._callback  # type: ignore[attr-defined]
         if callback is asyncio.futures._set_result_unless_cancelled:  # type: ignore[attr-defined]
             return True  # asyncio.sleep
@@ -232,7 +235,7 @@ class Run:
     def effects(self) -> Effects:
         """Return what the process has done since the event."""
         changes: list[Change] = []
-        for question in reversed(self._calls):  # from the end, so that the numbers of the others stay
+        for question in reversed(self._calls):  # in reverse, so that the others keep their numbers
             if question.is_over:
                 number = self._calls_of(question.callee).index(question)
                 changes.append(Ending(self.id, question.callee, by_caller=True, number=number))
@@ -282,12 +285,12 @@ class Run:
 
     @property
     def callers(self) -> frozenset[NodeId]:
-        """The nodes whose requests it works on."""
+        """The nodes whose requests it is serving."""
         return frozenset(job.caller for job in self._jobs if job.caller is not None)
 
     @property
     def callees(self) -> tuple[NodeId, ...]:
-        """For each open call the node that was called."""
+        """The callee of each open call."""
         return tuple(question.callee for question in self._open_calls)
 
     @property
@@ -296,11 +299,11 @@ class Run:
 
     @property
     def lines(self) -> tuple[tuple[str, int], ...]:
-        """The functions that run, each with the line at which it waits."""
+        """The running functions, each with the line at which it waits."""
         return tuple(map(_where, self._jobs))
 
     def snapshot(self) -> tuple[Any, frozenset[str]]:
-        """Return a value that is equal only for runs that go on alike, and the types that it cannot compare."""
+        """Return a value that is equal only for runs with the same future, and the types that it could not compare."""
         timers, calls = self.timers, self._open_calls
         known: dict[int, Any] = {id(self): "process", id(self._loop): "event loop"}
         for name, objects in (
@@ -324,7 +327,7 @@ class Run:
                 self._context,
             )
         )
-        # Of the times at which timers were set, only this matters for ``StillLoop.due``.
+        # ``ControlledLoop.due`` depends only on the order in which timers were set, not on the exact steps.
         order = tuple(
             (
                 timer.delay,
@@ -338,13 +341,13 @@ class Run:
     # Requests.
 
     def _begin(self, job: _Job) -> None:
-        """Start a function. Jobs are sorted by caller and request, whichever came first."""
+        """Start a function. Jobs are sorted by caller and request, so that their order of arrival does not matter."""
         _insert(self._jobs, job, lambda one: (order_key(one.caller), _key(one.request)))
         self._latest, job.task = job, self._loop.create_task(self._work(job), context=self._context.copy())
         job.task.job = job
 
     async def _work(self, job: _Job) -> None:
-        # Frames that differ only in variables of ours would count as different states, so there are none.
+        # This frame has no local variables, because they would make equal states look different.
         try:
             self._end(job, await self._outcome(job))
         except ModelError:
@@ -376,7 +379,7 @@ class Run:
         if job.caller is None:
             self._ended.append((job.name, message))
         else:
-            # On the link between the two, the request of this step is still the last.
+            # On the link, the request received in this step has not been renumbered yet, so it is last.
             known = [one for one in self._jobs_of(job.caller) if one is not self._latest]
             number = len(known) if job is self._latest else known.index(job)
             self._sends.append(Send((job.caller,), message, is_ordered=True, call=Call.ANSWER, number=number))
@@ -389,7 +392,7 @@ class Run:
 
     async def ask(self, callee: NodeId, request: Request) -> Any:
         """Call another node, and return its answer or raise its exception."""
-        question = self._open(callee, request)  # the only variable, so that frames differ in nothing else
+        question = self._open(callee, request)  # the only local, to keep frames comparable
         try:
             await question.future
         except asyncio.CancelledError:
@@ -422,7 +425,7 @@ class Run:
 
 
 def _refuse_misuse(error: BaseException) -> None:
-    """Raise ``ModelError`` if an exception says that the code uses nodes or the event loop in an unsupported way."""
+    """Raise ``ModelError`` if an exception shows that the code uses nodes or the event loop in an unsupported way."""
     if isinstance(error, TypeError) and _OPENED.search(str(error)):
         raise ModelError(
             f"opens something at another node that lasts over several calls, such as a transaction "
@@ -436,7 +439,7 @@ def _refuse_misuse(error: BaseException) -> None:
 
 
 _OPENED = re.compile("coroutine.*context manager|__aiter__.*coroutine")
-"""What Python says of ``with``, ``async with`` and ``async for`` over a coroutine."""
+"""Matches Python's errors for ``with``, ``async with`` and ``async for`` applied to a coroutine."""
 
 
 async def _at_once(value: Any) -> Any:
@@ -462,7 +465,7 @@ def _accepted(function: Callable[..., Any], given: Mapping[str, Any]) -> dict[st
 
 
 def _where(job: _Job) -> tuple[str, int]:
-    """Return a function that runs, and the line of its file at which it waits; 0 if it has not started."""
+    """Return a job's function name, and the line of its file at which it waits; 0 if it has not started."""
     running: Any = job.task.get_coro() if job.task else None
     frames = []
     while (frame := getattr(running, "cr_frame", None)) is not None:

@@ -24,7 +24,7 @@ class Deadline(float):
     __slots__ = ("has_passed", "moment")
     has_passed: bool
     moment: int
-    """The step of the process in which it was computed."""
+    """The number of the process step in which it was computed."""
 
     def __le__(self, other: float) -> bool:
         return self.has_passed if isinstance(other, Now) else super().__le__(other)

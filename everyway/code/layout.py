@@ -1,4 +1,4 @@
-"""Where an object keeps its state: in attributes, which Python can read, or in the fields of a C type."""
+"""Inspects where an object keeps its state: in attributes, which Python can read, or in the fields of a C type."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ VALUES = (
 _POINTER_BYTES = struct.calcsize("P")
 _HEAP_TYPE = 1 << 9
 UNSET: Any = object()
-"""The value of a variable or a slot that has none."""
+"""Stands for the value of an unset variable or slot."""
 
 
 def per_class(function: Callable[[Any], T]) -> Callable[[Any], T]:
@@ -114,7 +114,7 @@ def is_frozen(kind: Any) -> bool:
 
 
 def is_immutable(value: Any) -> bool:
-    """Return whether a value is known never to change, nor anything in it."""
+    """Return whether a value is known to be deeply immutable."""
     kind: Any = type(value)
     if kind in ATOMS or kind in VALUES or kind is re.Pattern or issubclass(kind, (type, Enum)):
         return True

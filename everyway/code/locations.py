@@ -1,4 +1,4 @@
-"""Locations: the mutable parts of objects that exist before a process starts, and how each is read and put back.
+"""Locations: the mutable parts of objects that exist before a process starts, and how to read and restore them.
 
 Objects are never replaced by copies, because code may compare them by identity. Their content is restored in place.
 """
@@ -31,7 +31,7 @@ class Location:
     where = ""
     """The variable through which it was reached, for messages."""
     is_users = False
-    """Whether it is the user's own data, rather than the inside of a library."""
+    """Whether it is the user's own data, rather than a library's internal state."""
     name: Any = None
     """Identifies it in snapshots."""
 
@@ -44,19 +44,19 @@ class Location:
         raise NotImplementedError
 
     def write(self) -> None:
-        """Put the initial content back."""
+        """Restore the initial content."""
 
     def views(self) -> tuple[Collection[Any], ...]:
         """Return live views whose items, in order, are the result of ``read``; none if there are no such views."""
         return ()
 
     def has_changed(self) -> bool:
-        """Return whether it holds other objects than at first."""
+        """Return whether it holds other objects than it did initially."""
         now = self.read()
         return len(now) != len(self.initial) or not all(map(is_, now, self.initial))
 
     def change(self) -> Any:
-        """Return what a snapshot must compare when it has changed."""
+        """Return the value that a snapshot compares once the location has changed."""
         return tuple(self.read())
 
     def children(self) -> list[Any]:
@@ -73,7 +73,7 @@ class Items(Location):
         return list(self._base.__iter__(self.owner))
 
     def write(self) -> None:
-        """Put the initial items back."""
+        """Restore the initial items."""
         self._base.clear(self.owner)
         self._base.extend(self.owner, self.initial)
 
@@ -86,12 +86,12 @@ class Members(Items):
     """The items of a set."""
 
     def write(self) -> None:
-        """Put the initial items back."""
+        """Restore the initial items."""
         set.clear(self.owner)
         set.update(self.owner, self.initial)
 
     def has_changed(self) -> bool:
-        """Return whether it has other items, in any order."""
+        """Return whether the items differ from the initial ones, ignoring order."""
         return set(map(id, self.read())) != set(map(id, self.initial))
 
     def change(self) -> Any:
@@ -121,7 +121,7 @@ class Entries(Location):
         return dict(zip(self.initial[:half], self.initial[half:], strict=True))
 
     def write(self) -> None:
-        """Put the initial entries back, bypassing the methods of a subclass such as ``Counter``."""
+        """Restore the initial entries, bypassing the methods of a subclass such as ``Counter``."""
         base = self._base()
         base.clear(self.owner)
         for key, value in self.initial_entries().items():
@@ -139,7 +139,7 @@ class Namespace(Entries):
         return self._variables().keys(), self._variables().values()
 
     def differences(self) -> dict[str, Any]:
-        """Return the variables that have another value than at first, apart from what Python itself caches there."""
+        """Return the variables that differ from their initial values, ignoring those that Python itself caches there."""
         first, now = self.initial_entries(), self._variables()
         names = [name for name in {**first, **now} if not _is_bookkeeping(name)]
         return {
@@ -157,7 +157,7 @@ class Namespace(Entries):
         )
 
     def write(self) -> None:
-        """Put the initial values back."""
+        """Restore the initial values."""
         first, is_class = self.initial_entries(), isinstance(self.owner, type)
         for name in self.differences():
             if is_class and name in first:
@@ -193,7 +193,7 @@ class Slots(Location):
         return [read_slot(slot, self.owner) for slot in self._slots]
 
     def write(self) -> None:
-        """Put the initial values back."""
+        """Restore the initial values."""
         for slot, now, first in zip(self._slots, self.read(), self.initial, strict=True):
             if now is not first and first is UNSET:
                 slot.__delete__(self.owner)
@@ -206,7 +206,7 @@ class Slots(Location):
 
 
 class Cache(Location):
-    """The entries of a ``functools.lru_cache``. It can only be emptied, so it starts empty where that is harmless."""
+    """The entries of a ``functools.lru_cache``. It can only be cleared, so it starts empty where that is harmless."""
 
     def __init__(self, owner: Any, *, is_users: bool) -> None:
         entries = cache_entries(owner)
@@ -225,7 +225,7 @@ class Cache(Location):
         self.owner.cache_clear()
 
     def has_changed(self) -> bool:
-        """Return whether it has other entries, in any order."""
+        """Return whether the entries differ from the initial ones, ignoring order."""
         return set(map(id, self.read())) != set(map(id, self.initial))
 
 
@@ -264,7 +264,7 @@ class Generator(Fingerprint):
         return [self.owner.getstate()]
 
     def write(self) -> None:
-        """Put the initial state back."""
+        """Restore the initial state."""
         self.owner.setstate(self.initial[0])
 
 
@@ -307,14 +307,14 @@ def locations_of(value: Any, *, is_users: bool) -> Iterator[Location]:
     attributes = instance_dict(value)
     if attributes is not None and (
         attributes or is_users or kind is not FunctionType
-    ):  # libraries have many functions
+    ):  # skip the many library functions without attributes
         yield Entries(attributes)
     if slots := slots_of(kind):
         yield Slots(value, slots)
 
 
 class Locations:
-    """Many locations, of which few change. They are compared in batches, by loops that run in C."""
+    """A large set of locations of which few change. They are compared in batches, by loops that run in C."""
 
     BATCH = 48
 
@@ -332,7 +332,7 @@ class Locations:
         self._batches[-1].append(location)
 
     def forget_unchanged(self) -> None:
-        """Compare every location anew, because one has a new initial content."""
+        """Invalidate the cached comparisons, because a location has new initial content."""
         for batch in self._batches:
             batch.unchanged = None
 

@@ -1,10 +1,11 @@
 """The memory of a process: everything that exists before it starts and that its code can change.
 
-That is the objects it is given, closures, default arguments, attributes of classes, and the global variables of the
-user's modules and of installed packages. Each process has its own, which starts as it was when the model was made.
+This covers the objects passed to it, closures, default arguments, class attributes, and the global variables of the
+user's modules and of installed packages. Each process has its own memory, initially as it was when the model was
+created.
 
-Memory is found as the code runs: before a function runs for the first time, the variables that it names are added,
-with all objects that can be reached from them. ``clean_replay.py`` looks for state that this misses.
+Memory is discovered as the code runs: before a function first runs, the variables that it names are added, with all
+objects reachable from them. ``clean_replay.py`` looks for state that this misses.
 """
 
 from __future__ import annotations
@@ -57,7 +58,7 @@ class _Path:
     where: str
     is_users: bool
     name: int | None = None
-    """For what is reached from a program's own arguments, which each ``nodes()`` makes anew: a hash of the path."""
+    """A hash of the path, for objects reached from a program's arguments, which each ``nodes()`` call recreates."""
 
     def child(self, position: int, *, is_users: bool = True) -> _Path:
         name = None if self.name is None else hash((self.name, position))
@@ -73,12 +74,12 @@ class Memory:
 
     def __init__(self, replaced: Collection[str] = ()) -> None:
         self.known: dict[int, Any] = {}
-        """What stands for each object of the initial memory in a snapshot, by its id."""
+        """Maps the id of each object in the initial memory to its name in snapshots."""
         self.watched: dict[int, bool] = {}
-        """By the id of each code object that has run, whether it belongs to the code under test."""
+        """Maps the id of each code object that has run to whether it belongs to the code under test."""
         self.findings: dict[Finding, None] = {}
         self.impure_default = ""
-        """A class whose construction may read the real clock without any Python call, if there is one."""
+        """Describes a class whose construction may read the real clock without any Python call; empty if none does."""
         self._replaced = replaced
         self._refusal = ""
         self._seen: dict[int, Any] = {}
@@ -91,7 +92,7 @@ class Memory:
     # Finding memory.
 
     def add(self, value: Any, where: str) -> bool:
-        """Add an object that the code is given; return whether all that is new in it can be restored."""
+        """Add an object passed to the code; return whether all its new locations can be restored."""
         self._roots += 1
         return all(one.can_restore for one in self._add(value, _Path(where, True, self._roots)))
 
@@ -169,7 +170,7 @@ class Memory:
         return added
 
     def _parts(self, value: Any, path: _Path) -> tuple[list[Location], list[Any]]:
-        """Return an object's locations, and the objects that it refers to for good."""
+        """Return an object's locations, and the objects that it refers to immutably."""
         kind = type(value)
         if issubclass(kind, type):
             self._look_for_impure_defaults(value)
@@ -200,7 +201,7 @@ class Memory:
         return locations, fixed
 
     def _look_for_impure_defaults(self, kind: type) -> None:
-        """Notice a clock that native code calls for a class, as pydantic does for ``default_factory``."""
+        """Detect a clock that native code calls for a class, as pydantic does for ``default_factory``."""
         attributes = list(vars(kind).values()) if owner_of_class(kind) is Owner.USER else []
         for one in gc.get_referents(*[one for one in attributes if not is_known_type(type(one))]):
             if isinstance(one, BuiltinFunctionType) and _is_nondeterministic(one):
@@ -222,10 +223,7 @@ class Memory:
         return self._locations.changed()
 
     def changes(self, snapshot: Snapshot) -> tuple[Any, ...]:
-        """Return what has changed since the process started.
-
-        Raises ``ModelError`` if that cannot be undone.
-        """
+        """Return the changes since the process started. Raises ``ModelError`` if one cannot be undone."""
         changed = sorted(self.changed(), key=lambda one: repr(one.name))
         for one in changed:
             if not one.can_restore:
@@ -233,7 +231,7 @@ class Memory:
         return tuple((one.name, snapshot.of(one.change())) for one in changed)
 
     def begin_run(self) -> None:
-        """Accept what was changed outside of any process as part of the initial memory."""
+        """Adopt changes made outside any process as part of the initial memory."""
         if self._refusal:  # the search runs a failed step again, to report its schedule
             raise ModelError(self._refusal)
         for one in self.changed():
@@ -247,7 +245,7 @@ class Memory:
                 self._add_variables(one, self._names)
 
     def restore(self) -> None:
-        """Put the initial content back."""
+        """Restore the initial content."""
         for one in self.changed():
             if one.can_restore:
                 one.write()
@@ -265,7 +263,7 @@ def refuse_open_connections(code: Any) -> None:
 
 
 def _open_connection(value: Any) -> str:
-    """Return "socket" or "database connection" for an open one; else nothing."""
+    """Return "socket" or "database connection" if the value is an open one; otherwise an empty string."""
     kind = type(value)
     if issubclass(kind, socket.socket):
         return "socket" if value.fileno() >= 0 else ""

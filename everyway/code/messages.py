@@ -1,4 +1,4 @@
-"""What is said in a call: which method with which arguments, and what came of it."""
+"""The messages of a call to production code: the request, and its result or exception."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .mistakes import PROGRAMMING_ERRORS, describe_error, origin_of
 
 @frozen
 class Copied:
-    """A value that can be changed in place, such as a list or a dict: whoever receives it has a copy of their own."""
+    """A mutable value, such as a list or a dict, in pickled form. Each receiver gets its own copy."""
 
     pickled: bytes
 
@@ -33,7 +33,7 @@ class Copied:
 
 
 def sent(value: Any, place: str) -> Any:
-    """Return a value as it is in a message. Raises ``ModelError`` if it cannot be sent; ``place`` says who sends it."""
+    """Convert a value for use in a message. Raises ``ModelError``, starting with ``place``, if it cannot be sent."""
     if is_immutable(value):
         return value
     if inspect.iscoroutine(value):
@@ -43,14 +43,14 @@ def sent(value: Any, place: str) -> Any:
         )
     stream = io.BytesIO()
     pickler = _Pickler(stream)
-    pickler.fast = True  # so that equal values are equal bytes, whatever they share
+    pickler.fast = True  # no memo, so that equal values give equal bytes
     try:
         pickler.dump(value)
-        if isinstance(value, BaseException):  # its constructor may want other arguments
+        if isinstance(value, BaseException):  # unpickling fails if its constructor takes other arguments
             pickle.loads(stream.getvalue())
     except Exception as error:
         if type(value).__eq__ is not vars(object)["__eq__"] and _can_hash(value):
-            return value  # of a local class that compares by value
+            return value  # an instance of a local class that compares by value
         raise ModelError(
             f"{place} {value!r}, which cannot be sent: {error}.\n"
             f"Use strings, numbers, tuples, lists, dicts, or classes that can be pickled."
@@ -60,7 +60,7 @@ def sent(value: Any, place: str) -> Any:
 
 class _Pickler(pickle.Pickler):
     def reducer_override(self, value: Any) -> Any:
-        """Leave out an exception's empty ``__dict__``, which exists only if something has looked at it."""
+        """Omit an exception's empty ``__dict__``, which exists only once it has been accessed."""
         if isinstance(value, BaseException) and (parts := value.__reduce_ex__(pickle.DEFAULT_PROTOCOL))[
             2:
         ] == ({},):
@@ -77,7 +77,7 @@ def _can_hash(value: Any) -> bool:
 
 
 def exact(value: Any) -> str:
-    """Return what tells a value from others that are equal in Python: ``True`` from ``1``, or fields that ``==`` skips.
+    """Return a key that distinguishes values that Python considers equal: ``True`` and ``1``, or uncompared fields.
 
     >>> exact((1, "a")), exact((True, "a")), exact(-0.0)
     ("(1,'a')", "(True,'a')", '-0.0')
@@ -96,7 +96,7 @@ def exact(value: Any) -> str:
 
 
 def received(value: Any) -> Any:
-    """Return what the receiver gets."""
+    """Convert a value from a message back, unpickling a fresh copy if it is mutable."""
     return pickle.loads(value.pickled) if isinstance(value, Copied) else value
 
 
@@ -109,12 +109,12 @@ class _Exact(Message):
 
 @frozen
 class Request(_Exact):
-    """A method is called."""
+    """A call of a method, with its arguments."""
 
     method: str
     args: tuple[Any, ...] = ()
     named: tuple[tuple[str, Any], ...] = ()
-    """Arguments given by name."""
+    """The keyword arguments."""
     _exact: str = field(init=False, repr=False)
 
     @_exact.default
@@ -126,14 +126,14 @@ class Request(_Exact):
         return " ".join([self.method.replace("_", " "), *map(shown, self.args), *named])
 
     def on(self, function: Callable[..., Any], given: Mapping[str, Any]) -> Any:
-        """Call a function with the arguments, and with what else it is given."""
+        """Call a function with the request's arguments, plus the keyword arguments in ``given``."""
         named = {name: received(value) for name, value in self.named}
         return function(*map(received, self.args), **given, **named)
 
 
 @frozen
 class Result(_Exact):
-    """The method returned."""
+    """The return value of a method."""
 
     value: Any = None
     _exact: str = field(init=False, repr=False)
@@ -148,12 +148,12 @@ class Result(_Exact):
 
 @frozen
 class Failure(_Exact):
-    """The method raised an exception. Whoever awaits the call gets one of the same class, with the same content."""
+    """An exception that a method raised. The caller gets one of the same class, with the same content."""
 
     kind: type[BaseException]
     args: tuple[Any, ...] = ()
     whole: Copied | None = None
-    """The exception with all that it holds, if it can be copied."""
+    """The pickled exception, if it can be copied."""
     origin: str = ""
     """The file and line that raised it."""
     traceback: str = ""
@@ -169,7 +169,7 @@ class Failure(_Exact):
 
     @property
     def error(self) -> BaseException:
-        """The exception, made anew."""
+        """A new instance of the exception."""
         if self.whole is not None:
             made: BaseException = received(self.whole)
             return made
@@ -180,13 +180,13 @@ class Failure(_Exact):
 
 
 def answer(outcome: Any, place: str) -> Result | Failure:
-    """Return what a caller hears of the value that a method returned, or of the exception that it raised."""
+    """Return the answer message for a method's return value or exception."""
     if not isinstance(outcome, BaseException):
         return Result(sent(outcome, f"{place} returns"))
     args = tuple(_sent_or_named(value) for value in outcome.args)
     try:
         whole = sent(outcome, place)
-    except ModelError:  # its class is defined within a function, or wants other arguments
+    except ModelError:  # its class is local, or its constructor takes other arguments
         whole = None
     is_mistake = isinstance(outcome, PROGRAMMING_ERRORS) and outcome.__traceback__ is not None
     return Failure(
@@ -195,7 +195,7 @@ def answer(outcome: Any, place: str) -> Result | Failure:
 
 
 def _sent_or_named(argument: Any) -> Any:
-    """Return an exception's argument as it is in a message; if it cannot be sent, the name of its type."""
+    """Convert an exception's argument for a message, or return the name of its type if it cannot be sent."""
     try:
         return sent(argument, "")
     except ModelError:
@@ -219,7 +219,7 @@ def method_of(target: Any, request: Request) -> Callable[..., Any]:
 
 @contextmanager
 def at_node(id: NodeId, code: Any) -> Iterator[None]:
-    """Say of mistakes in which code and at which node they are."""
+    """Prefix each ``ModelError`` of the block with the name of the code and its node."""
     try:
         yield
     except PlacedError:

@@ -1,4 +1,4 @@
-"""Programming errors: exceptions that say that the code is wrong, and not that something failed."""
+"""Programming errors: exceptions that indicate a bug in the code rather than a failed operation."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ _CATCH_ALL = frozenset({"Exception", "BaseException"})
 
 @lru_cache(maxsize=1 << 10)
 def _handlers(file: str, first_line: int, line: int) -> list[tuple[frozenset[str], bool]]:
-    """Return the handlers around a line of a function, innermost first: what each catches, and whether it re-raises."""
+    """Return the handlers around a line, innermost first: the names that each catches, and whether it re-raises."""
     try:
         tree = ast.parse("".join(linecache.getlines(file)))
     except (SyntaxError, ValueError):

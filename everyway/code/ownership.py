@@ -1,4 +1,4 @@
-"""Whose code a module is: the user's, an installed package's, or part of the runtime."""
+"""Classifies modules as the user's code, an installed package, or part of the runtime."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from typing import Any
 _TOOLS = frozenset(
     {"everyway", "attr", "attrs", "_pytest", "pytest", "pluggy", "hypothesis", "coverage", "debugpy"}
 )
-"""Packages that run the check. What they remember is not memory of a process under test."""
+"""Packages that run the check. Their state is not part of the memory of a process under test."""
 
 
 class Owner(Enum):
-    """The author of a module."""
+    """The origin of a module."""
 
     USER = "user"
     LIBRARY = "library"

@@ -24,7 +24,7 @@ class Postgres(Engine):
 
     @asynccontextmanager
     async def open(self, content: Content | None) -> AsyncIterator[PostgresSession]:
-        """Return a session on a database with this content, or else with that of the schema."""
+        """Open a session on a database with this content; if that is None, with the content that the schema creates."""
         drivers: list[Driver] = []
         with borrow_scratch(self._template()) as scratch:
             scratch.load(cast(Rows | None, content) or scratch.first)
@@ -37,7 +37,7 @@ class Postgres(Engine):
                     await session.close()
 
     def query(self, state: DatabaseState, sql: str, parameters: Sequence[Any]) -> list[tuple[Any, ...]]:
-        """Return the rows that a query finds. Raises ``ModelError`` if it fails or writes."""
+        """Return the rows of a query. Raises ``ModelError`` if it fails or writes."""
         rows = cast(Rows, state.content)
         with borrow_scratch(self._template(), reuse_for=rows) as scratch:
             if scratch.held != rows and rows.is_loadable:
@@ -90,18 +90,19 @@ def postgres(
 ) -> Database:
     """Return a node that runs an adapter's own SQL on PostgreSQL, in a scratch database.
 
-    A call of a method is one transaction, as for ``sqlite``; what it has not committed is rolled back. Promises read
-    the tables with ``world["db"].query("SELECT id FROM payments")``.
+    Each method call is one transaction, as for ``sqlite``; uncommitted writes are rolled back. Promises read the tables
+    with ``world["db"].query("SELECT id FROM payments")``.
 
     Args:
-        adapter: the class, which takes a connection. Its methods may be ``async``.
-        schema: the SQL that creates the tables, or the file that holds it, such as the output of ``pg_dump``.
-        url: a superuser's connection string, as a URL or as keywords, for a server on which we may create databases and
-            a role; they are removed in the end, and no other database is touched. By default we start a server of our
-            own from the PostgreSQL that is installed, with its locale ``C``.
-        connect: what connects to a URL, such as ``asyncpg.connect``; by default ``psycopg.AsyncConnection.connect``.
+        adapter: the adapter class, whose constructor takes a connection. Its methods may be ``async``.
+        schema: the SQL that creates the tables, or the ``Path`` of a file with it, such as the output of ``pg_dump``.
+        url: a superuser's connection string, as a URL or as keywords. everyway creates databases and a role on that
+            server, removes them at exit, and touches no other database. By default it starts a temporary server from
+            the installed PostgreSQL, with the locale ``C``.
+        connect: the function that connects to a URL, such as ``asyncpg.connect``; by default
+            ``psycopg.AsyncConnection.connect``.
 
-    Raises ``UsageError`` if psycopg is not installed, or no PostgreSQL to start.
+    Raises ``UsageError`` if psycopg is not installed, if no server can be started or reached, or if the schema fails.
     """
     engine = Postgres(adapter, read_schema(schema), connect or import_psycopg().AsyncConnection.connect, url)
     return Database(engine=engine, state=engine.created())

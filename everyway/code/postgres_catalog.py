@@ -27,7 +27,7 @@ _EXPRESSIONS = {
     "pg_rewrite": {"ev_action": "pg_get_ruledef(t.oid)", "ev_qual": "NULL"},
     "pg_trigger": {"tgqual": "pg_get_triggerdef(t.oid)"},
 }
-"""Columns that hold parse trees, with OIDs in binary; and how to get their SQL instead."""
+"""The columns that hold parse trees with binary OIDs, each with the expression that gives its SQL instead."""
 LARGE_OBJECTS = "pg_largeobject"
 
 

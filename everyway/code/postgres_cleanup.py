@@ -1,7 +1,7 @@
-"""Removes our databases and roles from a user's server.
+"""Removes everyway's databases and roles from a user's server.
 
-Run as a script, it reads a connection string and a prefix of names from standard input, waits until that is closed, and
-then removes them. That happens even if the program and its forks are killed. It imports nothing of everyway.
+Run as a script, it reads a connection string and a name prefix from standard input, waits until the input is closed,
+and then removes them. This works even if the program and its forks are killed. It does not import everyway.
 """
 
 from __future__ import annotations

@@ -21,7 +21,7 @@ from everyway.language import UsageError
 from . import postgres_cleanup
 
 _RESOLVED = ("user", "options", "sslmode", "sslcert", "sslkey", "sslrootcert", "sslcrl", "sslpassword")
-"""Parameters that libpq may have taken from a service file or the environment, which other drivers must be told."""
+"""Parameters that libpq may take from a service file or the environment; other drivers need them explicitly."""
 _LEFT_OUT = (
     *(
         "dbname",
@@ -52,12 +52,11 @@ def import_psycopg() -> Any:
 
 
 class Cluster:
-    """A server on which we create databases and roles. The names of all of them start with a random prefix.
+    """A server on which everyway creates databases and roles, all named with one random prefix.
 
     Args:
-        url: a connection string in any form that libpq accepts. Its database is used for nothing but creating and
-            dropping ours.
-        is_temporary: whether the server is removed in the end, so that nothing needs to be dropped.
+        url: a connection string in any form that libpq accepts. Its database is used only to create and drop others.
+        is_temporary: whether the whole server is removed at exit, so that nothing needs to be dropped.
     """
 
     def __init__(self, url: str, is_temporary: bool) -> None:
@@ -78,7 +77,7 @@ class Cluster:
                     f"temporary server started."
                 )
             resolved = info.get_parameters()
-            # Of several hosts, all connections must reach the one that has our databases.
+            # If the URL lists several hosts, every connection must reach the one that has our databases.
             self._parameters = {
                 **{key: resolved[key] for key in _RESOLVED if key in resolved},
                 **{key: str(value) for key, value in given.items() if key not in _LEFT_OUT},
@@ -137,13 +136,13 @@ class Cluster:
         return connection
 
     def _remove_at_exit(self) -> None:
-        """Remove what this process and its forks create: on exit, or by another process if this one is killed."""
+        """Remove what this process and its forks create: at exit, or by a watchdog if this process is killed."""
         watchdog = subprocess.Popen(
             [sys.executable, "-P", postgres_cleanup.__file__],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
-            start_new_session=True,  # Ctrl-C is not meant for it
+            start_new_session=True,  # so that Ctrl-C does not reach it
         )
         assert watchdog.stdin is not None
         watchdog.stdin.write(f"{json.dumps([self._url, self._prefix])}\n".encode())
@@ -175,7 +174,7 @@ def cluster_at(url: str, is_temporary: bool) -> Cluster:
 
 
 def _resolves_to(host: str, address: str) -> bool:
-    """Return whether a host name leads to an address, so that no ``hostaddr`` is needed, which asyncpg refuses."""
+    """Return whether a host name resolves to an address, so that ``hostaddr``, which asyncpg rejects, is not needed."""
     try:
         return not address or any(found[4][0] == address for found in socket.getaddrinfo(host, None))
     except (OSError, UnicodeError):

@@ -54,7 +54,7 @@ class Driver(ABC):
     @property
     @abstractmethod
     def is_in_transaction(self) -> bool:
-        """Whether a transaction is open, be it a failed one."""
+        """Whether a transaction is open, even a failed one."""
 
     @property
     def is_closed(self) -> bool:
@@ -133,7 +133,7 @@ class _Psycopg2(Driver):
 
 
 class _Asyncpg(Driver):
-    """Gets its messages through ``intercepting``, as a pool removes the listeners of a connection."""
+    """Receives server messages through ``intercepting``, because a pool removes a connection's listeners."""
 
     def run(self, sql: str) -> Any:
         return self.connection.execute(sql)
@@ -165,7 +165,7 @@ def driver_for(connection: Any) -> Driver | None:
 
 @contextmanager
 def intercepting(drivers: list[Driver]) -> Iterator[None]:
-    """Stop the clock in the SQL that drivers send, and pass asyncpg's messages to the ``drivers``."""
+    """Freeze the clock in the SQL that drivers send, and pass asyncpg's server messages to ``drivers``."""
 
     def wrap_query(method: Callable[..., Any], _module: str) -> Callable[..., Any]:
         @functools.wraps(method)

@@ -1,6 +1,6 @@
-"""Replaces the clock and the random functions of a scratch database by deterministic ones.
+"""Replaces the clock and the random functions of a scratch database with deterministic ones.
 
-The replacements are in ``pg_catalog`` itself, so every search path finds them. They report each use by a message.
+The replacements are in ``pg_catalog`` itself, so every search path finds them. Each use raises an INFO message.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ class FunctionUse:
         self._messages.clear()
 
     def report(self, observed: Observations, who: str) -> None:
-        """Record the use of the clock and of ids. Raises ``ModelError`` if a random number was asked for."""
+        """Record the use of the clock and of ids. Raises ``ModelError`` if the SQL requested a random number."""
         observed.reads_clock |= _CLOCK in self._messages
         observed.generates_ids |= _ID in self._messages
         for message in sorted(self._messages):
@@ -98,7 +98,7 @@ class FunctionUse:
 
 
 def refuse_clock_literals(admin: Any, sql: str, who: str) -> None:
-    """Raise ``ModelError`` if the server takes a string in a query, such as ``'now'``, for the real time."""
+    """Raise ``ModelError`` if the server interprets a string in a query, such as ``'now'``, as the real time."""
     for literal, probe in clock_literals(sql):
         result = admin.pgconn.prepare(b"", probe.encode())
         if result.error_field(ord("C")) == INVALID_DATETIME_FORMAT.encode():

@@ -1,7 +1,8 @@
-"""Runs a schema, hand-written or from pg_dump, in a template database.
+"""Runs a schema, written by the user or by pg_dump, in a template database.
 
-The statements run as a role of our own without privileges outside that database. So the server itself refuses whatever
-would outlast it, also in dynamic SQL: roles, tablespaces, other databases, ALTER SYSTEM, files and replication slots.
+The statements run as a dedicated role without privileges outside that database. So the server itself rejects anything
+that would outlast the database, even in dynamic SQL: roles, tablespaces, other databases, ALTER SYSTEM, files and
+replication slots.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ _IGNORED = re.compile(
 _PRIVILEGES = re.compile(
     r"(GRANT|REVOKE|ALTER DEFAULT PRIVILEGES)\b|ALTER (?!DATABASE|TABLESPACE)[^,(]*(\(.*\))? OWNER TO \S+$"
 )
-"""Statements that are left out unless the schema has a server to itself, like pg_restore --no-owner --no-acl does."""
+"""Statements that are skipped unless the schema has a dedicated server, as with pg_restore --no-owner --no-acl."""
 _FOR_SUPERUSER = re.compile(
     r"(CREATE|ALTER|DROP|COMMENT ON) (OR REPLACE )?"
     r"(EXTENSION|EVENT TRIGGER|PUBLICATION|CAST|OPERATOR CLASS|OPERATOR FAMILY|(PROCEDURAL )?LANGUAGE|TRANSFORM)\b"
@@ -44,7 +45,7 @@ INSUFFICIENT_PRIVILEGE = "42501"
 
 
 class NeedsOwnServerError(UsageError):
-    """A schema needs roles or a superuser's privileges, which it gets only on a server that nothing else uses."""
+    """A schema needs roles or superuser privileges, which it gets only on a dedicated server."""
 
 
 def run_schema(admin: Any, schema: str, owner: str, has_own_server: bool) -> None:
@@ -53,14 +54,14 @@ def run_schema(admin: Any, schema: str, owner: str, has_own_server: bool) -> Non
     Args:
         admin: a superuser's connection to the template database.
         schema: the SQL.
-        owner: our role.
-        has_own_server: whether nothing else uses the server. Then roles are created, also those that are only named.
+        owner: everyway's role.
+        has_own_server: whether the server is dedicated. Then roles are created, even those that are only referred to.
 
     Raises ``UsageError`` with the line of a statement that fails or is refused.
     """
     psycopg = import_psycopg()
     admin.execute(f"SET lc_messages = 'C'; ALTER SCHEMA public OWNER TO {owner}; BEGIN")
-    for kind in ("TABLES", "SEQUENCES", "SCHEMAS"):  # of extensions
+    for kind in ("TABLES", "SEQUENCES", "SCHEMAS"):  # for objects that extensions create
         admin.execute(f"ALTER DEFAULT PRIVILEGES GRANT ALL ON {kind} TO {owner}")
     if has_own_server:
         admin.execute(f"ALTER ROLE {owner} SUPERUSER")
@@ -133,7 +134,7 @@ def _run_creating_roles(admin: Any, sql: str) -> None:
 
 
 def _demote(admin: Any, owner: str) -> None:
-    """Take away the superuser's rights from our role, and let it act as each of the schema's roles."""
+    """Revoke superuser rights from our role, and make it a member of each of the schema's roles."""
     admin.execute(f"ALTER ROLE {owner} NOSUPERUSER")
     roles = admin.execute(
         "SELECT oid::regrole::text FROM pg_roles WHERE NOT rolsuper AND rolname !~ '^(pg|everyway)_'"

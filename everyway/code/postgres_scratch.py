@@ -34,7 +34,7 @@ _RELATIONS = (
 
 @frozen(cache_hash=True)
 class Rows:
-    """What a PostgreSQL database stores."""
+    """The contents of a PostgreSQL database."""
 
     tables: tuple[tuple[str, bytes], ...]
     """The rows of each table and materialized view as COPY writes them, in their physical order."""
@@ -91,7 +91,7 @@ class Template:
             self.catalog = Catalog(admin)
 
     def _steady(self, admin: Any) -> None:
-        """Turn off what would make a call depend on the connection or on background work."""
+        """Disable features that would make a call depend on the connection or on background work."""
         for name, kind, _, has_row_security in admin.execute(_RELATIONS).fetchall():
             self.observed.bypasses_row_security |= has_row_security
             if kind == "f":
@@ -119,7 +119,7 @@ class Scratch:
                 )
             )
         self.admin = template.cluster.connect(self.name)
-        # Tables are loaded one by one, so neither triggers nor foreign keys may take part.
+        # Tables are loaded one by one, so triggers and foreign keys must be disabled.
         self.admin.execute(
             "SET log_statement = none; SET client_min_messages = error; SET session_replication_role = replica"
         )
@@ -136,7 +136,7 @@ class Scratch:
         """The tables that were written since they were loaded."""
         self._first_views: dict[str, bytes] | None = None
         self.held = self.first = self.save()
-        """What it stores, and what the schema has stored."""
+        """The current contents, and the contents that the schema created."""
 
     def save(self) -> Rows:
         """Return what the database stores; call it after every transaction that may have written."""
@@ -183,9 +183,9 @@ class Scratch:
         return self.held
 
     def load(self, rows: Rows) -> None:
-        """Make the database store these rows. Raises ``ModelError`` unless it then dumps to exactly these."""
+        """Load these rows into the database. Raises ``ModelError`` unless a dump then gives exactly the same rows."""
         wanted = {name: data for name, data in rows.tables if self._kinds[name] == "r"}
-        # Where new rows go depends on dead ones, so a table that was written is rebuilt even if its rows are right.
+        # The position of new rows depends on dead rows, so a written table is rebuilt even if its rows match.
         stale = {name for name in wanted if name in self._written or wanted[name] != self._data[name]}
         if not stale and rows == self.held:
             return
@@ -214,7 +214,7 @@ class Scratch:
             raise _not_restorable(sorted({str(one[0]) for one in differing}), "")
 
     def _with_referencing(self, tables: set[str]) -> set[str]:
-        """Return some tables and all that TRUNCATE CASCADE empties with them."""
+        """Return these tables and all others that TRUNCATE CASCADE empties with them."""
         if not tables:
             return tables
         found = self.admin.execute(
@@ -265,7 +265,7 @@ def _copies(process: int) -> dict[Template, Scratch]:
 
 @contextmanager
 def borrow_scratch(template: Template, reuse_for: Rows | None = None) -> Iterator[Scratch]:
-    """Return this process's copy of a template: one into which rows can be loaded, or one that holds ``reuse_for``."""
+    """Lend this process's copy of a template: one that can load rows, or one that already holds ``reuse_for``."""
     copies = _copies(os.getpid())
     scratch = copies.pop(template, None)
     if scratch is not None and not scratch.held.is_loadable and scratch.held != reuse_for:
@@ -276,7 +276,7 @@ def borrow_scratch(template: Template, reuse_for: Rows | None = None) -> Iterato
     scratch = scratch or Scratch(template)
     try:
         yield scratch
-    except BaseException:  # nobody knows what it stores
+    except BaseException:  # its contents are unknown
         scratch.drop()
         raise
     copies[template] = scratch

@@ -1,4 +1,4 @@
-"""A PostgreSQL server of our own: it is started from the installed programs, and ends with this one."""
+"""A temporary PostgreSQL server, started from the installed programs and removed when this process exits."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ read -r _
 "$programs/pg_ctl" stop --pgdata=data --mode=immediate
 rm -r "$folder"
 """
-"""Starts a server, says what went wrong if it cannot, and removes it when standard input ends.
+"""A shell script that starts a server, prints the log on failure, and removes the server when its input closes.
 
-That happens even if whoever holds the other end is killed. Forks of theirs hold it, too, and may use the server as long
+The input closes even if the parent is killed. The parent's forks hold it open too, so they can use the server as long
 as they live.
 """
 
@@ -43,17 +43,17 @@ def start_server() -> str:
 
     Raises ``UsageError`` if PostgreSQL is not installed, or does not start.
     """
-    if not hasattr(os, "geteuid"):  # nor is there /tmp or sh
+    if not hasattr(os, "geteuid"):  # Windows, which also lacks /tmp and sh
         raise UsageError(
             "everyway cannot start a PostgreSQL server on Windows. Start one yourself and pass url=, such as "
             "postgres(..., url='postgresql://postgres:password@localhost/postgres')."
         )
     programs = _programs()
-    # Not where TMPDIR says: a socket's path may have 103 characters, and another user must get there.
+    # Ignore TMPDIR: a socket path is limited to 103 characters, and another user must be able to reach it.
     folder = tempfile.mkdtemp(prefix="everyway-", dir="/tmp")
     identity: dict[str, Any] = {}
     if os.geteuid() == 0:  # PostgreSQL refuses to run as root
-        import pwd  # Windows has none
+        import pwd  # not available on Windows
 
         nobody = pwd.getpwnam("nobody")
         os.chown(folder, nobody.pw_uid, nobody.pw_gid)
@@ -65,7 +65,7 @@ def start_server() -> str:
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        start_new_session=True,  # Ctrl-C is not meant for it
+        start_new_session=True,  # so that Ctrl-C does not reach it
         **identity,
     )
     atexit.register(server.communicate)

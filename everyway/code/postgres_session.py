@@ -1,4 +1,4 @@
-"""The adapter's connection to a scratch database: guarded, without privileges, and checked after each call."""
+"""The adapter's connection to a scratch database: confined to it, unprivileged, and checked after each call."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ class PostgresSession:
         self._scratch = scratch
         self._drivers = drivers
         self._connection: Any = None
-        """What ``connect`` returned."""
+        """The result of ``connect``."""
         self._setting_names = set(
             _CUSTOM_SETTING.findall(engine.schema) if "set_config" in engine.schema.lower() else ()
         )
@@ -137,7 +137,7 @@ class PostgresSession:
         return self._scratch.held
 
     async def settings(self) -> Hashable:
-        """Return what the connection remembers between calls."""
+        """Return the connection state that persists between calls."""
         query = _SETTINGS.format(names=json.dumps(sorted({name.lower() for name in self._setting_names})))
         return frozenset([(driver.options(), await resolve(driver.fetch(query))) for driver in self._drivers])
 
@@ -230,7 +230,7 @@ async def _has_written(driver: Driver) -> bool:
 
 
 def _explain(error: Exception) -> str | None:
-    """Return advice if an error says that the SQL is wrong or unsupported, rather than what the tables hold."""
+    """Return advice if an error means that the SQL is wrong or unsupported; None if it depends on the data."""
     code = str(getattr(error, "sqlstate", None) or getattr(error, "pgcode", None))
     if code == INSUFFICIENT_PRIVILEGE:
         if re.search(r"row-level security|permission denied for (table|view|sequence)", str(error)):

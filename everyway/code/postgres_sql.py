@@ -52,7 +52,7 @@ class Statement:
 
 
 def _tokens(sql: str, position: int = 0) -> Iterator[tuple[str, int, int]]:
-    """Yield the kind, start and end of each token but white space and comments."""
+    """Yield the kind, start and end of each token, skipping white space and comments."""
     while match := _TOKEN.match(sql, position):
         kind, position = str(match.lastgroup), match.end()
         if kind == "comment":
@@ -124,9 +124,9 @@ def stop_clock(sql: str) -> str:
 
 
 def clock_literals(sql: str) -> Iterator[tuple[str, str]]:
-    """Yield each string that reads the real clock if it is taken as a time, such as ``'now'``.
+    """Yield each string literal, such as ``'now'``, that reads the real clock if it is interpreted as a time.
 
-    With it comes a probe: the statement with a string in its place that is no valid time.
+    Each comes with a probe: the same statement with that literal replaced by an invalid time.
     """
     if _CLOCK_LITERAL.search(sql):
         for kind, start, end in _tokens(sql):

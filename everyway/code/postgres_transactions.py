@@ -45,11 +45,11 @@ class StatementLog:
 
     def __init__(self) -> None:
         self.statements: list[tuple[int, Statement]] = []
-        """Each with a batch number. Outside of BEGIN and COMMIT, a batch is one transaction."""
+        """The statements with their batch numbers. Outside BEGIN and COMMIT, a batch is one transaction."""
         self.details: list[str] = []
         """The statements' parameters."""
         self.inner_commit = ""
-        """Where a procedure or a DO block has ended a transaction."""
+        """The place where a procedure or a DO block ended a transaction; empty if none did."""
         self._batch = 0
 
     def clear(self) -> None:

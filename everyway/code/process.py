@@ -54,7 +54,7 @@ class Code(ReportsMistakes, Server):
     _is_at_least_once: bool = field(default=False, repr=False)
 
     def at_least_once(self) -> Self:
-        """Return this node with at-least-once delivery of its calls, as webhooks have: ``duplicates`` strikes them."""
+        """Return a copy of this node whose requests the ``duplicates`` budget applies to, as with webhooks."""
         return evolve(self, is_at_least_once=True)
 
     def _calls_at_least_once(self) -> bool:
@@ -62,7 +62,7 @@ class Code(ReportsMistakes, Server):
 
     @on(Message)
     def handle(self, envelope: Envelope) -> Iterator[Step]:
-        """Start the function that is called, or continue with an answer."""
+        """Start the requested function, or resume the task that waits for this answer."""
         sender, message = envelope.sender, envelope.message
         if envelope.call is Call.ANSWER:
             return self._steps(Answered(sender, envelope.number or 0, message))
@@ -139,17 +139,17 @@ class Code(ReportsMistakes, Server):
 
 
 class Results(Map[str, Any]):
-    """What functions have returned, or the class of the exception that they have raised.
+    """The results of a client's functions by name: the return value, or the class of the exception raised.
 
-    It is ``...`` for those that have not ended.
+    The result is ``...`` for a function that has not ended.
     """
 
     def get(self, key: Any, default: Any = None) -> Any:
-        """Return the result of a function, or else what is given here."""
+        """Return the result of a function, or else ``default``."""
         return received(super().get(key, default))
 
     def merged(self, other: Mapping[str, Any]) -> Results:
-        """Return the results with those of other functions, as they are in messages."""
+        """Return a copy with further results, given in their message form."""
         return Results({**dict(self.entries), **other}, default=...)
 
     def __eq__(self, other: object) -> bool:
@@ -162,7 +162,7 @@ class Results(Map[str, Any]):
 
 @frozen
 class Client(Code):
-    """A process whose functions begin by themselves, once each."""
+    """A process whose functions start by themselves, once each."""
 
     role = "client"
     _is_under_test = False
@@ -191,7 +191,7 @@ class Client(Code):
 
 @frozen
 class Worker(Client):
-    """A process whose functions begin by themselves, and once more after each restart."""
+    """A process whose functions start by themselves, and again after each restart."""
 
     role = "worker"
     _is_under_test = True
@@ -199,7 +199,7 @@ class Worker(Client):
     ever_begun: frozenset[str] = durable(frozenset())
 
     def _start(self, name: str) -> Iterator[Step]:
-        trigger = ANY_TIME if name in self.ever_begun else None  # a restart takes any time
+        trigger = ANY_TIME if name in self.ever_begun else None  # a restart may take any amount of time
         return self._steps(
             Begun(name), trigger, begun=self.begun | {name}, ever_begun=self.ever_begun | {name}
         )
@@ -217,7 +217,7 @@ class Worker(Client):
 
 
 def process(*functions: Callable[..., Any], **given: Any) -> Code:
-    """Return a node that runs these functions, one task for each request, or the methods of a class.
+    """Return a node that serves requests by running these functions, or the methods of a class, one task per request.
 
     >>> async def pay(key, db, provider):
     ...     if await db.insert(key):
@@ -225,37 +225,40 @@ def process(*functions: Callable[..., Any], **given: Any) -> Code:
     >>> api = process(pay, db="postgres", provider="stripe")
 
     Args:
-        functions: ``async def`` functions, which other nodes call by name; or one class, of which the process has an
-            instance from its start, and whose public methods they call.
-        given: what the functions, or the class, get by name. A string is the name of a node: its methods are called as
-            ``await db.insert(key)``. Anything else is an object that all requests share; it is lost in a crash.
+        functions: ``async def`` functions, which other nodes call by name; or one class, which is instantiated when the
+            process starts and whose public ``async`` methods they call.
+        given: keyword arguments for the functions or the constructor; a name that is not a parameter replaces the
+            global variable of that name. A string names a node, whose methods are called as ``await db.insert(key)``.
+            Any other value is shared by all requests, and a crash resets it.
+
+    Raises ``UsageError`` if there are no functions, or if a name in ``given`` is neither a parameter nor a global.
     """
     program = _program(functions, given)
     return Code(Runner(program), progress_after(program))
 
 
 def client(*functions: Callable[..., Any], **given: Any) -> Code:
-    """Return a node that runs each of these functions once, from any time on, such as what a customer may do.
+    """Return a node that runs each of these functions once, starting at any time, such as a customer's actions.
 
-    ``world["customer"].results["buy"]`` is what ``buy`` has returned, or the class of the exception that it raised, and
-    ``...`` as long as it has not ended.
+    ``world["customer"].results["buy"]`` is the return value of ``buy``, or the class of the exception that it raised,
+    or ``...`` until it has ended.
 
     Args:
         functions: the ``async def`` functions.
-        given: what they get by name, as for ``process``.
+        given: their keyword arguments, as for ``process``.
     """
     program = _program(functions, given)
     return Client(Runner(program), progress_after(program))
 
 
 def worker(*functions: Callable[..., Any], **given: Any) -> Worker:
-    """Return a node that runs each of these functions from its start on, and again after each restart.
+    """Return a node that runs each of these functions when it starts, and again after each restart.
 
-    Such a function hands out jobs, or sends what is in an outbox, and usually never ends.
+    Such a function usually never ends; for example, it dispatches jobs or sends the rows of an outbox.
 
     Args:
         functions: the ``async def`` functions.
-        given: what they get by name, as for ``process``.
+        given: their keyword arguments, as for ``process``.
     """
     program = _program(functions, given)
     return Worker(Runner(program), progress_after(program))

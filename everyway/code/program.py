@@ -1,4 +1,4 @@
-"""What a process runs, and what can happen to it."""
+"""The program that a process runs, and the events that make up its history."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ Event = Begun | Asked | Answered | Fired | Resumed
 
 @frozen(cache_hash=True)
 class Turn:
-    """One step of a process: an event, and what the event loop runs before the next."""
+    """One step of a process: an event, and the callbacks that the event loop runs before the next event."""
 
     event: Event
     choices: tuple[int, ...] = ()
@@ -75,18 +75,18 @@ History = tuple[Turn, ...]
 
 @frozen
 class Other:
-    """Stands for another node in what a program is given."""
+    """A placeholder for another node among a program's arguments."""
 
     id: NodeId
 
 
 class Program:
-    """What a process runs.
+    """The code and the arguments of a process.
 
     Args:
-        functions: the functions by name, or those of the class ``make``.
+        functions: the functions by name, or the methods of the class ``make``.
         make: a class of which each process has one instance.
-        given: what the functions and the class get by name: other nodes, and objects that all requests share.
+        given: keyword arguments for the functions or the class: other nodes, and objects that all requests share.
     """
 
     def __init__(
@@ -96,14 +96,14 @@ class Program:
         takers = [make] if make else functions.values()
         self.parameters = frozenset[str]().union(*map(parameters_of, takers))
         self.replaced = given.keys() - self.parameters
-        """What is given and is no parameter replaces global variables."""
+        """The names in ``given`` that are not parameters; they replace global variables."""
         self.memory = Memory(self.replaced)
         self.copied = [
             name
             for name, value in given.items()
             if not isinstance(value, Other) and not Memory().add(value, f"the argument '{name}'")
         ]
-        """What is given and cannot be restored in place, such as an iterator; each run gets a copy."""
+        """The arguments that cannot be restored in place, such as iterators; each run gets a copy."""
         for name, value in given.items():
             if not isinstance(value, Other):
                 self.memory.add(type(value) if name in self.copied else value, f"the argument '{name}'")
@@ -120,7 +120,7 @@ class Program:
         return hash(tuple(self.functions))
 
     def __eq__(self, other: object) -> bool:
-        """Compare by content, because each call of ``nodes()`` may make the functions and objects anew."""
+        """Compare by content, because each call of ``nodes()`` may recreate the functions and objects."""
         if not isinstance(other, Program) or tuple(self.functions) != tuple(other.functions):
             return False
         if all(other is not one for one in self._equal):

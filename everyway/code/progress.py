@@ -16,7 +16,7 @@ T = TypeVar("T")
 
 
 class Progress:
-    """The state of a process. Histories that end in equal snapshots are the same progress."""
+    """The state of a process. Histories that end in equal snapshots compare equal."""
 
     _is_compared_exactly = True
     __slots__ = (
@@ -79,7 +79,7 @@ def _describe_tasks(function: str, lines: list[int]) -> str:
 
 
 def with_run(program: Program, id: NodeId, history: History, work: Callable[[Run, Sandbox], T]) -> T:
-    """Run a process through a history, and return the result of some work on it."""
+    """Replay a history in a sandbox, and return the result of ``work(run, sandbox)``."""
 
     def sandboxed(sandbox: Sandbox) -> T:
         run = Run(program, id, sandbox)

@@ -1,4 +1,4 @@
-"""The promise that production code raises no programming errors, which every check decides."""
+"""The implicit property, included in every check, that production code raises no programming errors."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from .messages import Failure
 
 
 class ReportsMistakes:
-    """A node that runs code. It has a field ``_expected``: the programming errors that it raises on purpose."""
+    """Mixin for nodes that run code. Their field ``_expected`` lists the programming errors raised on purpose."""
 
     __slots__ = ()
 
     def may_raise(self, *errors: type[BaseException]) -> Self:
-        """Return this node with exceptions that it raises on purpose, so that ``no_mistakes`` accepts them.
+        """Return a copy of this node that may raise these exceptions without violating ``no_mistakes``.
 
-        ``process(parse).may_raise(TypeError)`` rejects bad input with a ``TypeError``.
+        For example, ``process(parse).may_raise(TypeError)`` is for code that rejects bad input with a ``TypeError``.
         """
         for error in errors:
             if not (isinstance(error, type) and issubclass(error, BaseException)):

@@ -1,4 +1,4 @@
-"""The transition function of a process: all that may come of an event, with each state identified by its snapshot."""
+"""The transition function of a process: the possible steps after an event, with states identified by snapshots."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ from .progress import Progress, with_run
 from .sandbox import Sandbox
 
 MAX_PAUSES = 32
-"""The number of points at which one step offers to switch tasks; later ones are reached from the last of these."""
+"""Maximum number of task switch points in one step; later points are reached by resuming from the last one."""
 SPIN_CHECK_INTERVAL = 10_000
-"""The number of callbacks between two looks at whether a long step repeats its states."""
+"""The number of callbacks between two checks of whether a long step is spinning through the same states."""
 
 
 Successors = tuple[tuple[Effects, Progress], ...]
 
 
 def effects_of(run: Run, turn: Turn) -> Effects:
-    """Take one step again, and return its effects."""
+    """Repeat a recorded step, and return its effects."""
     run.take(turn)
     effects = run.effects()
     run.commit(turn)
@@ -45,7 +45,7 @@ def _step(run: Run, sandbox: Sandbox, turn: Turn) -> tuple[Effects, Progress]:
 def _paused_steps(
     event: Event, choices: Choices, pauses: Sequence[int], run: Run, sandbox: Sandbox
 ) -> list[tuple[Effects, Progress]]:
-    """Return the steps that stop after some numbers of callbacks."""
+    """Return the steps that pause after each of the given numbers of callbacks."""
     steps = []
     with sandbox.traced():
         for callbacks in run.play(event, choices):
@@ -121,9 +121,9 @@ class Runner:
     def _run_to_end(
         self, event: Event, choices: Choices, run: Run, sandbox: Sandbox
     ) -> tuple[list[tuple[Effects, Progress]], list[int]]:
-        """Return the step that runs until every task waits, and after how many callbacks it may pause instead.
+        """Return the step that runs until every task waits, and the callback counts at which it may pause instead.
 
-        There is no such step if a task spins until another event comes.
+        There is no such step if a task spins until another event arrives.
         """
         steps, queued, snapshots = [], [], set()
         was_paused, calls = run.is_paused, sandbox.calls
@@ -141,18 +141,16 @@ class Runner:
         pauses = [
             count for count, known in enumerate(queued[:MAX_PAUSES]) if known < len(queued) or not steps
         ]
-        if isinstance(
-            event, Resumed
-        ):  # the step that paused has offered the later pauses, unless there are too many
+        if isinstance(event, Resumed):  # the paused step already offered the later pauses, up to MAX_PAUSES
             pauses = pauses[1:] if len(queued) >= MAX_PAUSES else []
         elif steps and not was_paused and sandbox.calls == calls and not steps[0][0].sends:
-            pauses = []  # only asyncio has run, to pass on a result for which no code wakes up
+            pauses = []  # only asyncio ran, to pass on a result that wakes no code under test
         self._impure_call = sandbox.impure_call or self._impure_call or self.program.memory.impure_default
         self.coverage[run.id].record_run(event, run)
         return steps, pauses
 
     def _confirm(self, id: NodeId, progress: Progress, known: Successors) -> None:
-        """Take the first step again, with instrumented code; raise ``ModelError`` if it does something else."""
+        """Repeat the first step with instrumented code; raise ``ModelError`` if its effects differ."""
         effects, after = known[0]
         turn = after.history[-1]
         # One interleaving stands for all others that run the same lines.

@@ -1,7 +1,7 @@
-"""The conditions under which production code runs in a check.
+"""The sandbox in which production code runs during a check.
 
-It runs thousands of times, so it may not reach anything outside its process. Whatever it does that a check cannot
-cover is refused by name, or recorded as an assumption of the verdict.
+The code runs thousands of times, so it must not affect anything outside its process. An operation that a check cannot
+cover is either refused by name or recorded as an assumption of the verdict.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ class Sandbox:
         self.mistakes: list[BaseException] = []
         """The programming errors that were raised and not handled by name."""
         self.received: list[BaseException] = []
-        """Exceptions of other nodes, which those report themselves."""
+        """Exceptions received from other nodes, which report them themselves."""
         self.is_closing = False
         self.calls = 0
         """How often a function under test was called or resumed while traced."""
@@ -93,7 +93,10 @@ class Sandbox:
         """The last call by which a library read the real clock or drew a random number."""
 
     def refuse(self, text: str, *, code: str = "") -> NoReturn:
-        """Stop the run, even if the code catches the exception. ``text`` follows the place in the code."""
+        """Abort the run with a ``ModelError``, even if the code catches it.
+
+        The message is the location, then ``text``.
+        """
         error = ModelError(f"{calling_place(sys._getframe())}, {text}", code=code)
         self._error = self._error or error
         raise error
@@ -170,7 +173,7 @@ class Sandbox:
 
     @contextmanager
     def traced(self) -> Iterator[None]:
-        """Return a context for a step that has not run before, which finds the memory that it uses and its errors."""
+        """Return a context that traces a new step, to discover the memory that it uses and the errors that it raises."""
         with _hooks(self._on_call, self._on_native_call):
             yield
 
@@ -203,7 +206,7 @@ class Sandbox:
         return self._on_event
 
     def _on_native_call(self, frame: FrameType, event: str, function: Any) -> None:
-        """Notice clocks and sources of randomness that cannot be replaced, such as ``datetime.now``."""
+        """Detect clocks and sources of randomness that cannot be patched, such as ``datetime.now``."""
         if event != "c_call" or function.__name__ not in _IMPURE_NAMES or not _is_nondeterministic(function):
             return
         owner = function.__self__
@@ -266,10 +269,10 @@ _failed_imports: set[str] = set()
 
 
 def run_sandboxed(memory: Memory, work: Callable[[Sandbox], T]) -> T:
-    """Return the result of some work in a sandbox.
+    """Return the result of ``work(sandbox)``, run in a new sandbox.
 
-    A module that the code imports is loaded outside of it, and the work starts again: a module stays loaded, so what
-    its import does is part of every process's initial memory.
+    If the code imports a new module, that is loaded outside the sandbox and the work starts again. A module stays
+    loaded, so the effects of its import belong to every process's initial memory.
     """
     while True:
         sandbox = Sandbox(memory)
@@ -289,7 +292,7 @@ def _package_of(frame: FrameType) -> str:
 
 @contextmanager
 def _hooks(trace: Any, profile: Any) -> Iterator[None]:
-    """Return a context with a trace and a profile function. A profiler such as cProfile keeps its place."""
+    """Return a context that installs a trace and a profile function. A profiler such as cProfile stays installed."""
     outer_trace, outer_profile = sys.gettrace(), sys.getprofile()
     can_profile = outer_profile is None or callable(outer_profile)
 
@@ -358,7 +361,7 @@ def _caller() -> FrameType:
 
 @contextmanager
 def _undone(undo: Callable[[], None]) -> Iterator[None]:
-    """Call a function at the end, and again if that is interrupted: the time limit may strike once, anywhere."""
+    """Call ``undo`` on exit, and again if it is interrupted: the time limit can raise once, at any point."""
     try:
         yield
     finally:

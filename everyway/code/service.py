@@ -1,4 +1,4 @@
-"""Services written by hand: plain objects whose methods answer at once, as fakes in unit tests do."""
+"""Services: plain objects whose methods answer atomically, such as the fakes of unit tests."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ from .snapshot import Snapshot
 
 
 class Content:
-    """The state of an object. It never changes; a call works on a copy.
+    """The immutable state of a service's object. A call works on a copy.
 
     Args:
         value: the object.
-        history: the calls that led to it, which tell states apart if the object holds values of unknown types.
+        history: the calls that led to it, which distinguish states if the object holds values of unknown types.
     """
 
     _is_compared_exactly = True
@@ -44,7 +44,7 @@ class Content:
         self._hash = hash(self._snapshot)
 
     def copy(self) -> Any:
-        """Return an object of one's own with this content."""
+        """Return a deep copy of the object."""
         return copy.deepcopy(self._value)
 
     def __eq__(self, other: object) -> bool:
@@ -73,7 +73,7 @@ def _written(held: Mapping[Any, Any]) -> str:
 
 
 class _Surroundings:
-    """The memory outside of services, which they may read but not change. All services of a system share one."""
+    """The memory outside services, which they may read but not change. All instances compare equal."""
 
     _is_compared_exactly = True
     __slots__ = ("memory",)
@@ -96,7 +96,7 @@ class _Surroundings:
 
 @frozen
 class Service(ReportsMistakes, Process):
-    """A node that answers each request at once, and remembers what it has done."""
+    """A node that answers each request atomically, and whose state survives a crash."""
 
     state: Content = durable()
     _surroundings: _Surroundings = field(factory=_Surroundings, repr=False)
@@ -104,7 +104,7 @@ class Service(ReportsMistakes, Process):
 
     @on(Request)
     def serve(self, request: Request) -> Iterator[Step]:
-        """Call the method, once for each way that it may ``pick``."""
+        """Call the method once for each combination of ``pick`` results."""
         memory, [kind] = self._surroundings.memory, self._runs()
         with at_node(self.id, kind):
             memory.add(kind, f"an attribute of the class {kind.__name__}")
@@ -132,7 +132,7 @@ class Service(ReportsMistakes, Process):
         return Content(target, (*self.state.history, (request, choices.made))), message
 
     def _refuse_outside_state(self, sandbox: Sandbox) -> None:
-        """Raise ``ModelError`` if the call changed a user's variable. For a library's, state the assumption."""
+        """Raise ``ModelError`` if the call changed a user's variable; for a library's, record an assumption."""
         for location in self._surroundings.memory.changed():
             if isinstance(location, Cache) and all(map(is_immutable, location.read()[1::2])):
                 continue
@@ -163,7 +163,7 @@ class Service(ReportsMistakes, Process):
 
 
 def service(fake: Any) -> Service:
-    """Return a node that answers calls by the methods of an object, such as a fake from unit tests.
+    """Return a node that answers calls with the methods of an object, such as a fake from unit tests.
 
     >>> class Stripe:
     ...     charges = 0
@@ -172,11 +172,13 @@ def service(fake: Any) -> Service:
     ...         return pick(200, 402)
     >>> stripe = service(Stripe())
 
-    A call happens at once, as in one transaction, and what the object holds survives a crash. Properties read its
-    attributes: ``world["stripe"].charges``.
+    Each call is atomic, and the object's state survives a crash. Properties read its attributes:
+    ``world["stripe"].charges``.
 
     Args:
         fake: the object, or its class if that takes no arguments. Its methods may be ``async``, and may ``pick``.
+
+    Raises ``UsageError`` if the object cannot be deep-copied.
     """
     state = Content(fake() if isinstance(fake, type) else fake)
     try:
@@ -189,7 +191,7 @@ def service(fake: Any) -> Service:
 
 
 def _finished(outcome: Any, sandbox: Sandbox) -> Any:
-    """Return what a method returned, or what it returns at last if it is ``async``. Timers fire at once."""
+    """Return a method's result, running it to completion if it is a coroutine. Timers fire immediately."""
     if not inspect.iscoroutine(outcome):
         return outcome
     loop = StillLoop(sandbox)

@@ -1,8 +1,9 @@
-"""A snapshot of running code: two runs have equal ones only if no code in them can tell them apart.
+"""Snapshots of running code: two runs have equal snapshots only if their code cannot distinguish them.
 
-Everything that a suspended coroutine can still reach is in its frame: its position, its variables, and the values that
-Python keeps beside them, such as an open ``with`` or a loop's iterator. The snapshot follows all references from there.
-Objects are numbered as they are met, which handles cycles and tells one shared list from two equal lists.
+Everything that a suspended coroutine can still reach is in its frame: its position, its variables, and its value stack,
+which holds things such as an open ``with`` or a loop's iterator. The snapshot follows all references from there.
+Objects are numbered in the order of visiting, which handles cycles and distinguishes one shared list from two equal
+lists.
 
 Only the types listed here are compared. Any other is reported as unknown, and the caller must not merge such states.
 """
@@ -70,11 +71,11 @@ _BY_PICKLE = frozenset(
 
 
 class Snapshot:
-    """Takes one snapshot, of one or more values.
+    """Takes one snapshot of one or more values.
 
     Args:
-        known: what stands for objects that are not looked into, by their ids.
-        otherwise: what stands for an object of an unknown type, such as an open file.
+        known: placeholders, by id, for objects whose contents are not compared.
+        otherwise: the placeholder for an object of an unknown type, such as an open file.
     """
 
     def __init__(self, known: Mapping[int, Any], otherwise: Any) -> None:
@@ -86,18 +87,18 @@ class Snapshot:
         self._waiting_sets: deque[Any] = deque()
         self._sorts_sets = True
         self.unknown: set[str] = set()
-        """The names of the unknown types that were met."""
+        """The names of the unknown types encountered."""
         self.stands_for: Mapping[type, str] = {}
-        """What stands for the objects of some types, unless they are ``known``."""
+        """Placeholders for all objects of certain types, unless they are ``known``."""
         self.inherited: Mapping[contextvars.ContextVar[Any], Any] = {}
         """Context variables with their values at the start; these are left out while unchanged."""
 
     def name(self, names: Mapping[int, Any]) -> None:
-        """Let more objects, by their ids, stand for themselves without being looked into."""
+        """Add placeholders, by id, for further objects whose contents are not compared."""
         self._numbers.update({key: ("known", name) for key, name in names.items()})
 
     def of(self, value: Any) -> Any:
-        """Return what stands for a value: it is hashable, and stays as it is when the value changes."""
+        """Return a hashable representation of a value, which later changes to the value do not affect."""
         found = [self._reference(value)]
         # Sets come last, when most of their items have numbers by which they can be sorted.
         while queue := self._waiting or self._waiting_sets:
@@ -105,7 +106,7 @@ class Snapshot:
         return tuple(found)
 
     def _reference(self, value: Any) -> Any:
-        """Return what stands for an immutable value, or the number of an object whose content follows later."""
+        """Return the representation of an immutable value, or the number of an object whose content follows later."""
         kind = type(value)
         if kind is str or value is None:
             return value
@@ -126,7 +127,7 @@ class Snapshot:
             return kind, repr(value)
         if kind is re.Pattern:
             return kind, value
-        if is_immutable(value) and not issubclass(kind, type):  # whether it is shared makes no difference
+        if is_immutable(value) and not issubclass(kind, type):  # sharing an immutable value is unobservable
             return self._content(value)
         self._numbers[key] = number = len(self._numbers)
         self._kept.append(value)
@@ -176,7 +177,7 @@ class Snapshot:
         if all(hasattr(type(item), "_report_set_iteration") for item in items):
             return self._all(
                 items
-            )  # the order of futures is the same in every replay, and the code may see it
+            )  # futures have the same order in every replay, and the code may observe it
         if not self._sorts_sets:
             return len(items), *sorted(repr(self._reference(item)) for item in items if is_immutable(item))
         return self._all(sorted(items, key=self._sort_key))
@@ -188,7 +189,7 @@ class Snapshot:
         return repr(alone.of(item))
 
     def _future(self, future: Any) -> Any:
-        """Return the outcome of a future, or else who waits for it; and of a task where it stands."""
+        """Return a future's outcome and callbacks, and for a task also its position."""
         state: tuple[Any, ...] = (future._callbacks, future._cancel_message)
         if future.cancelled():
             state += ("cancelled",)
@@ -211,7 +212,7 @@ class Snapshot:
         return self._all((handle._callback, handle._args, handle._context))
 
     def _coroutine(self, running: Any) -> Any:
-        """Return where a suspended coroutine or generator stands, and all that it holds."""
+        """Return the position of a suspended coroutine or generator, and the values in its frame."""
         frame = next(
             getattr(running, name) for name in ("cr_frame", "gi_frame", "ag_frame") if hasattr(running, name)
         )
@@ -222,7 +223,7 @@ class Snapshot:
 
     def _function(self, function: types.FunctionType) -> Any:
         code = function.__code__
-        # By position, so that the instrumented code of a function stands for the same function.
+        # Identify it by position, so that instrumented code counts as the same function.
         defined = code if code.co_filename.startswith("<") else (code.co_filename, _definition(code))
         return defined, self._all((function.__defaults__, function.__kwdefaults__, function.__closure__))
 
@@ -257,7 +258,7 @@ class Snapshot:
 
 
 class _UnreadableError(Exception):
-    """An object of a known type does not show its state."""
+    """The state of an object of a known type cannot be read."""
 
 
 Reader = Callable[[Snapshot, Any], Any]
@@ -316,7 +317,7 @@ _WITHOUT_ATTRIBUTES = (
 
 @per_class
 def _reader(kind: type) -> Reader | None:
-    """Return what reads the state of a type's objects, apart from their attributes; None if the type is unknown."""
+    """Return the function that reads the non-attribute state of a type's objects; None if the type is unknown."""
     if kind is Deadline:
         return lambda _, value: (float.__repr__(value), value.has_passed)
     if issubclass(kind, asyncio.Handle):
@@ -366,10 +367,10 @@ _definition = lru_cache(maxsize=1 << 12)(position_of)
 
 @lru_cache(maxsize=1 << 12)
 def _position(code: types.CodeType, instruction: int) -> tuple[Any, ...]:
-    """Return where in the source an instruction is.
+    """Return the source position of an instruction.
 
-    Python may compile the same source into several places, such as a ``finally``; these are numbered. So no two
-    instructions have the same position, but an instruction has the same as in a mutant of the code (``mutants.py``).
+    Python may compile the same source more than once, as for ``finally``; such copies are numbered. So positions are
+    unique within a function, but an instruction keeps its position in a mutant of the code (``mutants.py``).
     """
     positions = list(code.co_positions())
     place = positions[instruction // 2]
@@ -378,10 +379,11 @@ def _position(code: types.CodeType, instruction: int) -> tuple[Any, ...]:
 
 
 def _held(running: Any, code: types.CodeType) -> list[Any]:
-    """Return what is in the frame of a suspended coroutine or generator: its variables and its value stack.
+    """Return the variables and the value stack of a suspended coroutine or generator.
 
-    Only the garbage collector shows these. It lists the frame's function and code first, and last the exception that is
-    being handled, or None, or nothing. So trailing ``None`` values are left out: the position says how many there are.
+    Only the garbage collector exposes these. It lists the frame's function and code first. Last comes the exception
+    being handled, or None, or nothing; so trailing ``None`` values are dropped, as the position determines their
+    number.
     """
     found = gc.get_referents(running)
     while found and found[-1] is None:

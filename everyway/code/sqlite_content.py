@@ -1,4 +1,4 @@
-"""What an SQLite database stores: its serialisation, compared by a canonical dump."""
+"""The contents of an SQLite database: its serialisation, compared by a canonical dump."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 from .database_engine import format_tables
 
 COUNTERS_TABLE = "everyway_counters"
-"""A temporary table of our own, which is no part of the state."""
+"""A temporary table of everyway's, which is not part of the state."""
 STORED_PRAGMAS = ("user_version", "application_id", "auto_vacuum", "page_size")
 """The settings that are stored in the database, not in the connection."""
 
@@ -71,7 +71,8 @@ class Image:
             tables = {}
             for name, _ in listed:
                 if not name.startswith(internal):
-                    with suppress(sqlite3.OperationalError):  # needs a function of the adapter's connection
+                    # a generated column needs a function of the adapter's connection
+                    with suppress(sqlite3.OperationalError):
                         tables[name] = connection.execute(f"SELECT * FROM {quote(name)}").fetchall()
             return tables
 
@@ -98,7 +99,7 @@ def dump(connection: sqlite3.Connection, database: str) -> str:
 def _rows(connection: sqlite3.Connection, database: str, table: str) -> list[Any]:
     described = connection.execute(f"PRAGMA {database}.table_info({table})").fetchall()
     names = [column[1].decode() for column in described]
-    # The unary plus keeps the connection's converters away from the values.
+    # The unary plus prevents the connection's converters from being applied to the values.
     columns = ", ".join(f"+{quote(name)} AS c" for name in names)
     taken = {name.lower() for name in names}
     rowid = next((name for name in ("rowid", "_rowid_", "oid") if name not in taken), "NULL")

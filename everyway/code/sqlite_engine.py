@@ -40,7 +40,7 @@ class SQLite(Engine):
 
     @asynccontextmanager
     async def open(self, content: Content | None) -> AsyncIterator[SQLiteSession]:
-        """Return a session on a database with this content, or else with that of the schema."""
+        """Open a session on a database with this content; if that is None, with the content that the schema creates."""
         session = SQLiteSession(self)
         try:
             await session.start(cast(Image | None, content))
@@ -67,7 +67,7 @@ class SQLite(Engine):
         return outcome
 
     def query(self, state: DatabaseState, sql: str, parameters: Sequence[Any]) -> list[tuple[Any, ...]]:
-        """Return the rows that a query finds. Raises ``ModelError`` if it fails or writes."""
+        """Return the rows of a query. Raises ``ModelError`` if it fails or writes."""
         image = cast(Image, state.content)
         connection, sandbox = _reader(image, self.observed)
         sandbox.ids = image.ids
@@ -92,7 +92,7 @@ class SQLiteSession:
     def __init__(self, engine: SQLite) -> None:
         self._engine = engine
         self._connection: Any = None
-        """What ``connect`` returned."""
+        """The result of ``connect``."""
         self._raw: sqlite3.Connection
         self._run: Callable[[Callable[[], Any]], Any] = lambda work: work()
         """Calls a function in the thread of the raw connection."""
@@ -147,7 +147,7 @@ class SQLiteSession:
         return await self._in_thread(lambda: Image.of(self._raw, self._sandbox.ids))
 
     async def settings(self) -> Hashable:
-        """Return what the connection remembers between calls."""
+        """Return the connection state that persists between calls."""
         return await self._in_thread(self._settings)
 
     async def disturb_counters(self) -> None:
@@ -297,7 +297,7 @@ def _may_write(statement: str) -> bool:
 
 
 def _explain(error: Exception) -> str | None:
-    """Return "" if an error says that the SQL is wrong: a single connection in memory is never locked."""
+    """Return "" if an error means that the SQL is wrong, else None. An in-memory database is never locked."""
     is_wrong = isinstance(error, sqlite3.OperationalError | sqlite3.ProgrammingError | sqlite3.InterfaceError)
     return "" if is_wrong else None
 

@@ -31,11 +31,11 @@ _NO_ACCESS = re.compile(r"(BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|PRAGMA)\b
 _INTERNAL = re.compile(
     r"SELECT .* FROM '?(main|temp)'?\.'\w+_(config|stat|node)'|SELECT stat FROM '\w+'\.sqlite_stat1"
 )
-"""What the modules of virtual tables read while another statement is being prepared."""
+"""The queries that virtual table modules run while another statement is being prepared."""
 
 
 class Sandbox:
-    """Installs itself on a connection. Call its methods in the connection's thread.
+    """Installs hooks on an SQLite connection. Call its methods in the connection's thread.
 
     Args:
         connection: the connection.
@@ -66,7 +66,7 @@ class Sandbox:
         self._connection.set_authorizer(self._authorize)
 
     def check(self, who: str) -> None:
-        """Raise ``ModelError`` if the SQL was refused something since the last check."""
+        """Raise ``ModelError`` if an SQL operation was refused since the last check."""
         refusal, self._refusal = self._refusal, ""
         if refusal:
             raise ModelError(f"{who} {refusal}") from None
@@ -78,7 +78,7 @@ class Sandbox:
         self._connection.set_trace_callback(self._trace)
 
     def stop_trace(self) -> None:
-        """Stop recording transactions and examining statements, as our own follow."""
+        """Stop recording transactions and examining statements, before everyway runs its own."""
         self._connection.set_authorizer(None)
         self._connection.set_trace_callback(None)
 
@@ -124,7 +124,7 @@ class Sandbox:
         return is_write and str(table).lower() in self._last_statement.lower()
 
     def _time(self, name: str, *arguments: Any) -> Any:
-        """Evaluate a date and time function with the clock standing still."""
+        """Evaluate a date and time function with the clock frozen."""
         given = list(arguments)
         first = 1 if name == "strftime" else 0
         if len(given) == first or (
@@ -156,5 +156,5 @@ class Sandbox:
 
 @cache
 def _calculator(process: int) -> sqlite3.Connection:
-    """Return a connection that has SQLite's own functions; each operating system process has one."""
+    """Return a connection with SQLite's built-in functions; each operating system process has one."""
     return sqlite3.Connection(":memory:", check_same_thread=False)

@@ -18,7 +18,7 @@ MODULES = ("asyncio.tasks", "asyncio.taskgroups", "anyio._backends._asyncio")
 MAX_PERMUTED = 4
 """Larger sets are tried forwards and backwards only, and the verdict says so."""
 _ORDER_BLIND = frozenset({"wait", "_wait", "wait.<locals>.<genexpr>", "all_tasks"})
-"""Functions of asyncio whose result does not depend on the order of the set."""
+"""The asyncio functions whose result does not depend on the order of the set."""
 
 
 class AnyOrderSet(set[Any]):
@@ -30,7 +30,7 @@ class AnyOrderSet(set[Any]):
         self._order = list(items.in_base_order() if isinstance(items, AnyOrderSet) else items)
         super().__init__(self._order)
         self.is_ordered = False
-        """Whether the user's code has seen an order, which then stays until an item is added."""
+        """Whether the user's code has observed an order, which is then fixed until an item is added."""
         self._chosen_by: tuple[Any, list[Any]] = (None, [])
 
     def add(self, item: Any) -> None:
@@ -59,7 +59,7 @@ class AnyOrderSet(set[Any]):
         return iter(self._chosen_order(is_final=not is_internal))
 
     def _chosen_order(self, *, is_final: bool) -> list[Any]:
-        """Choose an order. One that is not final lasts for the current step only, so it adds no states."""
+        """Choose an order. Unless it is final, it lasts only for the current step, so it adds no states."""
         items, choices = self.in_base_order(), current_choices()
         if self.is_ordered or len(items) < 2 or choices is None:
             return items
