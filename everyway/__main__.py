@@ -1,6 +1,6 @@
-"""Makes ``python -m everyway`` the same as the program ``everyway``."""
+"""Entry point for ``python -m everyway``."""
 
 from everyway.cli import main
 
-if __name__ == "__main__":  # processes of MPI that wait for work load this, too
+if __name__ == "__main__":  # MPI worker processes import this module too
     main()

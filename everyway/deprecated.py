@@ -1,8 +1,8 @@
-"""Names of release 0c5600c that have been replaced. Each still works, with a ``DeprecationWarning``.
+"""Deprecated names from release 0c5600c. Each still works, with a ``DeprecationWarning``.
 
-``docs/upgrading.md`` lists them. Those of packages that ``import everyway`` does not load stand where they are imported
-from: ``models/language/``, ``told`` in ``proofs/language/``, and a few in ``counterexamples/trace.py`` and
-``counterexamples/terminal.py``. ``Protocol.has_room`` and ``Action.told_unsent`` stand in ``language/``.
+``docs/upgrading.md`` lists them. The aliases for packages that ``import everyway`` does not load are defined in those
+packages: ``models/language/``, ``told`` in ``proofs/language/``, and a few in ``counterexamples/trace.py`` and
+``counterexamples/terminal.py``. ``Protocol.has_room`` and ``Action.told_unsent`` are in ``language/``.
 """
 
 from __future__ import annotations
@@ -120,7 +120,7 @@ def _report_arguments(report: Any, /, *args: Any, **kwargs: Any) -> Call:
 
 
 def install(reports: Sequence[type[Any]]) -> None:
-    """Add the old names to ``everyway.explorer`` and to the classes of reports; ``everyway/__init__.py`` calls this."""
+    """Add the deprecated names to ``everyway.explorer`` and the report classes. Called by ``everyway/__init__.py``."""
     for kind in reports:
         kind.__init__ = with_old_arguments(
             kind.__init__, dict.fromkeys(("system", "limits", "timing")), _report_arguments, optional="check"

@@ -1,8 +1,8 @@
-"""The pytest plugin: a failing assertion about a protocol shows its counterexample.
+"""The pytest plugin: shows the counterexample of a failing assertion.
 
-The story is a section of the test's report; the diagram is saved as SVG, and its path printed at the end of
-the run, attached to the JUnit report, and shown inline by pytest-html if that is installed. It works under
-pytest-xdist, where tests run in other processes than the one that reports.
+The counterexample becomes a section of the test report, and its diagram is saved as SVG. The diagram's path is printed
+at the end of the run and attached to the JUnit report; pytest-html shows it inline. This also works under pytest-xdist,
+where tests run and are reported in different processes.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace
 
 PROPERTY = "everyway_diagram"
-"""The name under which a diagram's path travels with a test's report."""
+"""The user property of a test report that holds the diagram's path."""
 
 DEFAULT_FOLDER = ".everyway"
 
@@ -43,7 +43,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Add the story and the diagram to the report of a test that found a counterexample."""
+    """Add the counterexample and its diagram to the report of a failed test."""
     report = yield
     # Imported late: most test runs have no counterexample to show.
     error = call.excinfo.value if call.excinfo is not None else None
@@ -56,19 +56,21 @@ def pytest_runtest_makereport(
     if isinstance(error, (CounterexampleFound, EverywayError)):
         crash = getattr(report.longrepr, "reprcrash", None)
         if crash is not None:
-            # The short summary has one line: room for what was found, not for the error's class.
+            # The short summary has one line, so leave out the exception's class.
             crash.message = str(error)
     if isinstance(error, CounterexampleFound) and error.trace is not None:
-        _show(item, report, error.trace, error.explain() if error.explain is not None else None)
+        _attach_counterexample(
+            item, report, error.trace, error.explain() if error.explain is not None else None
+        )
     return report
 
 
-def _show(
+def _attach_counterexample(
     item: pytest.Item, report: pytest.TestReport, trace: Trace, explanation: Explanation | None
 ) -> None:
     from everyway.counterexamples.svg import to_svg
 
-    report.sections.append(("counterexample", _story(item.config, trace, explanation)))
+    report.sections.append(("counterexample", _render_trace(item.config, trace, explanation)))
     svg = to_svg(trace, theme="light")
     try:
         path = _folder(item) / f"{_file_name(item.nodeid)}.svg"
@@ -85,7 +87,7 @@ def _show(
         report.extras = [*getattr(report, "extras", []), pytest_html.extras.html(f"<div>{svg}</div>")]  # type: ignore[attr-defined]
 
 
-def _story(config: pytest.Config, trace: Trace, explanation: Explanation | None) -> str:
+def _render_trace(config: pytest.Config, trace: Trace, explanation: Explanation | None) -> str:
     """Return the counterexample as terminal text, in colours where the terminal shows them."""
     from rich.console import Console
 
@@ -116,7 +118,7 @@ def _folder(item: pytest.Item) -> Path:
 
 
 def _file_name(node_id: str) -> str:
-    """Return a test's id as a file name that every file system takes."""
+    """Return a test's id as a portable file name."""
     where, bracket, parameters = node_id.partition("[")
     parameters = parameters.removesuffix("]")
     where = where.replace(".py::", "-").replace("::", "-").replace("/", "-")
@@ -124,12 +126,12 @@ def _file_name(node_id: str) -> str:
     plain = re.sub(r"[^A-Za-z0-9_.=-]+", "-", name).strip("-")[-150:]
     if plain == name:
         return plain
-    # Tests that differ only in what was left out must not share a file.
+    # Add a hash, so that ids that differ only in the removed characters get different files.
     return f"{plain}-{hashlib.sha256(node_id.encode()).hexdigest()[:6]}"
 
 
 def pytest_report_collectionfinish(items: list[pytest.Item]) -> list[str]:
-    """Tell for each class with ``conforms.to`` what its tests stand for."""
+    """Return a summary line for each test class that uses ``conforms.to``."""
     suites = {}
     for item in items:
         case = getattr(getattr(item, "callspec", None), "params", {}).get("everyway_case")

@@ -5,8 +5,8 @@
 >>> assert_holds(TwoPhaseCommit(), "agreement", crashes=1).statistics.states
 190
 
-A failing assertion raises ``CounterexampleFound``, whose text is one line; the pytest plugin adds the story
-as a section of the report and saves the diagram.
+A failing assertion raises ``CounterexampleFound``, with a one-line message. The pytest plugin adds the counterexample
+to the test report and saves its diagram.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from everyway.explorer.vacuity import assumptions, notices
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
 from everyway.language.errors import forbid_exit
+from everyway.language.naming import counted
 from everyway.language.printable import printable_lines
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
@@ -43,7 +44,7 @@ if TYPE_CHECKING:
 
 
 class CounterexampleFound(AssertionError):
-    """A property that was asserted to hold does not; ``trace`` is the run that breaks it, if there is one."""
+    """An asserted property is violated or undecided. ``trace`` is the counterexample, if there is one."""
 
     def __init__(
         self, message: str, trace: Trace | None = None, explain: Callable[[], Explanation] | None = None
@@ -51,11 +52,11 @@ class CounterexampleFound(AssertionError):
         super().__init__(printable_lines(message))
         self.trace = trace
         self.explain = explain
-        """Works out why the promise was broken, which takes further checks; None if there is nothing to explain."""
+        """Computes the explanation of the violation, which runs further checks. None if there is no trace."""
 
 
 class FindingWarning(UserWarning):
-    """An assertion passed, but its verdict does not cover everything; ``finding`` says what."""
+    """An assertion passed, but its verdict has a caveat, which ``finding`` describes."""
 
     def __init__(self, message: str, finding: Finding | None = None) -> None:
         super().__init__(printable_lines(message))
@@ -67,18 +68,17 @@ class NoticeWarning(FindingWarning):
 
 
 class AssumptionWarning(FindingWarning):
-    """The verdict takes something for granted."""
+    """The verdict depends on an assumption that was not verified."""
 
 
 def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[CheckOptions]) -> Report:
-    """Assert that properties hold in the whole space under the bounds, and return the report.
+    """Assert that properties hold in every reachable state under the given bounds, and return the report.
 
     Args:
         subject: a protocol, a system, or any object with ``initial()`` and ``steps(state)``.
-        properties: properties, or names of promises of the protocol; by default all that it promises.
-        options: faults, bounds, and how to search, as for ``everyway.check``: ``crashes=1, timeouts="early"``. A search
-            that is stopped by a limit has not shown that anything holds, and fails. With ``strict=True`` so does a
-            search with notices.
+        properties: properties, or names of the model's promises. The default is all its promises.
+        options: faults, bounds and search options, as for ``everyway.check``: ``crashes=1, timeouts="early"``. The
+            assertion fails if a limit stops the search. With ``strict=True`` it also fails on notices.
 
     Warns:
         NoticeWarning: for each fault, message, handler or premise that never occurred.
@@ -86,12 +86,13 @@ def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[
 
     Raises:
         CounterexampleFound: if a property is violated, or could not be decided within the limits.
-        EverywayError: if the model or the arguments are wrong.
+        EverywayError: if the model or an argument is invalid.
     """
     __tracebackhide__ = True
-    report = _checked(subject, properties, options)
-    # A programming error is the likely cause of whatever else fails without a run to show.
-    has_run = any(one.outcome is Outcome.VIOLATED and one.path for one in _asked(report))
+    report = _run_check(subject, properties, options)
+    # If no requested property has a counterexample, report implicit violations first: a programming error is the likely
+    # cause of the other failures.
+    has_run = any(one.outcome is Outcome.VIOLATED and one.path for one in _requested_verdicts(report))
     verdicts = sorted(report.verdicts, key=lambda one: has_run or not is_implicit(one.property))
     for wanted in (Outcome.VIOLATED, Outcome.UNKNOWN):
         for verdict in verdicts:
@@ -113,16 +114,16 @@ def assert_violated(
 ) -> Report:
     """Assert that every one of these properties is violated, and return the report.
 
-    The search ends as soon as that is known, so the report's counts are those of a part of the space.
+    The search stops as soon as all are violated, so the report's counts cover only part of the state space.
 
     Args:
-        subject: as for ``assert_holds``, like the options.
-        properties: what must be violated; by default all that it promises, and deadlocks.
-        length: the number of steps of the shortest counterexample, to pin it down.
+        subject: as for ``assert_holds``, as are the options.
+        properties: the properties that must be violated. The default is all promises, and freedom from deadlock.
+        length: if given, the exact number of steps that the shortest counterexample must have.
 
     Raises:
         AssertionError: if a property holds, is not decided, or its counterexample has another length.
-        EverywayError: if the model or the arguments are wrong.
+        EverywayError: if the model or an argument is invalid.
     """
     __tracebackhide__ = True
     length = parse_count(length, "length")
@@ -131,12 +132,12 @@ def assert_violated(
     if options.get("deadlock") is None and properties is not None:
         options["deadlock"] = False  # only what was named must be violated
     options["stop_when_decided"] = True
-    report = _checked(subject, properties, options)
-    for verdict in _asked(report) or report.verdicts:
+    report = _run_check(subject, properties, options)
+    for verdict in _requested_verdicts(report) or report.verdicts:
         if verdict.outcome is not Outcome.VIOLATED:
             outcome = "it holds" if verdict.outcome is Outcome.HOLDS else "it is unknown"
             why = f" ({verdict.why})" if verdict.why else f" in all {report.statistics.states:,} states"
-            text = f"{verdict.property.name} was to be violated, but {outcome}{why}"
+            text = f"{verdict.property.name} was expected to be violated, but {outcome}{why}"
             text += "".join(f"; {one!r}" for one in report.verdicts if is_implicit(one.property))
             raise AssertionError(printable_lines(f"{text}: {report.system}; {report.check.bounds}"))
         if length is not None and verdict.length != length:
@@ -155,27 +156,27 @@ def assert_survives(
     strict: bool = False,
     **faults: int | Budget,
 ) -> Frontier:
-    """Assert that promises hold whatever happens of some faults, and return the frontier.
+    """Assert that promises hold under every combination of faults up to the given budgets, and return the frontier.
 
     >>> from everyway.models.two_phase_commit import TwoPhaseCommit
     >>> _ = assert_survives(TwoPhaseCommit(), "agreement", crashes=1, losses=1, within="30s")
 
-    It begins with few faults, so what a failure shows is the shortest run with the fewest of them.
+    Smaller budgets are tried first, so a failure shows the shortest counterexample with the fewest faults.
 
     Args:
         subject: a protocol, or its class for the default parameters.
-        properties: properties, or names of promises of the protocol; by default all that it promises.
-        within: the time for it, in seconds or as ``"30s"``.
+        properties: properties, or names of the model's promises. The default is all its promises.
+        within: the time limit, in seconds or as text such as ``"30s"``.
         strict: whether notices fail the assertion.
-        faults: the most faults of each kind, as for ``assert_holds``: ``crashes=2, losses=1``.
+        faults: the maximum number of faults of each kind, as for ``assert_holds``: ``crashes=2, losses=1``.
 
     Warns:
         NoticeWarning: as ``assert_holds`` does.
         AssumptionWarning: as ``assert_holds`` does.
 
     Raises:
-        CounterexampleFound: if a promise is broken, or there was not enough time to be sure that none is.
-        EverywayError: if the model or the arguments are wrong.
+        CounterexampleFound: if a promise is violated, or the search did not finish in time.
+        EverywayError: if the model or an argument is invalid.
     """
     __tracebackhide__ = True
     from everyway.api.frontier import survival, trace_of
@@ -188,7 +189,7 @@ def assert_survives(
     for one in sorted(
         (one for standing in found.standings for one in standing.breaks), key=lambda b: b.length
     ):
-        trace, steps = trace_of(one), f"{one.length} step{'' if one.length == 1 else 's'}"
+        trace, steps = trace_of(one), counted(one.length, "step")
         reason = f": {trace.sentence}" if trace is not None else ""
         name = one.verdict.property.name
         raise CounterexampleFound(
@@ -215,20 +216,20 @@ def assert_kept(
     >>> from everyway.models.two_phase_commit import TwoPhaseCommit
     >>> assert_kept(TwoPhaseCommit(), "agreement", ["C: ask for votes", "C crashes"], crashes=1)
 
-    If the schedule cannot happen as it is written, the promise is checked in all runs under the same bounds.
+    If the model can no longer follow the schedule exactly, the promise is checked on all runs under the same bounds.
 
     Args:
         subject: as for ``assert_holds``.
         promise: the name of a promise.
         schedule: the steps, as ``--as-test`` writes them.
-        loop: for a promise over time: after how many steps the rest repeats for ever.
+        loop: for a liveness property: the number of steps before the part that repeats for ever.
         options: the faults and other bounds, as for ``everyway.check``. If ``limits`` are given and stop the check
             before it finds a violation, the assertion passes with a warning.
 
     Raises:
         CounterexampleFound: if the promise is broken, or the schedule names a node, choice, action or message that the
             model does not have.
-        EverywayError: if the model or the arguments are wrong.
+        EverywayError: if the model or an argument is invalid.
     """
     __tracebackhide__ = True
     from everyway.api.schedules import replay_schedule, unknown_name
@@ -242,15 +243,15 @@ def assert_kept(
         raise CounterexampleFound(f"{trace.property} violated by this schedule: {trace.sentence}", trace)
     if replay.is_conclusive:
         return
-    report = _checked(subject, promise, options)
+    report = _run_check(subject, promise, options)
     verdict = next((one for one in report.verdicts if one.outcome is Outcome.VIOLATED), report.verdicts[0])
     if verdict.outcome is Outcome.VIOLATED:
         text = f"{_describe(report, verdict)}; the stored schedule no longer shows it, but another run does"
         raise CounterexampleFound(text, _trace(report, verdict))
     for number, step in enumerate(schedule[replay.followed :], replay.followed + 1):
-        if complaint := unknown_name(report.system, step):
+        if problem := unknown_name(report.system, step):
             raise CounterexampleFound(
-                f"step {number} of the schedule, '{step}', does not fit {report.system}: {complaint} A check under "
+                f"step {number} of the schedule, '{step}', does not fit {report.system}: {problem} A check under "
                 f"the same bounds found no violation. Correct the step, or replace the test with assert_holds."
             )
     found = report.assumptions
@@ -270,17 +271,17 @@ def assert_explained(
     names: Mapping[str, str] | None = None,
     max_seconds: Duration = 60.0,
 ) -> Account:
-    """Assert that a run of a protocol explains what the nodes of a real system have logged, and return it.
+    """Assert that some run of a protocol matches the logs of a real system, and return the result.
 
     Args:
         protocol: the protocol, or its class for the default parameters.
-        logs: files of JSON lines or OpenTelemetry spans; ``docs/check-your-code.md`` describes them.
-        names: which node a name in the logs means, if it is called otherwise there.
-        max_seconds: how long to search.
+        logs: files of JSON lines or OpenTelemetry spans; ``docs/logs.md`` describes them.
+        names: maps names in the logs to node names, where they differ.
+        max_seconds: the time limit.
 
     Raises:
-        CounterexampleFound: if nothing explains one of the lines, or time was up.
-        EverywayError: if the model or a log is wrong.
+        CounterexampleFound: if no run matches the logs, or time ran out.
+        EverywayError: if the model or a log is invalid.
     """
     __tracebackhide__ = True
     from everyway.api.trace_validation import explain_logs
@@ -312,8 +313,8 @@ def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof:
         timeout: seconds that z3 may take for one query.
 
     Raises:
-        CounterexampleFound: if an obligation is refuted or not decided; without a trace, as a counterexample to
-            induction is no run.
+        CounterexampleFound: if a proof obligation is refuted or undecided. It has no trace, because a counterexample to
+            induction is not a run.
         EverywayError: if the theory is wrong.
     """
     __tracebackhide__ = True
@@ -350,13 +351,13 @@ def load_module(path: Path | str) -> ModuleType:
     return file_module(str(path))
 
 
-def _checked(subject: Any, properties: Properties, options: CheckOptions) -> Report:
+def _run_check(subject: Any, properties: Properties, options: CheckOptions) -> Report:
     __tracebackhide__ = True
     try:
         with forbid_exit():
             report = run(Check.of(subject, properties, **options))
     except EverywayError as error:
-        # The mistake is in the test or in its model; the frames inside everyway would only hide it.
+        # The error is in the test or its model, so hide everyway's own frames.
         raise error.with_traceback(None)  # noqa: B904
     if not report.verdicts:
         raise UsageError(
@@ -365,13 +366,13 @@ def _checked(subject: Any, properties: Properties, options: CheckOptions) -> Rep
     return report
 
 
-def _asked(report: Report) -> list[Verdict]:
-    """Return the verdicts on the properties that were asked for."""
+def _requested_verdicts(report: Report) -> list[Verdict]:
+    """Return the verdicts on the requested properties, without the implicit promises."""
     return [verdict for verdict in report.verdicts if not is_implicit(verdict.property)]
 
 
 def _report_findings(system: Any, findings: Sequence[Finding], *, strict: bool) -> None:
-    """Warn of assumptions and notices at the line that called the assertion; if strict, fail on notices."""
+    """Issue warnings for assumptions and notices at the line of the assertion. If strict, fail on notices."""
     __tracebackhide__ = True
     for finding in assumptions(findings):
         warnings.warn(
@@ -394,7 +395,7 @@ def _describe(report: Report, verdict: Verdict) -> str:
     reason = f": {verdict.broken.reason}" if verdict.broken is not None and verdict.broken.reason else ""
     steps = ""
     if verdict.length is not None:
-        steps = f" in {verdict.length} step{'' if verdict.length == 1 else 's'}"
+        steps = f" in {counted(verdict.length, 'step')}"
     if verdict.property.kind is PropertyKind.POSSIBLE:
         return f"{name} is not possible{reason}: {report.system}; {report.check.bounds}"
     return f"{name} violated{steps}{reason} ({report.system}; {report.check.bounds})"

@@ -1,17 +1,23 @@
 """Explores the reachable states of a system and decides its properties.
 
-``check.py`` defines a check: the system, the properties and the options of the search; ``implicit.py`` adds the
-properties that nodes promise by themselves.
-``engine.py`` chooses an engine: ``reference.py``, a plain search, or ``tables/``, the fast engine, which must agree
-with it on everything. Both work within ``limits.py`` and ``time_limit.py``, and return ``verdict.py`` and
-``statistics.py``. ``large/`` lets a search on tables use a disk, and several processes.
+``check.py`` defines a check: the system, the properties and the search options. ``engine.py`` runs it on one of two
+engines that must agree: ``reference.py``, a plain search, or ``tables/``, the fast one. Both respect ``limits.py`` and
+``time_limit.py``, and return the types of ``verdict.py`` and ``statistics.py``.
 
-``recoverability.py`` decides AG EF, ``liveness/`` promises over time, ``timed/`` time bounds, and ``probability.py``
-(with ``decision_process.py``) the probability of a goal. ``frontier/`` chooses the bounds itself, check by check, and
-``danger.py`` tells how near each state is to breaking a promise. ``vacuity.py`` reports what never happened,
-``growth.py`` which part of the state keeps growing, and ``purity.py`` impure predicates. ``conformance.py`` makes
-unit tests for an implementation, ``reconstruction.py`` finds the run behind recorded logs. ``recording.py`` (with
-``reads.py``) records which parts of a state a predicate reads.
+Other kinds of search:
+
+- ``large/``: the table engine on disk and on several processes.
+- ``recoverability.py``, ``liveness/``, ``timed/``, ``mdp/``: AG EF, temporal properties, time bounds, probabilities.
+- ``simulation/``: random walks.
+- ``frontier/``: the automatic choice of bounds. ``mutation/``: mutation testing. Both run checks on ``executors/``.
+- ``implementations/``: conformance tests and trace validation for real systems.
+
+Analyses around a search:
+
+- ``vacuity.py``: what never happened. ``growth.py``: the part of the state that keeps growing.
+- ``purity.py``: impure predicates. ``distance.py``: each state's distance to a violation.
+- ``recording.py``: the parts of a state that a predicate reads.
+- ``provenance.py``: whether a stored search is still valid.
 """
 
 from .check import Check, CheckOptions, Engine, Search

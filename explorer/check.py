@@ -1,4 +1,4 @@
-"""A check: one value that says what is asked of which system, within which bounds, and how to search.
+"""``Check``: one immutable value with the system, its properties, the bounds and the search options.
 
 The Python API, the assertions, the command line, checkpoints and JSON reports all share it.
 """
@@ -44,20 +44,20 @@ Search = Literal["bfs", "dfs", "walks"]
 """Breadth-first, for shortest counterexamples; depth-first; or random walks (``everyway.simulate``)."""
 
 Engine = Literal["auto", "reference"]
-"""``reference``: the plain semantics, state by state. ``auto``: tables for protocols, which give the same, sooner."""
+"""``reference`` runs the Python semantics state by state. ``auto`` uses the faster table engine where it applies."""
 
 OldEngine = Literal["plain", "tables"]
 """Deprecated: both mean ``auto``."""
 
 Properties = Property | str | Iterable[Property | str] | None
-"""What may be asked for: properties, or names of promises of the protocol; None for all that it promises."""
+"""Properties, or names of the model's promises. None means all its promises."""
 
 
 class SystemOptions(TypedDict, total=False):
-    """The keywords that say under which faults, and in which network, a protocol runs; None is the default of each."""
+    """Keyword arguments for a protocol's faults, timeouts, network and fairness. None selects the default."""
 
     faults: Faults | None
-    """What may go wrong; or give the budgets one by one, as in ``crashes=1, losses=at_most(2, Abort)``."""
+    """All fault budgets. Alternatively, pass them one by one: ``crashes=1, losses=at_most(2, Abort)``."""
     losses: int | Budget
     duplicates: int | Budget
     crashes: int | Budget
@@ -67,32 +67,35 @@ class SystemOptions(TypedDict, total=False):
     suspicions: int | Budget
     premature: int | Budget
     timeouts: Timeouts | str | None
-    """When timeouts fire: ``"late"``, ``"early"`` or ``"never"``; by default as the protocol says."""
+    """When timeouts fire: ``"late"`` (only when nothing else can happen), ``"early"`` (at any moment) or ``"never"``.
+    Defaults to the protocol's setting."""
     network: Network | str | None
-    """``"bag"``, ``"set"`` or ``"fifo"``; by default as the protocol says."""
+    """``"bag"`` (messages may be reordered), ``"set"`` (also repeated), ``"fifo"``, ``"connection"`` or
+    ``"at-least-once"``. Defaults to the protocol's setting."""
     fairness: Fairness | str | None
-    """For promises over time: which steps may not be put off for ever."""
+    """The fairness assumption of liveness properties: which steps cannot be postponed for ever."""
 
 
 class CheckOptions(SystemOptions, total=False):
-    """The keywords of ``check``, ``simulate`` and the assertions; None is the default of each."""
+    """Keyword arguments of ``check``, ``simulate`` and the assertions. None selects the default."""
 
     timing: Timing | None
-    """How long messages and timeouts take. Promises about states and steps are then decided for all such runs, by zones
-    (``docs/time.md``); timeouts are early ones unless ``timeouts`` says otherwise."""
+    """Bounds on message delays and timeouts. Safety properties are then decided with clock zones for all runs within
+    these bounds (``docs/time.md``). ``timeouts`` defaults to ``"early"`` in that case."""
     deadlock: bool | None
-    """Whether to look for deadlocks; by default if the model says what a proper end is."""
+    """Whether to look for deadlocks. The default is true if the model defines ``is_final``."""
     search: Search
     """``"bfs"`` for shortest counterexamples, ``"dfs"`` for depth first."""
     limits: Limits | None
-    """When to stop although states are left; by default at 20 million states."""
+    """Limits on depth, states, time and memory. The default is 20 million states."""
     engine: Engine | OldEngine
     symmetry: bool
     """Whether to count states that differ only in the names of interchangeable nodes as one."""
     stop_when_decided: bool
     """Whether to stop as soon as every property is decided, rather than visit the whole space."""
     spill: Path | str | None
-    """A folder on a fast disk with room for the states, where memory has none (``docs/big-searches.md``)."""
+    """A folder on a fast disk in which to store the states when they do not fit in memory
+    (``docs/big-searches.md``)."""
     strict: bool
     """Whether a notice, such as a fault that cannot occur, makes the check fail."""
 
@@ -112,9 +115,9 @@ def _engine(name: Engine | OldEngine) -> Engine:
 
 @frozen
 class Check:
-    """What is asked: a system, the properties to decide, the bounds, and how to search.
+    """A system, the properties to decide, the bounds, and the search options.
 
-    ``Check.of`` makes one from a protocol. Raises ``UsageError`` if its parts make no sense together.
+    ``Check.of`` builds one from a protocol. Raises ``UsageError`` if the options are incompatible.
     """
 
     system: Any
@@ -130,7 +133,7 @@ class Check:
     strict: bool = False
 
     def __attrs_post_init__(self) -> None:
-        """See that the parts make sense together."""
+        """Reject unknown values and incompatible options."""
         for what, value, known in [("search", self.search, Search), ("engine", self.engine, Engine)]:
             if value not in get_args(known):
                 names = [name for name in get_args(known) if name != "walks"]
@@ -140,7 +143,7 @@ class Check:
         uses_tables = isinstance(self.system, (System, Shared)) and self.engine == "auto" and not self.timing
         if self.spill is not None and not (uses_tables and self.search == "bfs"):
             raise UsageError(
-                "states are kept on disk by breadth-first searches of protocols without time bounds; leave out spill."
+                "spill works only for breadth-first searches on the table engine, without time bounds. Leave it out."
             )
         if self.timing is None:
             return
@@ -152,9 +155,7 @@ class Check:
                 f"under time bounds the search is breadth-first; leave out search='{self.search}'."
             )
         if self.engine != "auto":
-            raise UsageError(
-                f"time bounds are decided by zones, which is an engine of its own; leave out engine='{self.engine}'."
-            )
+            raise UsageError(f"time bounds have their own engine; leave out engine='{self.engine}'.")
 
     @classmethod
     def of(cls, subject: Any, properties: Properties = None, **options: Unpack[CheckOptions]) -> Check:
@@ -162,27 +163,25 @@ class Check:
 
         Raises:
             ModelError: if the model breaks a rule of the language.
-            UsageError: if the arguments make no sense together.
+            UsageError: if an argument is invalid, or the arguments are incompatible.
         """
         _refuse_unknown(options, CheckOptions)
         given: dict[str, Any] = {name: value for name, value in options.items() if value is not None}
         if "timing" in given and "timeouts" not in given and _has_late_timeouts(subject):
-            given["timeouts"] = (
-                Timeouts.EARLY
-            )  # a late one fires when nothing else can happen, whatever the time
+            given["timeouts"] = Timeouts.EARLY  # late timeouts ignore the clock
         semantics = {name: given.pop(name) for name in SystemOptions.__annotations__ if name in given}
         system = as_system(subject, **semantics)
         declared_unused(system)  # an unknown name is reported before the search
-        return cls(system, _asked(system, properties, given.pop("deadlock", None)), **given)
+        return cls(system, _requested_properties(system, properties, given.pop("deadlock", None)), **given)
 
     def with_implicit_promises(self) -> Check:
-        """Return the check that is searched: its properties are followed by the system's implicit promises."""
+        """Return a copy with the system's implicit promises appended to the properties."""
         implicit = implicit_promises(self.system, self.properties)
         return attrs.evolve(self, properties=(*self.properties, *implicit)) if implicit else self
 
     @property
     def bounds(self) -> str:
-        """Everything that bounds what the verdicts say, as text."""
+        """The faults, time bounds, fairness and limits under which the verdicts are valid, as text."""
         parts = [self.system.bounds] if isinstance(self.system, System) else []
         return "; ".join(
             [*parts, *(str(part) for part in (self.timing, self.fairness) if part), str(self.limits)]
@@ -190,12 +189,12 @@ class Check:
 
     @property
     def fairness(self) -> str:
-        """The fairness that promises over time rely on, as text; empty if there is no such promise."""
+        """The fairness assumption as text, or "" if no liveness property is checked."""
         is_over_time = any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties)
         return describe_fairness(self.system) if is_over_time else ""
 
     def as_json(self) -> dict[str, Any]:
-        """Return the model, its bounds and the limits as values that ``json.dumps`` takes; see ``docs/json.md``."""
+        """Return the model, its bounds and the limits as JSON-serialisable values; see ``docs/json.md``."""
         limits = {
             name: None if limit == math.inf else limit for name, limit in attrs.asdict(self.limits).items()
         }
@@ -226,7 +225,7 @@ def _model_as_json(model: Any) -> dict[str, Any]:
 
 def _as_json(value: Any) -> Any:
     if isinstance(value, float) and not math.isfinite(value):
-        return str(value)  # JSON has no word for it
+        return str(value)  # JSON has no infinity or NaN
     return value if isinstance(value, (bool, int, float, str)) or value is None else shown(value)
 
 
@@ -236,11 +235,11 @@ def _has_late_timeouts(subject: Any) -> bool:
 
 
 def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
-    """Return what can be explored for a protocol, a protocol's class, a system, or a plain transition system.
+    """Return a transition system for a protocol, a protocol class, a ``System`` or a plain transition system.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
-        UsageError: if there is nothing to explore, or the options are not for it.
+        UsageError: if the subject is none of these, or does not take the options.
     """
     _refuse_unknown(options, SystemOptions)
     given: dict[str, Any] = {name: value for name, value in options.items() if value is not None}
@@ -254,7 +253,7 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
     if budgets or any(given.values()):
         kind = "a System has its own" if isinstance(subject, System) else "a plain transition system has none"
         if isinstance(subject, Shared) or (isinstance(subject, type) and issubclass(subject, Shared)):
-            kind = "what may fail where variables are shared is an action of the model"
+            kind = "in a Shared model, write each failure as an action"
         raise UsageError(f"faults, timeouts, network and fairness are for protocols with nodes; {kind}.")
     if isinstance(subject, type):
         subject = subject()
@@ -274,50 +273,54 @@ def _refuse_unknown(options: Mapping[str, Any], known: type) -> None:
 
 
 def promised(system: Any) -> Sequence[Property]:
-    """Return what a system promises: its protocol's promises, or a plain system's own ``promises()``."""
+    """Return the properties that the model's ``promises()`` lists; empty if it has no such method."""
     owner = system.protocol if isinstance(system, System) else system
     if not hasattr(owner, "promises"):
         return []
     try:
-        return [_property(one) for one in _several(call_declaration(owner, "promises"))]
+        return [_require_property(one) for one in _as_list(call_declaration(owner, "promises"))]
     except UsageError as error:
         raise ModelError(f"{type(owner).__name__}.promises: {error}") from None
 
 
 def find_property(name: str, properties: Sequence[Property]) -> Property:
-    """Return the property of this name; hyphens, underscores and spaces are alike.
+    """Return the property with this name, ignoring case and treating hyphens and underscores as spaces.
 
-    Raises ``UsageError`` if there is none, naming the nearest.
+    Raises ``UsageError``, with the closest name, if there is none.
     """
-    by_name = {_normal(prop.name): prop for prop in properties}
-    if _normal(name) not in by_name:
+    by_name = {_normalize_name(prop.name): prop for prop in properties}
+    if _normalize_name(name) not in by_name:
         known = [prop.name for prop in properties]
         raise UsageError(
             f"unknown property '{name}'.{did_you_mean(name, known)} "
             f"The model promises: {', '.join(known) or 'nothing'}."
         )
-    return by_name[_normal(name)]
+    return by_name[_normalize_name(name)]
 
 
-def _asked(system: Any, properties: Properties, deadlock: bool | None) -> list[Property]:
-    """Return the properties to decide, each within the protocol's state constraint."""
+def _requested_properties(system: Any, properties: Properties, deadlock: bool | None) -> list[Property]:
+    """Return the properties to decide, each restricted to the model's state constraint."""
     declares_final = getattr(system, "declares_final", hasattr(system, "is_final"))
     if properties is None:
         asked = list(promised(system))
     else:
-        wanted = _several(properties)
-        others = [one for one in wanted if not (isinstance(one, str) and _normal(one) == "no deadlock")]
+        wanted = _as_list(properties)
+        others = [
+            one for one in wanted if not (isinstance(one, str) and _normalize_name(one) == "no deadlock")
+        ]
         if len(others) < len(wanted):
             deadlock = True
         promises = _known_by_name(system) if any(isinstance(one, str) for one in others) else []
-        asked = [find_property(one, promises) if isinstance(one, str) else _property(one) for one in others]
+        asked = [
+            find_property(one, promises) if isinstance(one, str) else _require_property(one) for one in others
+        ]
     if deadlock and not declares_final:
         raise UsageError(
-            "to look for deadlocks, the model must say what a proper end is: define is_final(self, world) -> bool."
+            "to look for deadlocks, the model must say which states are final: define is_final(self, world) -> bool."
         )
     if declares_final if deadlock is None else deadlock:
         asked.append(no_deadlock(system.is_final))
-    names = [_normal(prop.name) for prop in asked]
+    names = [_normalize_name(prop.name) for prop in asked]
     for name in names:
         if names.count(name) > 1:
             raise UsageError(f"two properties are called '{name}'; give one of them another name=...")
@@ -327,20 +330,20 @@ def _asked(system: Any, properties: Properties, deadlock: bool | None) -> list[P
 def _known_by_name(system: Any) -> list[Property]:
     """Return the properties that a name may refer to: the listed promises, and the implicit ones."""
     listed = list(promised(system))
-    names = {_normal(prop.name) for prop in listed}
-    return listed + [prop for prop in promises_of_nodes(system) if _normal(prop.name) not in names]
+    names = {_normalize_name(prop.name) for prop in listed}
+    return listed + [prop for prop in promises_of_nodes(system) if _normalize_name(prop.name) not in names]
 
 
-def _normal(name: str) -> str:
+def _normalize_name(name: str) -> str:
     return name.lower().replace("-", " ").replace("_", " ").strip()
 
 
-def _several(properties: Any) -> list[Any]:
+def _as_list(properties: Any) -> list[Any]:
     are_several = isinstance(properties, Iterable) and not isinstance(properties, (str, Mapping))
     return list(properties) if are_several else [properties]
 
 
-def _property(given: Any) -> Property:
+def _require_property(given: Any) -> Property:
     if not isinstance(given, Property):
         name = getattr(given, "__name__", repr(given))
         raise UsageError(

@@ -1,7 +1,7 @@
-"""Corrections of everyway's semantics and library models that invalidate what an earlier version stored.
+"""Corrections of everyway's semantics and library models that invalidate results stored by earlier versions.
 
-A resumed search is compared with today's behaviour in any case. That comparison samples large searches, so a change
-that can make a stored result wrong is also listed here, under a new ``REVISION``.
+A resumed search is always compared with the current behaviour, but for large searches only on a sample. So any change
+that can make a stored result wrong must also be listed here, under a new ``REVISION``.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ REVISION = 2
 
 @frozen
 class Subject:
-    """What a stored result is about."""
+    """The system, properties and faults of a stored result."""
 
     system: Any
     properties: Sequence[Property]
@@ -51,11 +51,11 @@ class Correction:
     """One change of behaviour."""
 
     revision: int
-    """The first revision that has it."""
+    """The first revision that includes the change."""
     reason: str
     applies: Callable[[Subject], bool]
     changes_states: bool = True
-    """False if only verdicts change. A checkpoint holds none, so it stays valid."""
+    """False if only verdicts change. Checkpoints store no verdicts, so they stay valid."""
 
 
 def _uses(module: str) -> Callable[[Subject], bool]:
@@ -100,7 +100,8 @@ CORRECTIONS = (
 def corrections_since(
     revision: int, system: Any, properties: Sequence[Property], faults: Faults | None = None
 ) -> list[Correction]:
-    """Return the corrections that concern a result of some revision; ``faults`` replace those of the system."""
+    """Return the corrections after ``revision`` that affect a stored result. ``faults`` overrides those of the
+    system."""
     if faults is None:
         faults = system.faults if isinstance(system, System) else Faults()
     subject = Subject(system, properties, faults)

@@ -21,11 +21,11 @@ POLL_SECONDS = 0.05
 REPEAT_SECONDS = 0.3
 """Interval between aborts, in case the code catches one. It also leaves time for ``finally`` blocks."""
 OUTPUT_CPU_SECONDS = 0.5
-"""The CPU time that replaying and drawing results get in any case, so that a busy machine does not lose them."""
+"""CPU time guaranteed for replaying and drawing results, so that they are not lost on a busy machine."""
 
 
 class Interruption(BaseException):
-    """Base of the exceptions that one thread raises in another; not an ``Exception``, which a model might catch."""
+    """Base class of exceptions that one thread raises in another. Not an ``Exception``, which a model might catch."""
 
 
 lost_interruptions: set[int] = set()
@@ -91,7 +91,7 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
 
 
 def overtime(deadline: float) -> Callable[[], bool]:
-    """Return the condition for aborting output: the deadline has passed, and it has had ``OUTPUT_CPU_SECONDS``."""
+    """Return a function that is true once the deadline has passed and ``OUTPUT_CPU_SECONDS`` more CPU time is spent."""
     used_up = time.process_time() + OUTPUT_CPU_SECONDS
     return lambda: time.monotonic() >= deadline and time.process_time() >= used_up
 
@@ -116,7 +116,7 @@ def raise_in(thread: int, exception: type[Interruption], watchdog: Watchdog) -> 
 def raise_deferred() -> None:
     """Raise the abort that had to wait for a safe point in this thread, if any.
 
-    It is called before a watchdog is started: a loop of short searches lets other threads run only at unsafe points.
+    Call this before starting a watchdog. In a loop of short searches, other threads run only at unsafe points.
     """
     deferred = _deferred.pop(threading.get_ident(), None)
     if deferred is not None and deferred[1].is_running:
@@ -124,7 +124,7 @@ def raise_deferred() -> None:
 
 
 def receive_pending() -> None:
-    """Raise the exception that ``raise_in`` has left for this thread, if any. Entering a function does that."""
+    """Receive any exception that ``raise_in`` queued for this thread. CPython delivers it on entry to a function."""
 
 
 class _UnraisableHook:

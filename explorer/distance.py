@@ -1,8 +1,7 @@
-"""Danger: how many steps each explored state is from breaking a promise, at least.
+"""Distance to violation: the minimum number of steps from each explored state to a violation of a property.
 
-One search backwards from the states that break it, over the steps between all explored states. A state from which none
-of them can be reached is safe for good, under the bounds of the check. If it leads to states that were not expanded,
-nothing is known of it.
+It is computed backwards from the violating states, over the explored graph. If a state cannot reach a violation, its
+distance is ``NEVER`` (under the bounds of the check), or ``UNKNOWN`` if it can reach a state that was not expanded.
 """
 
 from __future__ import annotations
@@ -26,16 +25,16 @@ from .verdict import Outcome, Verdict
 
 NEVER, UNKNOWN = -1, -2
 BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
-"""What the graph takes at most, and a search through it."""
+"""Upper bounds on the memory for the graph and the search through it."""
 ABORT_AFTER_SECONDS = 0.1
-"""How long after the time is up a slow call into the model is aborted."""
-_FAR = 1 << 30
-"""The distance of a state from which no way is known yet."""
-_OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER)
+"""Seconds past the deadline after which a slow call into the model is aborted."""
+_INFINITY = 1 << 30
+"""Stands for infinity: no path has been found yet."""
+_STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 
 
-class _Steps(NamedTuple):
-    """The steps out of some explored states that lead to others, as columns."""
+class _Edges(NamedTuple):
+    """A block of edges of the explored graph, one array per attribute. Self-loops are left out."""
 
     before: Numbers
     after: Numbers
@@ -44,36 +43,38 @@ class _Steps(NamedTuple):
 
 
 class _Graph(NamedTuple):
-    """All of them, in the order of the states; and which states were expanded."""
+    """All edges, ordered by source state, and a mask of the expanded states."""
 
-    blocks: list[_Steps]
+    blocks: list[_Edges]
     is_expanded: Mask
 
 
 class ViolationDistances:
-    """How near the states of one search are to breaking its promises.
+    """Computes the distance to violation for the states of a finished search, on demand.
 
     Args:
-        search: the search, after it has ended.
-        seconds: how long it may take for all promises together; of those that come later no danger is known.
+        search: the finished search.
+        seconds: the time budget for all properties together. Once it is spent, distances are ``UNKNOWN``.
     """
 
     def __init__(self, search: Any, seconds: float) -> None:
         self.search = search
-        self._search = search if hasattr(search, "edges") else None  # one in zones has no states to ask about
-        self._left, self._until = seconds, 0.0
+        self._search = search if hasattr(search, "edges") else None  # a zone search has no edges()
+        self._seconds_left, self._deadline = seconds, 0.0
         self._graph: _Graph | None = None
         self._found: dict[Property, Any] = {}
         self._numbers: dict[Any, int] = {}
 
     def of(self, verdict: Verdict, states: Sequence[Any]) -> list[int]:
-        """Return for each of some states how many steps it is from breaking a promise, ``NEVER`` or ``UNKNOWN``."""
+        """Return each state's number of steps to a violation of the verdict's property, or ``NEVER`` or ``UNKNOWN``."""
         if verdict.outcome is Outcome.HOLDS and verdict.property.kind is not PropertyKind.POSSIBLE:
             return [NEVER] * len(states)
         try:
             if verdict.property not in self._found:
-                deadline = time.monotonic() + max(self._left, 0) + ABORT_AFTER_SECONDS
-                self._found[verdict.property] = run_until(deadline, partial(self._all, verdict.property))
+                deadline = time.monotonic() + max(self._seconds_left, 0) + ABORT_AFTER_SECONDS
+                self._found[verdict.property] = run_until(
+                    deadline, partial(self._compute_distances, verdict.property)
+                )
             found = self._found[verdict.property]
             if found is None:
                 return [UNKNOWN] * len(states)
@@ -82,8 +83,8 @@ class ViolationDistances:
             self._search, self._found = None, {}
             return [UNKNOWN] * len(states)
         except (EverywayError, NotSymmetricError, MemoryError, TimeoutError):
-            # The search ended before the model was asked about some of these states, and there it is wrong, or tells
-            # nodes apart that it said are alike. Or there is no memory or time for the graph.
+            # The search ended before the model was evaluated on some of these states, and there it raises an error or
+            # breaks its declared symmetry. Or the graph needs too much memory or time.
             self._found[verdict.property] = None
             return [UNKNOWN] * len(states)
         return [UNKNOWN if number < 0 else int(found[number]) for number in numbers]
@@ -95,28 +96,28 @@ class ViolationDistances:
             self._numbers.update(zip(new, self._search.numbers_of(new), strict=True))
         return [self._numbers[state] for state in states]
 
-    def _all(self, prop: Property) -> Any:
-        """Return the danger of all states; None if it cannot be told."""
+    def _compute_distances(self, prop: Property) -> Any:
+        """Return the distances of all states, or None if this search or kind of property has none."""
         if self._search is None or prop.kind in (PropertyKind.POSSIBLE, PropertyKind.TEMPORAL):
             return None
-        self._until = time.monotonic() + self._left
+        self._deadline = time.monotonic() + self._seconds_left
         try:
             self._check_clock()
-            graph = self._graph = self._graph or self._built()
-            far = self._distances(graph, self._broken(prop, graph))
+            graph = self._graph = self._graph or self._build_graph()
+            distance = self._distances(graph, self._violating_states(prop, graph))
             leads_out = self._distances(graph, ~graph.is_expanded) >= 0
         finally:
-            self._left = self._until - time.monotonic()
+            self._seconds_left = self._deadline - time.monotonic()
         if prop.kind is PropertyKind.EVERY_STEP:
-            far[far >= 0] += 1
-        far[(far < 0) & leads_out] = UNKNOWN
-        return far
+            distance[distance >= 0] += 1
+        distance[(distance < 0) & leads_out] = UNKNOWN
+        return distance
 
     def _check_clock(self) -> None:
-        if time.monotonic() > self._until:
+        if time.monotonic() > self._deadline:
             raise TimeoutError
 
-    def _built(self) -> _Graph:
+    def _build_graph(self) -> _Graph:
         assert self._search is not None
         statistics = self._search.statistics
         if statistics.states > MAX_ROWS:
@@ -129,55 +130,55 @@ class ViolationDistances:
         graph.is_expanded[expanded] = True
         for block in self._search.edges(expanded):
             self._check_clock()
-            steps = _Steps(*map(np.asarray, block, (np.int32, np.int32, np.bool_, np.bool_)))
+            steps = _Edges(*map(np.asarray, block, (np.int32, np.int32, np.bool_, np.bool_)))
             is_known = steps.after >= 0
             graph.is_expanded[steps.before[~is_known]] = False
-            graph.blocks.append(_Steps(*(column[is_known] for column in steps)))
+            graph.blocks.append(_Edges(*(column[is_known] for column in steps)))
         return graph
 
     def _distances(
-        self, graph: _Graph, goals: Mask, counts: Callable[[_Steps], Mask] | None = None
+        self, graph: _Graph, goals: Mask, counts: Callable[[_Edges], Mask] | None = None
     ) -> Numbers:
-        """Return for each state the least number of steps to a goal, over those steps that count; or ``NEVER``.
+        """Return each state's minimum number of steps to a goal, or ``NEVER``. ``counts`` selects the usable edges.
 
-        Steps are relaxed until nothing changes (Bellman, "On a routing problem", 1958). Most lead to states with
-        greater numbers, so it takes few passes from the last block to the first.
+        Edges are relaxed until nothing changes (Bellman, "On a routing problem", 1958). Most edges lead to higher state
+        numbers, so a few passes from the last block to the first are enough.
         """
-        far, has_changed = np.where(goals, np.int32(0), np.int32(_FAR)), bool(goals.any())
+        distance, has_changed = np.where(goals, np.int32(0), np.int32(_INFINITY)), bool(goals.any())
         while has_changed:
             has_changed = False
             for steps in reversed(graph.blocks):
                 self._check_clock()
                 chosen = slice(None) if counts is None else counts(steps)
                 before, after = steps.before[chosen], steps.after[chosen]
-                while ((through := far.take(after) + 1) < far.take(before)).any():
-                    np.minimum.at(far, before, through)
+                while ((through := distance.take(after) + 1) < distance.take(before)).any():
+                    np.minimum.at(distance, before, through)
                     self._check_clock()
                     has_changed = True
-        far[far == _FAR] = NEVER
-        return far
+        distance[distance == _INFINITY] = NEVER
+        return distance
 
-    def _broken(self, prop: Property, graph: _Graph) -> Mask:
-        """Return which states break a property, or have a step that does."""
+    def _violating_states(self, prop: Property, graph: _Graph) -> Mask:
+        """Return a mask of the states that violate a property, or have an outgoing step that does."""
         assert self._search is not None
         if prop.kind is PropertyKind.EVERY_STEP:
             broken = np.zeros(len(graph.is_expanded), np.bool_)
             broken[self._search.breaking(prop)] = True
             return broken
         marked = np.asarray(self._search.marked(prop), np.bool_)
-        if prop.kind in _OF_STATES:
+        if prop.kind in _STATE_KINDS:
             return marked
         if prop.kind is PropertyKind.NO_DEADLOCK:
             for steps in graph.blocks:
                 marked[steps.before[~steps.is_fault]] = False
             marked &= graph.is_expanded
             return marked
-        far = self._distances(
+        distance = self._distances(
             graph,
             marked | ~graph.is_expanded,
             lambda steps: ~steps.is_fault & (prop.repairs | ~steps.is_repair),
         )
-        trapped: Mask = far < 0
+        trapped: Mask = distance < 0
         for premise in premises_of(prop):
             trapped &= np.asarray(self._search.marked(premise), np.bool_)
         return trapped

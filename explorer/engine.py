@@ -1,7 +1,7 @@
-"""Engines: which explorer a check runs on.
+"""Chooses the engine for a check and runs it.
 
-The table engine (``tables/``) explores protocols; whatever else has ``initial()`` and ``steps(state)``, and whoever
-asks for it, gets the reference explorer. Both give the same counts, verdicts and traces.
+The table engine (``tables/``) explores protocols and shared-variable models. The reference explorer handles plain
+transition systems, and any model with ``engine="reference"``. Both give the same counts, verdicts and traces.
 """
 
 from __future__ import annotations
@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
 
 class Explored(Protocol):
-    """A search that has ended, whichever engine did it."""
+    """The interface of a finished search, on any engine."""
 
     statistics: Statistics
     stopped_by: str
     time_limit: TimeLimit
-    """What ended it, or will end what is left to do."""
+    """The time limit, which also applies to the work after the search."""
 
     @property
     def is_complete(self) -> bool:
@@ -45,11 +45,11 @@ class Explored(Protocol):
 
     @property
     def limit_description(self) -> str:
-        """What stopped the search, in words; empty if nothing did."""
+        """A description of the limit that stopped the search, or "" if none did."""
         ...
 
     def verdicts(self) -> tuple[Verdict, ...]:
-        """Return what is known about each property."""
+        """Return the verdict on each property."""
         ...
 
     def growth(self) -> Growth | None:
@@ -70,16 +70,16 @@ def explore(
     """Search a system, and decide its properties.
 
     Args:
-        check: what is asked, and how to search.
-        on_progress: called several times a second.
-        checkpoints: a folder in which the search is kept, every few minutes and when it is stopped.
-        resumes: go on from the checkpoint in that folder.
-        request: stored with the checkpoint: how the check was asked for.
-        ranks: the processes of an MPI program that search together. Each calls this; all but the first work for
-            that one, and raise ``SystemExit`` when it ends.
+        check: the system, properties and search options.
+        on_progress: progress callback, called several times a second.
+        checkpoints: a folder in which to save the search, every few minutes and when it stops.
+        resumes: continue from the checkpoint in that folder.
+        request: the command that started the check; it is stored with the checkpoint.
+        ranks: the ranks of an MPI search. Every rank calls this function. Only rank 0 returns; the others raise
+            ``SystemExit`` when the search ends.
 
     Raises:
-        UsageError: if checkpoints cannot be had, or states cannot be kept on disk.
+        UsageError: if this check does not support checkpoints or MPI, or a folder cannot be used.
         ModelError: if the model breaks a rule of the language.
     """
     system, properties = check.system, check.properties
@@ -92,7 +92,7 @@ def explore(
     if ranks is not None:
         if not uses_tables or check.timing is not None or check.search != "bfs":
             raise UsageError(
-                "several processes share breadth-first searches of protocols without time bounds."
+                "MPI works only for breadth-first searches on the table engine, without time bounds."
             )
         if not ranks.is_first:
             from everyway.explorer.large.mpi_search import RankWorker
@@ -111,7 +111,7 @@ def explore(
     if not uses_tables:
         return Exploration(system, properties, **common).run()
     if checkpoints is None:
-        return _searched(check, None, resumes=False, common=common, ranks=ranks)
+        return _search_on_tables(check, None, resumes=False, common=common, ranks=ranks)
     from .tables.checkpoint import Checkpoints
 
     keeper = Checkpoints(Path(checkpoints), request=request or {})
@@ -119,12 +119,12 @@ def explore(
     try:
         if not resumes:
             keeper.prepare()
-        return _searched(check, keeper, resumes=resumes, common=common, ranks=ranks)
+        return _search_on_tables(check, keeper, resumes=resumes, common=common, ranks=ranks)
     finally:
         keeper.close()
 
 
-def _searched(
+def _search_on_tables(
     check: Check,
     keeper: Checkpoints | None,
     *,
@@ -132,7 +132,7 @@ def _searched(
     common: Mapping[str, Any],
     ranks: Ranks | None = None,
 ) -> Explored:
-    """Search on tables; without symmetry if nodes turn out not to be interchangeable."""
+    """Search on the table engine. Start again without symmetry reduction if the model turns out not to be symmetric."""
     from .tables.search import TableSearch
     from .tables.symmetry import NotSymmetricError, interchangeable
 
@@ -150,29 +150,29 @@ def _searched(
         )
     symmetry, reason = check.symmetry, ""
     if symmetry and any(prop.kind is PropertyKind.TEMPORAL for prop in check.properties):
-        # Fairness is about single nodes, and a loop through names that were swapped need not come round.
+        # Fairness refers to individual nodes, and a cycle in the symmetry-reduced graph need not be a real cycle.
         symmetry = False
         if any(interchangeable(check.system)):
-            reason = "a promise over time is about single nodes"
+            reason = "a liveness property refers to individual nodes"
     spent = 0.0
     while True:
         begun = time.monotonic()
         try:
             searching = kind(checkpoints=keeper, symmetry=symmetry, **common)
             searching.statistics.asymmetry, searching.time_limit.spent = reason, spent
-            # Whether other processes, or the one before a resume, evaluated properties on whole orbits is not known.
+            # Other ranks, or the process before a resume, may not have evaluated the properties on whole orbits.
             is_partial = resumes or ranks is not None
             if keeper is not None and resumes:
                 keeper.restore(searching)
-                resumes = False  # what was found with symmetry is of no use without
+                resumes = False  # a retry without symmetry cannot use this checkpoint
                 if keeper.is_restarted:
                     continue  # with new tables: the outdated checkpoint was replayed into these
             elif keeper is not None:
-                keeper.save(searching)  # so that there is something to go on with from the first moment on
+                keeper.save(searching)  # so that even an immediate kill leaves a checkpoint
             if searching.symmetry is not None and is_partial:
                 searching.symmetry.assume_for_properties()
             searching.run()
-            searching.verdicts()  # only now are the properties known not to tell nodes apart
+            searching.verdicts()  # raises if a property is not symmetric
         except NotSymmetricError as error:
             if not symmetry:
                 raise

@@ -28,17 +28,17 @@ import attrs
 import numpy as np
 
 MAX_DEPTH = 60
-"""Values nested more deeply count by their type alone; this keeps below Python's recursion limit."""
+"""Values nested more deeply are identified by their type alone, to stay below Python's recursion limit."""
 _PRINTABLE = (type(None), bytes, bytearray, Number, range, datetime.date, datetime.time, datetime.timedelta)
 _RECORDS = (SimpleNamespace, argparse.Namespace, string.Template)
 
 
 class Fingerprints:
-    """Computes digests of values. Objects of unknown classes count by their type alone."""
+    """Computes digests of values. Objects of unknown classes are identified by their type alone."""
 
     def __init__(self) -> None:
         self._known: dict[int, tuple[bytes, Any]] = {}
-        """By the identity of a value, which is kept alive so that no other value gets that identity."""
+        """Digests by ``id()``. Each value is kept alive so that its id is not reused."""
 
     def __call__(self, value: Any, depth: int = 0) -> bytes:
         """Return the digest of a value."""
@@ -71,8 +71,8 @@ class Constants(Fingerprints):
     """Collects the values that some code can reach by name, following the user's functions, classes and modules.
 
     Args:
-        is_users: whether a module, given by its name and its file, is the user's.
-        folder: where the model is. Paths in it count as equal, so that the project can be moved.
+        is_users: called with a module's name and file; returns whether it is the user's code.
+        folder: the model's folder. Paths inside it are left out of digests, so that the project can be moved.
     """
 
     def __init__(self, is_users: Callable[[str, str], bool], folder: str) -> None:
@@ -85,25 +85,25 @@ class Constants(Fingerprints):
         """Whether the code imports modules whose names it computes."""
         self._is_users, self._folder = is_users, folder
         self._digests: dict[str, set[bytes]] = {}
-        self._waiting: list[Any] = []
+        self._pending: list[Any] = []
 
     def collect(self, roots: Mapping[str, Any]) -> dict[str, str]:
-        """Return the digests of some named values, and of all constants of the code in them."""
+        """Return the digests of the named roots, and of all constants that their code can reach."""
         found = iter(roots.items())
         while True:
             for name, value in found:
-                if not (isinstance(value, str) and self._is_place(value)):
+                if not (isinstance(value, str) and self._is_project_path(value)):
                     self._digests.setdefault(name, set()).add(self(value))
-            if not self._waiting:
+            if not self._pending:
                 break
-            code = self._waiting.pop()
+            code = self._pending.pop()
             found = self._of_class(code) if isinstance(code, type) else self._of_function(code)
         return {
             name: hashlib.blake2b(b"".join(sorted(digests)), digest_size=16).hexdigest()
             for name, digests in sorted(self._digests.items())
         }
 
-    def _is_place(self, text: str) -> bool:
+    def _is_project_path(self, text: str) -> bool:
         if not (self._folder and os.path.isabs(text)):
             return False
         path, folder = PurePath(text), PurePath(self._folder)
@@ -116,7 +116,7 @@ class Constants(Fingerprints):
             return []
         if isinstance(value, (type, FunctionType)):
             self.modules.add(str(value.__module__))
-            self._waiting.append(value)
+            self._pending.append(value)
             return [value.__qualname__]
         self(kind)
         if isinstance(value, (MethodType, staticmethod, classmethod)):

@@ -25,7 +25,7 @@ class Growth:
     values: int
     """Number of distinct values."""
     latest: str
-    """Its latest new value."""
+    """The most recent new value, as text."""
 
     def __str__(self) -> str:
         return f"{self.component} kept growing: {self.values:,} distinct values, lately {self.latest}"
@@ -56,7 +56,7 @@ def growing_part(values: Iterable[tuple[str, Any, bool]]) -> Growth | None:
                 latest[name] = value
     if max(new.values(), default=0) < MIN_NEW_VALUES:
         return None
-    # Among parts that grow alike, prefer a single field.
+    # Break ties in favour of the part with fewer values, which is usually a single field.
     component = max(new, key=lambda name: (new[name], -len(seen[name])))
     return Growth(component, len(seen[component]), _short(latest[component]))
 

@@ -1,4 +1,4 @@
-"""Implicit promises: properties that every check of a system decides, although nobody asked for them.
+"""Implicit promises: properties that every check of a system decides without being requested.
 
 Nodes name them in ``Node._implicit_promises``. They are reported only when they are violated.
 """
@@ -19,7 +19,7 @@ from .verdict import Outcome, Verdict
 
 @frozen
 class ImplicitPromise(Property):
-    """A property that is decided alongside those that were asked for. A search does not go on for its sake."""
+    """A property that is checked alongside the requested ones. It does not keep a search from stopping early."""
 
 
 def promises_of_nodes(system: Any) -> list[Property]:
@@ -29,7 +29,7 @@ def promises_of_nodes(system: Any) -> list[Property]:
 
 
 def implicit_promises(system: Any, asked: Sequence[Property]) -> tuple[ImplicitPromise, ...]:
-    """Return the implicit promises of a system, without those that were asked for anyway."""
+    """Return the implicit promises of a system, except those that were also requested explicitly."""
     taken = {prop.name for prop in asked}
     found = []
     for prop in promises_of_nodes(system):
@@ -41,10 +41,10 @@ def implicit_promises(system: Any, asked: Sequence[Property]) -> tuple[ImplicitP
 
 
 def is_implicit(prop: Property) -> bool:
-    """Return whether a property is decided without having been asked for."""
+    """Return whether a property is an implicit promise."""
     return isinstance(prop, ImplicitPromise)
 
 
 def reported(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
-    """Return the verdicts without those on implicit promises that are not violated."""
+    """Return the verdicts to report: those on requested properties, and those on violated implicit promises."""
     return tuple(one for one in verdicts if one.outcome is Outcome.VIOLATED or not is_implicit(one.property))

@@ -34,7 +34,7 @@ _created: set[str] = set()
 
 @contextmanager
 def recording_inputs(*, enabled: bool = True) -> Iterator[Inputs]:
-    """Yield a mapping that collects what the model reads. It starts with what an enclosing recording has."""
+    """Yield a mapping that collects the model's inputs, starting with those of any enclosing recording."""
     if not enabled:
         yield {}
         return
@@ -53,7 +53,7 @@ def recording_inputs(*, enabled: bool = True) -> Iterator[Inputs]:
 
 
 def merge_inputs(inputs: Inputs, more: Mapping[str, str]) -> None:
-    """Add to some inputs. One that was seen with two contents matches none afterwards."""
+    """Merge ``more`` into ``inputs``. An input seen with two different digests is marked ``UNSTABLE``."""
     for name, digest in more.items():
         inputs[name] = digest if inputs.get(name, digest) == digest else UNSTABLE
 
@@ -139,7 +139,7 @@ def is_own(file: str) -> bool:
 
 
 def _is_model_reading(frame: FrameType | None, *, through_imports: bool = False) -> bool:
-    """Return whether a frame works for the model's code, rather than for everyway or for a library's own import."""
+    """Return whether a frame runs on behalf of the model's code, rather than of everyway or of a library's import."""
     has_user_frame = has_library_frame = False
     while frame is not None:
         module, file = str(frame.f_globals.get("__name__")), frame.f_code.co_filename
@@ -167,5 +167,5 @@ def _record(name: str) -> None:
 
 @functools.lru_cache(maxsize=256)
 def _digest_version(name: str, *version: int) -> str:
-    """Digest a file only once for each version: a handler may open it for every question."""
+    """Digest a file once per version, because a handler may open it on every call."""
     return digest_input(name)

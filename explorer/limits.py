@@ -1,4 +1,4 @@
-"""Limits of a search: how deep, how many states, how long."""
+"""Limits on the depth, states, time and memory of a search."""
 
 from __future__ import annotations
 
@@ -14,34 +14,34 @@ DEFAULT_MAX_STATES = 20_000_000
 """Default state limit: stops an unbounded model before it exhausts memory."""
 
 DEFAULT_WITHIN_SECONDS = 60.0
-"""Seconds in which a check that chooses its bounds itself ends."""
+"""Default time limit of the automatic search."""
 
 
-def _sensible(_: Any, attribute: attrs.Attribute[Any], value: float | None) -> None:
+def _require_non_negative(_: Any, attribute: attrs.Attribute[Any], value: float | None) -> None:
     is_number = isinstance(value, (int, float)) and not isinstance(value, bool)
     if value is not None and not (is_number and value >= 0):
         raise UsageError(f"{attribute.name} must be 0 or more, not {value}.")
 
 
-def _depth(value: Count | None) -> int | None:
+def _parse_depth(value: Count | None) -> int | None:
     return parse_count(value, "max_depth")
 
 
-def _states(value: Count | None) -> int | None:
+def _parse_states(value: Count | None) -> int | None:
     return parse_count(value, "max_states")
 
 
-def _seconds(value: Duration | None) -> float | None:
+def _parse_seconds(value: Duration | None) -> float | None:
     return parse_duration(value, "max_seconds")
 
 
-def _memory(value: Size | None) -> int | None:
+def _parse_memory(value: Size | None) -> int | None:
     return parse_size(value, "max_memory")
 
 
 @frozen
 class Limits:
-    """When a search stops although it is not done; None is no limit.
+    """Limits that stop a search before it is complete. None means no limit.
 
     Each limit is a number, or text as on the command line.
 
@@ -51,15 +51,17 @@ class Limits:
     Raises ``UsageError`` for a negative number, or text that is not such a quantity.
     """
 
-    max_depth: int | None = field(default=None, converter=_depth, validator=_sensible)
-    """Longest schedule to look at, in steps."""
-    max_states: int | None = field(default=DEFAULT_MAX_STATES, converter=_states, validator=_sensible)
-    """Most distinct states to visit."""
-    max_seconds: float | None = field(default=None, converter=_seconds, validator=_sensible)
-    """Longest time to search."""
-    max_memory: int | None = field(default=None, converter=_memory, validator=_sensible)
-    """Most memory that the process may take, in bytes; by default most of what the machine has free. It is no bound
-    of the space, so it is not told as one."""
+    max_depth: int | None = field(default=None, converter=_parse_depth, validator=_require_non_negative)
+    """Maximum length of a schedule, in steps."""
+    max_states: int | None = field(
+        default=DEFAULT_MAX_STATES, converter=_parse_states, validator=_require_non_negative
+    )
+    """Maximum number of distinct states."""
+    max_seconds: float | None = field(default=None, converter=_parse_seconds, validator=_require_non_negative)
+    """Maximum duration of the search, in seconds."""
+    max_memory: int | None = field(default=None, converter=_parse_memory, validator=_require_non_negative)
+    """Maximum memory of the process, in bytes. The default is 80% of the available memory. ``str()`` omits it, because
+    it does not define the state space."""
 
     def __str__(self) -> str:
         parts = []

@@ -1,4 +1,4 @@
-"""Memory: available on the machine, and used by this process."""
+"""Measures available and used memory, and enforces the memory limit of a search."""
 
 from __future__ import annotations
 
@@ -16,32 +16,33 @@ from typing import Any
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
 UNCHECKED_ALLOCATION_BYTES = 16 << 20
-"""Unless a limit is given, so many bytes may be taken between two looks at what is in use; small checks never look."""
+"""Without an explicit limit, memory use is measured only after this many bytes were claimed. Small checks never measure
+it."""
 RESERVE_BYTES = 8 << 20
-"""Bytes of a limit that a search leaves for what it does not claim: the model's own objects, traces and the report."""
+"""The part of a limit set aside for untracked allocations: the model's own objects, traces and the report."""
 GC_THRESHOLD = 100_000
 """Threshold of the youngest garbage collection generation during a search."""
 _CONTROL_GROUPS = {
     "": (("memory.max", "memory.high"), "memory.current", ""),
     "memory": (("memory.limit_in_bytes",), "memory.usage_in_bytes", "total_"),
 }
-"""For versions 2 and 1 of Linux's control groups: the files of the limits and of what is used, and how the entries of
-``memory.stat`` begin that count subgroups too. Above ``memory.high`` the kernel throttles the process."""
+"""For Linux cgroups v2 and v1: the limit files, the usage file, and the prefix of the ``memory.stat`` entries that
+include subgroups. Above ``memory.high`` the kernel throttles the process."""
 
 
 def available_memory(root: Path = Path("/")) -> int:
-    """Return the memory available without swapping, in bytes; in a container or a job, at most what that has left.
+    """Return the bytes available without swapping, capped by the cgroup limits of a container or batch job.
 
     Args:
-        root: the folder that has ``proc`` and ``sys``.
+        root: the folder that contains ``proc`` and ``sys``.
     """
     import psutil
 
-    return min([int(psutil.virtual_memory().available), *_left_in_groups(root)])
+    return min([int(psutil.virtual_memory().available), *_left_in_cgroups(root)])
 
 
-def _left_in_groups(root: Path) -> Iterator[int]:
-    """Yield how many bytes are left in each control group around this process. Cached files would give way."""
+def _left_in_cgroups(root: Path) -> Iterator[int]:
+    """Yield the bytes left in each cgroup that contains this process. The page cache counts as free."""
     try:
         groups = dict(line.split(":", 2)[1:] for line in (root / "proc/self/cgroup").read_text().splitlines())
     except (OSError, ValueError):
@@ -50,7 +51,7 @@ def _left_in_groups(root: Path) -> Iterator[int]:
         own = Path(groups.get(controller, "").lstrip("/"))
         for group, limit in itertools.product((own, *own.parents), limits):
             folder = root / "sys/fs/cgroup" / controller / group
-            with suppress(OSError, ValueError):  # it is hidden from a container, or its limit is "max"
+            with suppress(OSError, ValueError):  # not visible in a container, or the limit is "max"
                 left = int((folder / limit).read_text()) - int((folder / usage).read_text())
                 used = dict(line.split() for line in (folder / "memory.stat").read_text().splitlines())
                 yield left + sum(int(used.get(f"{prefix}{age}_file", 0)) for age in ("active", "inactive"))
@@ -63,7 +64,7 @@ def in_use() -> int:
 
 @cache
 def _process(number: int) -> Any:
-    """Return a process by its number: looking one up takes longer than a small step of a search."""
+    """Return the ``psutil.Process`` for a pid. Cached, because the lookup takes longer than a small search step."""
     import psutil
 
     return psutil.Process(number)
@@ -82,17 +83,18 @@ def peak() -> int:
 
 
 def release_freed_memory() -> None:
-    """Return memory that was freed to the system; glibc would keep much of it, and it would count as used."""
+    """Return freed memory to the operating system. glibc would otherwise keep much of it, and it would count as
+    used."""
     if sys.platform == "linux" and hasattr(library := ctypes.CDLL(None), "malloc_trim"):
         library.malloc_trim(0)
 
 
 class MemoryBudget:
-    """How much memory this process may take during a search.
+    """The memory limit of this process during a search.
 
     Args:
-        wanted: the limit, in bytes; by default most of what is available.
-        among: how many processes share what is available.
+        wanted: the limit in bytes. The default is ``DEFAULT_SHARE`` of the available memory.
+        among: the number of processes that share the available memory.
     """
 
     def __init__(self, wanted: int | None = None, among: int = 1) -> None:
@@ -109,11 +111,11 @@ class MemoryBudget:
 
     @property
     def left(self) -> int:
-        """What is left of it beside the reserve, in bytes; it may be below 0."""
+        """The bytes left before the reserve is reached; may be negative."""
         return self.limit - RESERVE_BYTES - in_use()
 
     def allows(self, more: int) -> bool:
-        """Return whether the process may take so many bytes more."""
+        """Return whether the process may allocate ``more`` bytes."""
         self._claimed += more
         if self._wanted is None and self._claimed < UNCHECKED_ALLOCATION_BYTES:
             return True
@@ -121,7 +123,7 @@ class MemoryBudget:
         return more <= self.left
 
     def claim(self, more: int) -> None:
-        """Raise ``MemoryError`` if it may not."""
+        """Raise ``MemoryError`` unless the process may allocate ``more`` bytes."""
         if not self.allows(more):
             raise MemoryError
 

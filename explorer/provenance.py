@@ -1,8 +1,8 @@
 """Provenance: what a stored search depends on, and whether that has changed.
 
-The user's side counts by digest: source files, installed packages, data files, environment variables and constants.
-A change there is an error. everyway's own source decides nothing. Its digest only says whether everyway has changed,
-in which case the stored search is compared with today's behaviour, and restarted if they differ.
+The user's source files, installed packages, data files, environment variables and constants are compared by digest, and
+a change is an error. A change in everyway's own source is not. In that case the stored search is compared with the
+current behaviour, and restarted if they differ.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ from .inputs import Inputs, digest_input, is_installed, is_own, merge_inputs, re
 from .sources import digest, is_support, model_files, own_digest, package_digests
 
 RESTARTED = "restarted"
-"""The subfolder for a search that replaces an outdated one, whose files stay as they are."""
+"""The subfolder for a search that replaces an outdated one. The outdated files are left untouched."""
 
 
 class OutdatedError(Exception):
-    """A stored search is sound, but this version cannot continue it; the message says why."""
+    """A stored search is intact, but this version cannot continue it. The message says why."""
 
 
 @define
@@ -51,9 +51,9 @@ class Provenance:
     inputs: Inputs = field(factory=dict)
     constants: dict[str, str] = field(factory=dict)
     folder: str = ""
-    """Where the user's model was; empty for a model of the library."""
+    """The folder of the user's model; empty for a library model."""
     build: str = ""
-    """everyway itself, with Python and the libraries that the engine uses."""
+    """A digest of everyway's source and of the versions of Python, attrs and NumPy."""
     revision: int = 1
     """See ``corrections.py``."""
     has_user_code: bool = False
@@ -61,7 +61,7 @@ class Provenance:
 
     @classmethod
     def of(cls, system: System | Shared, properties: Sequence[Property]) -> Provenance:
-        """Return what a search depends on now, as far as that is known before it starts."""
+        """Return the current provenance of a search, as far as it is known before the search starts."""
         files = model_files(system, properties)
         model = system.protocol if isinstance(system, System) else system
         roots: dict[str, Any] = {
@@ -85,7 +85,7 @@ class Provenance:
         )
         found.has_user_code = walker.has_user_code or bool(files)
         found.add_inputs(inputs)
-        if walker.imports_by_name and folder:  # it may have done so already, unrecorded
+        if walker.imports_by_name and folder:  # such imports may have run before the recording began
             found.add_inputs(_loaded_modules(folder))
         return found
 
@@ -97,7 +97,7 @@ class Provenance:
         return cls(dict(stored["sources"]))
 
     def add_inputs(self, inputs: Mapping[str, str]) -> Inputs:
-        """Add what the model has read, except for its own source files; return what was new."""
+        """Add the inputs that the model has read, except its own source files, and return those that are new."""
         known = set(self.sources.values())
         new = {
             name: found
@@ -120,7 +120,7 @@ class Provenance:
             if now.sources.get(name) != written and (name in now.sources or _is_users(name))
         ]
         changed += [f"package {name}" for name in _differing(self.packages, now.packages)]
-        if now.has_user_code:  # a check of a library model reads no file that only the folder names
+        if now.has_user_code:  # for a library model, never open files that an untrusted checkpoint names
             moved = self.moved_inputs(now)
             changed += [name for name, written in moved.items() if digest_input(name) != written]
         constants = _differing(self.constants, now.constants)
@@ -149,7 +149,7 @@ def model_changed(folder: Path, what: str) -> UsageError:
     """Return the error for a model that differs from the one whose search is stored."""
     return UsageError(
         f"the model has changed since the checkpoint in {folder} was written ({what}); the stored results may not "
-        f"be true of it. Undo the change, or check it again with another folder."
+        f"apply to it. Undo the change, or check it again with another folder."
     )
 
 
@@ -182,7 +182,7 @@ def _is_users_module(tops: set[str], name: str, file: str) -> bool:
 
 
 def _loaded_modules(folder: str) -> Inputs:
-    """Return the digests of the user's modules in a folder that are imported."""
+    """Return the digests of the user's modules that are currently imported from a folder."""
     files = (str(getattr(module, "__file__", "")) for module in list(sys.modules.values()))
     return {
         file: digest_input(file)

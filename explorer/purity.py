@@ -1,9 +1,9 @@
 """Purity: checks that predicates, observers and plain systems depend on nothing but their arguments.
 
-Every handler call is repeated (``language/behaviour.py``), but predicates are evaluated on many more states, so they
-are repeated on a sample only: the first states, and random walks in larger state spaces. A predicate that depends on
-set order or a clock only outside of this sample is not detected; repeating all evaluations would double the time of
-the check. Changes of variables outside of the state are always detected.
+Every handler call is repeated (``language/behaviour.py``). Predicates are evaluated on many more states, and repeating
+them all would double the time of a check. So they are repeated on a sample: the first states, plus random walks in
+larger state spaces. Dependence on set order or on a clock is missed if it shows only outside this sample. Changes to
+variables outside the state are always detected.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ MAX_STATES = 300
 """Number of states in the sample, in breadth-first order."""
 WALKS = 10
 """Number of random walks in larger state spaces."""
-MAX_WALK = 30
+MAX_WALK_STEPS = 30
 MAX_LISTED = 3
 UNCONFIRMED = Finding(
     "not-asked-again",
@@ -72,7 +72,7 @@ class Purity:
         ]
 
     @property
-    def _judges_steps(self) -> bool:
+    def _has_step_properties(self) -> bool:
         return any(prop.kind is PropertyKind.EVERY_STEP for prop in self._properties)
 
     def confirm(self, limits: Limits, states: int) -> None:
@@ -89,9 +89,9 @@ class Purity:
             self._system.confirm()
         if self._code.functions or (self._confirms_steps and self._system_code.functions):
             sample = self._sample(limits, states)
-            answers = [self._answers(before, steps) for before, steps in sample]
+            answers = [self._evaluate(before, steps) for before, steps in sample]
             for order in SetOrder:
-                self._ask_again(sample, answers, order)
+                self._evaluate_again(sample, answers, order)
                 if not set_order_was_used():
                     break
         self._code.check_unchanged()
@@ -115,31 +115,31 @@ class Purity:
         )
 
     def _sample(self, limits: Limits, states: int) -> list[tuple[Any, list[Step]]]:
-        """Return some reachable states with their steps."""
-        deepest = math.inf if limits.max_depth is None else limits.max_depth
+        """Return a sample of reachable states, each with its steps."""
+        max_depth = math.inf if limits.max_depth is None else limits.max_depth
         found: dict[Any, list[Step]] = {}
         waiting = deque((state, 0) for state in self._system.initial())
         while waiting and len(found) < min(states, MAX_STATES):
             state, depth = waiting.popleft()
             if state not in found:
-                found[state] = steps = self._steps(state) if depth < deepest else []
+                found[state] = steps = self._steps(state) if depth < max_depth else []
                 waiting += [(after, depth + 1) for _, after in steps]
         starts = list(found)[:1] if states > MAX_STATES else []
         for state in starts * WALKS:
-            dice = random.Random(len(found))
-            for _ in range(int(min(deepest, MAX_WALK))):
+            rng = random.Random(len(found))
+            for _ in range(int(min(max_depth, MAX_WALK_STEPS))):
                 if state not in found:
                     found[state] = self._steps(state)
                 if not found[state]:
                     break
-                state = dice.choice(found[state])[1]
+                state = rng.choice(found[state])[1]
         return list(found.items())
 
     def _steps(self, state: Any) -> list[Step]:
         """Return the steps that the search takes from a state: none outside the model's boundary."""
         return list(self._system.steps(state)) if self._boundary is None or self._boundary(state) else []
 
-    def _answers(self, state: Any, steps: Sequence[Step]) -> list[bool]:
+    def _evaluate(self, state: Any, steps: Sequence[Step]) -> list[bool]:
         """Evaluate all properties on a state and its steps."""
         results = []
         for prop in self._properties:
@@ -150,15 +150,17 @@ class Purity:
                 results.append(prop.is_premise_met(*arguments) and prop.judge(*arguments) is None)
         return results
 
-    def _ask_again(
+    def _evaluate_again(
         self, sample: list[tuple[Any, list[Step]]], answers: list[list[bool]], order: SetOrder
     ) -> None:
         with self._system_code.instrumented(order), self._code.instrumented(order):
             for (state, steps), before in zip(sample, answers, strict=True):
                 # Rebuild both states, so that they share no objects.
                 copy = rebuild(state)
-                others = [(action, rebuild(after)) for action, after in steps] if self._judges_steps else []
-                again = self._answers(copy, others)
+                others = (
+                    [(action, rebuild(after)) for action, after in steps] if self._has_step_properties else []
+                )
+                again = self._evaluate(copy, others)
                 if again != before:
                     raise self._nondeterminism(state, steps, before, again)
                 if (

@@ -1,6 +1,6 @@
-"""Reads: the parts of a world that a function reads.
+"""Read sets: the parts of a world that a function reads.
 
-Its result can be cached for all worlds that agree on these parts. ``recording.py`` records them.
+The function's result can be reused for all worlds that agree on these parts. ``recording.py`` records them.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class Read(NamedTuple):
 class Parts(NamedTuple):
     """The constructor arguments of a world; cheaper to create than the world.
 
-    What is in flight is only put together when it is read, as most properties do not read it.
+    The mailboxes are built lazily, because most properties do not read them.
     """
 
     roster: Roster
@@ -75,7 +75,7 @@ class Parts(NamedTuple):
 def messages_of(name: str, holder: Link | Mailbox) -> tuple[Envelope, ...]:
     """Return the messages in flight whose class, or a base of it, has this name.
 
-    Reads name the class, as they are sent to other processes. If two classes have one name, more counts as read.
+    A read holds the class's name so that it can be sent to other processes. Classes that share a name are all read.
     """
     return tuple(
         envelope

@@ -1,11 +1,11 @@
-"""Recording: asks questions about worlds, and notes which parts of them they read (``reads.py``).
+"""Calls a function on worlds and records which parts of them it reads (``reads.py``).
 
-A question is plain Python. It is asked about copies, of the same classes, that get each field only when it is first
-read (``language/watchable.py``). So a node's field counts as read whoever accesses it: a predicate, a method of the
-node, ``==``, ``hash``, ``repr`` or a pattern. Merely holding a node reads nothing.
+The function is plain Python. It receives copies, of the same classes, that load each field on first access
+(``language/watchable.py``). So every access to a node's field is recorded, whether by a predicate, a method of the
+node, ``==``, ``hash``, ``repr`` or a pattern. Holding a reference to a node is not a read.
 
-Not recorded, so the answer must not depend on it: object identity and set order. Not recorded because no step changes
-it: the roster, each node's ``id`` and its class.
+Object identity and set order are not recorded, so the result must not depend on them. The roster and each node's ``id``
+and class are not recorded either, because no step changes them.
 """
 
 from __future__ import annotations
@@ -33,14 +33,14 @@ _put = object.__setattr__
 """Sets a field of a frozen copy."""
 _HASH = "_attrs_cached_hash"
 MAX_COPIES = 50_000
-"""Number of copies that a recorder keeps from one question to the next."""
+"""Maximum number of copies that a recorder caches between calls."""
 
 
 def recorded(worlds: Sequence[World], question: Callable[..., T]) -> tuple[T, tuple[Read, ...]]:
-    """Ask a question about some worlds; return the answer, and its reads in order of first access.
+    """Call a function on some worlds, and return its result and its reads in order of first access.
 
-    For other worlds of the same system in which all these reads have equal values (``value_of``), the answer is the
-    same, and so are the reads and their order. Reads of a nested recording count for both.
+    Any other worlds of the same system with equal values for these reads (``value_of``) give the same result, and the
+    same reads in the same order. The reads of a nested recording also count for the outer one.
 
     Args:
         worlds: the arguments, e.g. the states before and after a step.
@@ -59,18 +59,18 @@ def recorded(worlds: Sequence[World], question: Callable[..., T]) -> tuple[T, tu
 
 
 class Recorder:
-    """Asks one question again and again, and notes all that it has ever read."""
+    """Calls one function repeatedly, and accumulates the reads of all calls."""
 
     def __init__(self) -> None:
         self.reads: Reads = {}
         self._copies: dict[tuple[int, Part, int, int], Any] = {}
-        """The copies by their place (world, part, position) and the address of the original, which each keeps alive.
-        What one of them shows without asking its watch was read before."""
+        """The copies by world, part, position and ``id()`` of the original, which each copy keeps alive. Any field that
+        a cached copy already holds was recorded by an earlier call."""
         self._nodes: defaultdict[int, dict[int, Node]] = defaultdict(dict)
-        """Those of nodes once more, by the world and the address alone, which tells the position."""
+        """A faster index for copies of nodes: by world and ``id()``, which determines the position."""
 
     def ask(self, question: Callable[..., T], worlds: Sequence[Parts], action: Any = None) -> T:
-        """Return the answer to a question.
+        """Call a function on recording copies of the worlds, and return its result.
 
         Args:
             question: the function to call; its exceptions are passed on.
@@ -84,16 +84,16 @@ class Recorder:
         return question(*copies) if action is None else question(*copies, self.copy(0, "action", 0, action))
 
     def copy(self, number: int, part: Part, position: int, original: Any) -> Any:
-        """Return a copy of a part of a world that notes what is read of it."""
+        """Return a copy of a part of a world that records reads of its fields."""
         place = number, part, position, id(original)
         found = self._copies.get(place)
         if found is None:
-            found = self._copies[place] = self._copied(Read(number, part, position), original)
+            found = self._copies[place] = self._make_copy(Read(number, part, position), original)
         return found
 
-    def _copied(self, whole: Read, original: Any) -> Any:
+    def _make_copy(self, whole: Read, original: Any) -> Any:
         kind: Any = type(original)
-        if not _can_lack_fields(kind):
+        if not _supports_lazy_fields(kind):
             self.reads[whole] = None
             return original
         copy = object.__new__(kind)
@@ -120,7 +120,7 @@ class Recorder:
 
 
 class Watch:
-    """Gives a copy each field when it is first read, and notes that."""
+    """Loads a field into a copy on first access, and records the read."""
 
     __slots__ = ("original", "reads", "whole")
 
@@ -128,7 +128,7 @@ class Watch:
         self.reads, self.whole, self.original = reads, whole, original
 
     def look(self, copy: Any, name: str) -> Any:
-        """Return an attribute that the copy lacks. Raises ``AttributeError`` if the original does, too."""
+        """Load and return an attribute of the original. Raises ``AttributeError`` if the original has none."""
         kind: Any = type(copy)
         if name in _fields(kind):
             value = getattr(self.original, name)
@@ -155,26 +155,26 @@ def _has_own_constructor(kind: Any) -> bool:
     return not is_generated or any(hasattr(kind, name) for name in hooks)
 
 
-class _Anything:
-    """Stands for the watch of a copy that is only made to see whether it would be asked."""
+class _ProbeWatch:
+    """A stand-in for ``Watch``, used to test whether a class delegates its missing fields."""
 
     def look(self, copy: Any, name: str) -> Any:
         return self
 
 
 @cache
-def _can_lack_fields(kind: Any) -> bool:
-    """Return whether a copy without fields asks its watch for each, and does not show what it has in another way."""
+def _supports_lazy_fields(kind: Any) -> bool:
+    """Return whether an empty instance delegates every field to its watch, and cannot expose its state otherwise."""
     if getattr(kind, "__dictoffset__", 0) and _has_own_constructor(kind):
         return False
-    asked, copy = _Anything(), object.__new__(kind)
-    _put(copy, "_watch", asked)
+    probe, copy = _ProbeWatch(), object.__new__(kind)
+    _put(copy, "_watch", probe)
     try:
         return all(
-            isinstance(_static(kind, name), MemberDescriptorType) and getattr(copy, name) is asked
+            isinstance(_static(kind, name), MemberDescriptorType) and getattr(copy, name) is probe
             for name in _fields(kind)
         )
-    except Exception:  # of the model's own __getattr__
+    except Exception:  # raised by the model's own __getattr__
         return False
 
 
@@ -183,9 +183,9 @@ def _static(kind: type, name: str) -> Any:
 
 
 class _WatchedWorld(World):
-    """A world that notes what is read of it.
+    """A world that records reads.
 
-    It passes for a ``World`` where classes are compared, and where it is copied.
+    It reports ``World`` as its class, so that equality and copying treat it as one.
     """
 
     __slots__ = ("_seen",)
@@ -198,7 +198,7 @@ class _WatchedWorld(World):
     def __reduce__(self) -> Any:
         return World, tuple([getattr(self, declared.name) for declared in attrs.fields(World)])
 
-    def _note(self, part: Part, positions: Sequence[int] = (0,), field: str = "") -> Parts:
+    def _record(self, part: Part, positions: Sequence[int] = (0,), field: str = "") -> Parts:
         recorder, number, parts = self._seen
         for position in positions:
             if not field or Read(number, part, position) not in recorder.reads:
@@ -206,28 +206,28 @@ class _WatchedWorld(World):
         return parts
 
     def _observer(self, position: int) -> Any:
-        """Return a copy of an observer; holding it reads its class."""
-        parts = self._note("observer", [position], "__class__")
+        """Return a recording copy of an observer. Its class counts as read, because a step may change it."""
+        parts = self._record("observer", [position], "__class__")
         recorder, number, _ = self._seen
         return recorder.copy(number, "observer", position, parts.memory[position])
 
-    # What is read as a whole.
+    # Attributes that count as reading a whole part.
 
     @property
     def up(self) -> tuple[bool, ...]:
-        return self._note("up", range(len(self.states))).up
+        return self._record("up", range(len(self.states))).up
 
     @property
     def mailboxes(self) -> tuple[Mailbox, ...]:
-        return self._note("messages", range(len(self.states))).mailboxes()
+        return self._record("messages", range(len(self.states))).mailboxes()
 
     @property
     def cut_off(self) -> frozenset[NodeId] | None:
-        return self._note("cut_off").cut_off
+        return self._record("cut_off").cut_off
 
     @property
     def left(self) -> tuple[int, ...]:
-        return self._note("left").left
+        return self._record("left").left
 
     @property
     def memory(self) -> tuple[Any, ...]:
@@ -235,40 +235,40 @@ class _WatchedWorld(World):
 
     @property
     def start(self) -> int:
-        return self._note("start").start
+        return self._record("start").start
 
     @property
     def cells(self) -> tuple[Any, ...]:
-        return self._note("variable", range(len(self._seen[2].cells))).cells
+        return self._record("variable", range(len(self._seen[2].cells))).cells
 
     @property
     def clock(self) -> Clock | None:
-        return None if self._seen[2].clock is None else self._note("clock").clock
+        return None if self._seen[2].clock is None else self._record("clock").clock
 
-    # What methods read less of.
+    # Methods that record narrower reads.
 
     def is_up(self, node: Node | NodeId) -> bool:
         position = self._position(node if isinstance(node, str) else node.id)
         recorder, number, parts = self._seen
         if (number, "up", position, "") not in recorder.reads:
-            self._note("up", [position])
+            self._record("up", [position])
         return parts.up[position]
 
     def live(self, kind: type[Any] = Node) -> tuple[Any, ...]:
         return tuple(node for node in self.states if isinstance(node, kind) and self.is_up(node.id))
 
     def in_flight(self, message: type[Any] = object) -> tuple[Envelope, ...]:
-        # What is an instance of a union or of an abstract class cannot be told by its bases.
+        # Membership of a union or an abstract class does not show in the bases, so these read all messages.
         name = message.__name__ if type(message) is type and message is not object else ""
-        return in_flight(self._note("messages", range(len(self.states)), name).mailboxes(), message)
+        return in_flight(self._record("messages", range(len(self.states)), name).mailboxes(), message)
 
     def faults_left(self, kind: str) -> int:
         left = World.faults_left(self._seen[2].world(), kind)  # raises if there are no such faults
-        self._note("left", field=kind)
+        self._record("left", field=kind)
         return left
 
     def cell(self, place: int) -> Any:
-        return self._note("variable", [place]).cells[place]
+        return self._record("variable", [place]).cells[place]
 
     def observer(self, name: str) -> Any:
         if name not in self.roster.observers:

@@ -46,7 +46,7 @@ class TransitionSystem(Protocol):
 
 _STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 COUNT_BATCH_SIZE = 10_000
-"""Number of steps after which they are counted."""
+"""Actions are buffered and counted in batches of this size."""
 
 
 class Exploration(BoundedSearch):
@@ -80,12 +80,12 @@ class Exploration(BoundedSearch):
         self._depths: list[int] = []
         self._known_edges: list[list[Edge]] = []
         self._expanded: list[bool] = []
-        self._made: Counter[Any] = Counter()
-        """How often each action was taken, but for those that were taken last."""
-        self._taken_last: list[Any] = []
-        """These; a counter is quicker with many at once."""
+        self._action_counts: Counter[Any] = Counter()
+        """How often each action was taken, excluding those still in the buffer."""
+        self._uncounted: list[Any] = []
+        """Actions not yet counted. ``Counter.update`` is faster on a batch."""
         self._graph: StateGraph | None = None
-        """For promises over time; built on demand."""
+        """The graph for temporal properties, built on demand."""
         self.found: dict[int, tuple[Path, Broken | None]] = {}
         """The first violation (for ``possible``: witness) by position of the property."""
         self._checks_equality = not isinstance(system, System)
@@ -113,7 +113,7 @@ class Exploration(BoundedSearch):
             waiting.reverse()
         self._expand_all(waiting)
         if not self.stopped_by:
-            self._expand_last()
+            self._expand_at_depth_limit()
 
     def _expand_all(self, waiting: deque[int]) -> None:
         while waiting and not self._must_stop(len(waiting)):
@@ -124,7 +124,7 @@ class Exploration(BoundedSearch):
                 reached.reverse()  # the first step is taken first
             waiting.extend(reached)
 
-    def _expand_last(self) -> None:
+    def _expand_at_depth_limit(self) -> None:
         """Expand the states at the depth limit whose successors were all visited; count the others as cut."""
         for number, is_expanded in enumerate(self._expanded):
             if not is_expanded:
@@ -144,7 +144,7 @@ class Exploration(BoundedSearch):
         if is_last and any(self._known(after) is None for _, after in steps):
             return []
         reached: list[int] = []
-        goes_on, judges_steps = False, bool(self._by_kind[PropertyKind.EVERY_STEP])
+        can_progress, judges_steps = False, bool(self._by_kind[PropertyKind.EVERY_STEP])
         for position, (action, after) in enumerate(steps):
             known = self._known(after)
             if known is None:
@@ -163,16 +163,16 @@ class Exploration(BoundedSearch):
                 self._depths[known] = depth + 1
                 self._arrivals[known] = (number, action)
                 reached.append(known)
-            goes_on = goes_on or (known != number and not getattr(action, "is_fault", False))
+            can_progress = can_progress or (known != number and not getattr(action, "is_fault", False))
             if judges_steps and not was_expanded:
                 with self.time_limit:
                     self._judge_step(number, action, known)
         if not was_expanded:
             self._count(steps)
             self._expanded[number] = True
-            if not goes_on and not self._is_pruned(state):
+            if not can_progress and not self._is_pruned(state):
                 with self.time_limit:
-                    self._end(number)
+                    self._record_terminal_state(number)
         return reached
 
     def _known(self, state: Any) -> int | None:
@@ -186,7 +186,7 @@ class Exploration(BoundedSearch):
     def _visit(self, state: Any, parent: int, action: Any, depth: int) -> int | None:
         """Add a new state; return its number, or None if the limit on states is reached."""
         self.time_limit.check()
-        if parent < 0 and state in self._number:  # two starts may be alike
+        if parent < 0 and state in self._number:  # a duplicate initial state
             if self._checks_equality:
                 refuse_difference(self.states[self._number[state]], state, "the state")
             return None
@@ -249,20 +249,20 @@ class Exploration(BoundedSearch):
 
     def _count(self, steps: Sequence[tuple[Any, Any]]) -> None:
         self.statistics.transitions += len(steps)
-        self._taken_last += [action for action, _ in steps]
-        if len(self._taken_last) > COUNT_BATCH_SIZE:
-            self._count_last()
+        self._uncounted += [action for action, _ in steps]
+        if len(self._uncounted) > COUNT_BATCH_SIZE:
+            self._flush_counts()
 
-    def _count_last(self) -> None:
+    def _flush_counts(self) -> None:
         try:
-            self._made.update(frozenset(self._taken_last) and self._taken_last)
+            self._action_counts.update(frozenset(self._uncounted) and self._uncounted)
         except TypeError:  # the actions of a plain system need not be hashable
-            self._made.update(map(str, self._taken_last))
-        self._taken_last = []
+            self._action_counts.update(map(str, self._uncounted))
+        self._uncounted = []
 
     def _finish(self) -> None:
-        self._count_last()
-        for action, times in self._made.items():
+        self._flush_counts()
+        for action, times in self._action_counts.items():
             self.statistics.count(action, times)
 
     def _judge_step(self, number: int, action: Any, target: int) -> None:
@@ -276,7 +276,7 @@ class Exploration(BoundedSearch):
                 ):
                     self.found[position] = ((*self.path_to(number), Visit(action, after)), violation)
 
-    def _end(self, number: int) -> None:
+    def _record_terminal_state(self, number: int) -> None:
         """Record a state without enabled actions."""
         self.statistics.ends += 1
         for position, prop in self._by_kind[PropertyKind.NO_DEADLOCK]:
@@ -304,7 +304,10 @@ class Exploration(BoundedSearch):
             return tuple(self._verdict(position, prop) for position, prop in enumerate(self.properties))
 
     def _verdict(self, position: int, prop: Property) -> Verdict:
-        decide = {PropertyKind.RECOVERABLE: self._recoverability, PropertyKind.TEMPORAL: self._over_time}
+        decide = {
+            PropertyKind.RECOVERABLE: self._recoverability,
+            PropertyKind.TEMPORAL: self._temporal_verdict,
+        }
         if prop.kind in decide:
             try:
                 with self.time_limit:
@@ -347,11 +350,11 @@ class Exploration(BoundedSearch):
             trapped=frozenset(self.states[number] for number in trapped),
         )
 
-    def _over_time(self, prop: Property) -> Verdict:
+    def _temporal_verdict(self, prop: Property) -> Verdict:
         from everyway.explorer.liveness.decision import decide
 
         if self._graph is None:
-            self._graph = self._built_graph()
+            self._graph = self._build_graph()
 
         def letter(atom: Property) -> list[bool]:
             return [atom.judge(state) is None for state in self.states]
@@ -368,7 +371,7 @@ class Exploration(BoundedSearch):
             limit="" if self.is_complete else self.limit_description,
         )
 
-    def _built_graph(self) -> StateGraph:
+    def _build_graph(self) -> StateGraph:
         """Return the explored graph, with the fairness class of each step; self-loops are left out."""
         from .liveness.graph import GraphBuilder
 
@@ -383,7 +386,7 @@ class Exploration(BoundedSearch):
         return builder.graph(self._expanded, starts)
 
     def _lasting_violation(self, prop: Property, trapped: int) -> Broken | None:
-        """Return the violation with the fewest nodes among all states reachable from a trapped one.
+        """Return the violation that blames the fewest nodes, among all states reachable from a trapped one.
 
         Those nodes are stuck in every continuation; others may still finish.
         """
@@ -400,11 +403,12 @@ class Exploration(BoundedSearch):
                     least = violation
         return least
 
-    # The explored graph; see ``danger.py``.
+    # The explored graph; see ``distance.py``.
 
     @property
     def _edges(self) -> Sequence[Sequence[Edge]]:
-        """The steps out of each state; none of those that were not expanded. Few promises need them."""
+        """The outgoing edges of each state; empty if it was not expanded. Built on demand, as few properties need
+        them."""
         for number in range(len(self._known_edges), len(self.states)):
             steps = self._steps(self.states[number]) if self._expanded[number] else []
             self._known_edges.append(
@@ -432,10 +436,10 @@ class Exploration(BoundedSearch):
         ]
 
     def edges(self, numbers: list[int]) -> Iterator[tuple[list[int], list[int], list[bool], list[bool]]]:
-        """Yield the steps out of some states: the states before and after, whether each is a fault, or a repair."""
-        at_once = 1_000
-        for first in range(0, len(numbers), at_once):
-            some = numbers[first : first + at_once]
+        """Yield the edges out of some states in blocks of four columns: source, target, is a fault, is a repair."""
+        block_size = 1_000
+        for first in range(0, len(numbers), block_size):
+            some = numbers[first : first + block_size]
             steps = [(one, edge) for one in some for edge in self._edges[one] if edge.target != one]
             yield (
                 [one for one, _ in steps],
@@ -445,13 +449,13 @@ class Exploration(BoundedSearch):
             )
 
     def marked(self, prop: Property) -> list[bool]:
-        """Return which states break a property; of a goal or an atom, in which it is true."""
+        """Return for each state whether it violates a property; for a goal or an atom, whether it satisfies it."""
         if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.ATOM):
             return [prop.judge(state) is None for state in self.states]
         return [prop.is_premise_met(state) and prop.judge(state) is not None for state in self.states]
 
     def breaking(self, prop: Property) -> list[int]:
-        """Return the states out of which a step breaks a property."""
+        """Return the states with an outgoing step that violates a property."""
         return [
             number
             for number in self.expanded_numbers()
@@ -477,7 +481,7 @@ def _as_iterable(system: Any, answer: Any, method: str, *arguments: Any) -> Iter
     if not isinstance(answer, Iterable):
         call = f"{method}({', '.join(map(str, arguments))})"
         raise ModelError(
-            f"{type(system).__name__}.{call} returned {answer!r}, but it returns a list; [] if there is nothing."
+            f"{type(system).__name__}.{call} returned {answer!r}, but must return a list, which may be empty."
         )
     return answer
 

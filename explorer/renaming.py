@@ -19,13 +19,13 @@ import attrs
 from everyway.language.equality import difference_of
 
 MAX_CACHED_VALUES = 10_000
-"""Number of serialised values that are remembered."""
+"""Maximum number of serialised values in a cache."""
 _ATOMS = (bool, int, float, type(None), bytes)
 _ADDRESS = re.compile(" at 0x[0-9a-fA-F]+")
 
 
 def rename_nodes(value: Any, names: Mapping[str, str], part: Callable[[Any], Any] | None = None) -> Any:
-    """Return a value with names replaced; ``part`` does so with what it is made of."""
+    """Return a value with node names replaced. ``part`` renames its components; the default is this function."""
     if isinstance(value, str):
         return value if isinstance(value, Enum) else names.get(value, value)
     if isinstance(value, (*_ATOMS, Enum)):
@@ -50,15 +50,16 @@ def rename_nodes(value: Any, names: Mapping[str, str], part: Callable[[Any], Any
 
 
 IDENTITY: Mapping[str, str] = {}
-"""The names that nodes have."""
+"""The identity permutation."""
 
 
 class RenamingCache:
-    """Values under other names. Equal ones are given back as one object, so they compare quickly; and what a value is
-    made of is renamed once, also if others are made of it.
+    """Renames values and interns the results.
+
+    Equal results are one object, so they compare quickly. A component shared by several values is renamed once.
 
     Args:
-        is_exact: whether to keep equal values apart that can be distinguished, such as 1 and True.
+        is_exact: whether to keep apart values that are equal but distinguishable, such as 1 and True.
     """
 
     def __init__(self, *, is_exact: bool = False) -> None:
@@ -67,13 +68,14 @@ class RenamingCache:
         self._ids: set[int] = set()
         self._whole: dict[tuple[int, int], Any] = {}
         self._renamed: dict[tuple[int, int], tuple[Any, Any, Mapping[str, str]]] = {}
-        """By the identities of a value and of names, which are kept beside the result so that no others get these."""
+        """Results by ``id()`` of the value and the permutation. Both are kept alive so that their ids are not
+        reused."""
 
     def __len__(self) -> int:
         return len(self._known) + len(self._renamed)
 
     def of(self, value: Any, names: Mapping[str, str] = IDENTITY, owner: str = "") -> Any:
-        """Return a value under other names; ``owner`` keeps values apart that are equal but behave differently."""
+        """Return the interned, renamed value. ``owner`` separates values that are equal but behave differently."""
         if id(value) not in self._ids:
             given, variant = value, 0
             value = self._known.setdefault((owner, given), given)
@@ -89,7 +91,7 @@ class RenamingCache:
         return found
 
     def under(self, names: Mapping[str, str], value: Any) -> Any:
-        """Return a value under other names, as an object of its own."""
+        """Return the renamed value without interning it."""
         kind = type(value)
         if kind is str:
             return names.get(value, value)
@@ -103,12 +105,12 @@ class RenamingCache:
 
 
 class CachingSerializer:
-    """Does what ``serialize`` does under some names, but only once for an object that many values are made of."""
+    """``serialize`` for one permutation, with a cache for components that many values share."""
 
     def __init__(self, names: Mapping[str, str]) -> None:
         self.names = names
         self._known: dict[int, tuple[bytes, Any]] = {}
-        """By the identity of a value, which is kept beside the result so that no other gets it."""
+        """Results by ``id()``. Each value is kept alive so that its id is not reused."""
 
     def __call__(self, value: Any) -> bytes:
         """Serialise a value."""
@@ -121,10 +123,10 @@ class CachingSerializer:
 
 
 def serialize(value: Any, names: Mapping[str, str], part: Callable[[Any], bytes] | None = None) -> bytes:
-    """Serialise a value with names replaced; equal values give equal bytes in every process.
+    """Serialise a value with node names replaced. Equal values give equal bytes in every process.
 
-    So may functions of the same name, and others that only their address tells apart. That is no mistake: some states
-    that differ only in names are then not found to be the same.
+    Functions with the same name, and objects that differ only in their address, may also give equal bytes. That is
+    safe: symmetry reduction then merely fails to merge some equivalent states.
     """
     if isinstance(value, Enum):
         return f"e{type(value).__qualname__}.{value.name};".encode()
@@ -132,7 +134,7 @@ def serialize(value: Any, names: Mapping[str, str], part: Callable[[Any], bytes]
         return f"n{names[value]};".encode() if value in names else f"s{len(value)}:{value};".encode()
     if isinstance(value, (int, float)):
         # Equal numbers of different types must give equal bytes: 1 == 1.0 == True.
-        is_whole = isinstance(value, int) or value.is_integer()  # infinity is not, nor is what is no number
+        is_whole = isinstance(value, int) or value.is_integer()  # false for infinity and NaN
         return f"i{int(value)};".encode() if is_whole else f"f{value!r};".encode()
     if value is None or isinstance(value, bytes):
         return f"a{value!r};".encode()

@@ -1,4 +1,4 @@
-"""What all searches share: their limits, the clock, progress, and why they ended."""
+"""The base class of all searches: limits, progress reports and the reason for stopping."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ RESUMABLE_REASONS = (
     StopReason.MAX_DISK,
     StopReason.INTERRUPT,
 )
-"""What stops a search that could go on with more room or time."""
+"""Stop reasons after which a search could continue with more time or memory."""
 MEMORY_CHECK_SECONDS = 0.2
-"""Seconds between two looks at how much memory the process uses."""
+"""Interval between measurements of the process's memory."""
 
 
 def add_schedule_to_error(error: ModelError, system: Any, path: Path) -> bool:
-    """Add to an error of a handler the schedule that leads to it; return whether it arises in the path's last state."""
+    """If the last state of the path raises an error, append the path to the message of ``error`` and return True."""
     try:
         for _ in system.steps(path[-1].state):
             pass
-    except Exception:  # also what a plain system returns may be wrong
+    except Exception:  # any type: a plain system may return something that is not iterable
         steps = [f"{number:>3}. {visit.action}" for number, visit in enumerate(path[1:], 1)]
         if steps:
             error.args = ("\n".join([str(error), "This schedule leads to it:", *steps]),)
@@ -43,13 +43,13 @@ def add_schedule_to_error(error: ModelError, system: Any, path: Path) -> bool:
 
 
 class BoundedSearch:
-    """A search that ends at its limits, and keeps what it has found.
+    """A search that stops at its limits and keeps its partial results.
 
-    How it goes is up to ``_search``, which calls ``_must_stop`` wherever its data are consistent.
+    Subclasses implement ``_search``, and call ``_must_stop`` wherever their data are consistent.
 
     Args:
-        properties: what to decide.
-        limits: when to stop although states are left.
+        properties: the properties to decide.
+        limits: the limits on depth, states, time and memory.
         on_progress: the progress callback, called several times a second.
         stop_when_decided: whether to stop once every property is decided, instead of visiting all states.
     """
@@ -66,10 +66,9 @@ class BoundedSearch:
         self.limits = limits or Limits()
         self.statistics = Statistics()
         self.stopped_by = ""
-        """Why the search stopped: "max_states", "max_seconds", "max_memory", "interrupt", "decided",
-        "large_round", or empty."""
+        """A ``StopReason``, or "" if the search was not stopped."""
         self.found: dict[Any, Any] = {}
-        """What decided the properties that are decided."""
+        """The violation or witness of each property that is decided."""
         self.time_limit = TimeLimit(self.limits.max_seconds, on_progress, self.statistics)
         self._stop_when_decided = stop_when_decided
         numbered = list(enumerate(self.properties))
@@ -101,7 +100,7 @@ class BoundedSearch:
         """Complete the statistics."""
 
     def _must_stop(self, frontier: int) -> bool:
-        """Return whether to stop here, and note why; also calls the progress callback.
+        """Return whether to stop now, and set ``stopped_by`` if so. Also calls the progress callback.
 
         Args:
             frontier: the number of states still to expand.
@@ -124,7 +123,7 @@ class BoundedSearch:
         )
 
     def _is_decided(self) -> bool:
-        """Return whether all that was asked for is decided; ``found`` is keyed by properties or by their positions."""
+        """Return whether all requested properties are decided. ``found`` is keyed by property or by position."""
         return 0 < len(self._awaited) <= len(self.found) and all(
             at in self.found or prop in self.found for at, prop in self._awaited
         )

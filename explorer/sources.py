@@ -22,7 +22,7 @@ from .inputs import is_installed
 
 _OWN_FOLDERS = ("language", "invariants", "explorer", "models", "code")
 _SUPPORT = frozenset({"everyway", "attr", "attrs", "numpy", "pytest", "_pytest", "typing_extensions"})
-"""Packages that are upgraded together with everyway, and so do not count as a part of the user's model."""
+"""Packages that are upgraded together with everyway, and so are not part of the user's model."""
 
 
 def is_support(package: str) -> bool:
@@ -39,23 +39,27 @@ def model_files(
     everyway, the standard library and other installed packages. ``modules`` names further modules that the model uses.
     """
     files: dict[str, Path] = {}
-    used = dict.fromkeys(_modules_of(_things(system, properties)))
+    used = dict.fromkeys(_modules_of(_definitions(system, properties)))
     waiting = deque((name, path) for name, path in used if not _is_foreign(name, path))
     roots = {name.partition(".")[0] for name, _ in waiting}
     waiting += [
-        (name, path) for name in sorted(modules) if (path := _file_of(name)) and _counts(name, path, roots)
+        (name, path)
+        for name in sorted(modules)
+        if (path := _file_of(name)) and _is_model_module(name, path, roots)
     ]
     while waiting:
         name, path = waiting.popleft()
         key = _as_path(name, path)
         if key not in files:
             files[key] = path
-            waiting += [found for found in dict.fromkeys(_imported(name, path)) if _counts(*found, roots)]
+            waiting += [
+                found for found in dict.fromkeys(_imported(name, path)) if _is_model_module(*found, roots)
+            ]
     return files
 
 
 def package_digests(modules: Iterable[str], files: Mapping[str, Path]) -> dict[str, str]:
-    """Return a digest of the source of each installed package that has one of some modules, or that files import."""
+    """Return a digest of each installed package that contains one of ``modules``, or that one of ``files`` imports."""
     imported = (
         name for key, path in files.items() for name, _ in _imported(key[:-3].replace("/", "."), path)
     )
@@ -76,7 +80,7 @@ def sources(system: System | Shared, properties: Sequence[Property]) -> dict[str
 
 @functools.cache
 def own_digest() -> str:
-    """Return a digest of those sources of everyway that decide what a search finds."""
+    """Return a digest of the parts of everyway that affect the result of a search."""
     package = Path(sys.modules["everyway"].__path__[0])
     files = sorted(file for name in _OWN_FOLDERS for file in (package / name).rglob("*.py"))
     return hashlib.blake2b("".join(map(digest, files)).encode()).hexdigest()
@@ -88,8 +92,8 @@ def digest(path: Path) -> str:
         return hashlib.file_digest(file, "blake2b").hexdigest()
 
 
-def _things(system: System | Shared, properties: Sequence[Property]) -> Iterator[Any]:
-    """Yield the classes and functions that say what happens, and what is decided."""
+def _definitions(system: System | Shared, properties: Sequence[Property]) -> Iterator[Any]:
+    """Yield the classes and functions that define the model and its properties."""
     kinds: list[type] = [type(system)]
     if isinstance(system, System):
         kinds = [type(system.protocol), *system.node_classes, *map(type, system._memory)]
@@ -102,7 +106,7 @@ def _things(system: System | Shared, properties: Sequence[Property]) -> Iterator
 
 
 def _modules_of(things: Iterable[Any]) -> Iterator[tuple[str, Path]]:
-    """Yield the modules of classes and functions, with their files; not what is built in or was typed in."""
+    """Yield the name and file of each object's module. Built-in and interactively defined objects are skipped."""
     for thing in things:
         try:
             path = Path(inspect.getsourcefile(thing) or "")
@@ -113,7 +117,7 @@ def _modules_of(things: Iterable[Any]) -> Iterator[tuple[str, Path]]:
 
 
 def _imported(name: str, path: Path) -> Iterator[tuple[str, Path]]:
-    """Yield the modules that a module imports, wherever in it, with their files."""
+    """Yield the name and file of each module that a module imports, including imports inside functions."""
     try:
         tree = ast.parse(path.read_bytes())
     except (SyntaxError, ValueError):
@@ -135,9 +139,9 @@ def _imported(name: str, path: Path) -> Iterator[tuple[str, Path]]:
 
 
 def _file_of(name: str) -> Path | None:
-    """Return the source of a module; None if it has none, or is none."""
+    """Return a module's source file, or None if there is no such module or it has no source."""
     place = getattr(sys.modules.get(name), "__file__", None)
-    if place is None and name not in sys.modules and _may_be_ours(name):
+    if place is None and name not in sys.modules and _is_outside_stdlib(name):
         try:
             found = importlib.util.find_spec(name)
         except (ImportError, ValueError, AttributeError):
@@ -146,18 +150,19 @@ def _file_of(name: str) -> Path | None:
     return Path(place) if place and place.endswith(".py") and Path(place).is_file() else None
 
 
-def _may_be_ours(name: str) -> bool:
+def _is_outside_stdlib(name: str) -> bool:
     return name.partition(".")[0] not in sys.stdlib_module_names
 
 
 def _is_foreign(name: str, path: Path) -> bool:
-    """Return whether a module is everyway's, of one of its libraries, or of the standard library."""
+    """Return whether a module belongs to everyway, one of its dependencies, or the standard library."""
     root = name.partition(".")[0]
     return root == "everyway" or (is_support(root) and is_installed(str(path)))
 
 
-def _counts(name: str, path: Path, roots: set[str]) -> bool:
-    """Return whether an imported module belongs to the model; an installed one only if the model is in its package."""
+def _is_model_module(name: str, path: Path, roots: set[str]) -> bool:
+    """Return whether an imported module is part of the model. An installed one is, only if it is in the model's
+    package."""
     return not _is_foreign(name, path) and (name.partition(".")[0] in roots or not is_installed(str(path)))
 
 

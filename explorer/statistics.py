@@ -69,7 +69,7 @@ class Statistics:
     alike: str = field(default="", eq=False)
     """The interchangeable nodes, as text, if symmetry reduction was used."""
     sample: str = field(default="", eq=False)
-    """What was tested on a sample of their permutations only, as text; empty if everything was tested on all."""
+    """Describes what was tested on only a sample of the node permutations; empty if all were tested."""
     checkpoint_error: str = field(default="", eq=False)
     """Why checkpoints failed; empty if they did not."""
     asymmetry: str = field(default="", eq=False)
@@ -111,18 +111,19 @@ def describe_limit(stopped_by: str, limits: Limits, statistics: Statistics) -> s
         case StopReason.MAX_SECONDS:
             return f"stopped after {limits.max_seconds:g} s, at {seen}"
         case StopReason.MAX_MEMORY:
-            return f"stopped as the memory for it was used up, at {seen}"
+            return f"stopped at the memory limit, at {seen}"
         case StopReason.MAX_DISK:
-            return f"stopped as the disk was full, at {seen}"
+            return f"stopped because the disk was full, at {seen}"
         case StopReason.INTERRUPT:
             return f"interrupted after {statistics.seconds:.1f} s, at {seen}"
         case StopReason.LARGE_ROUND:
             return (
-                f"not decided: left to itself, the system goes round through more than {MAX_LOOKAHEAD_WORLDS:,} states, and "
-                f"late timeouts there were not looked at"
+                f"not decided: without faults or timeouts, the system cycles through "
+                f"more than {MAX_LOOKAHEAD_WORLDS:,} states, "
+                f"so timeouts in that cycle were not explored"
             )
         case StopReason.DECIDED:
             return f"stopped at {seen}, as soon as every property was decided"
     if statistics.cut:
-        return f"cut at depth {limits.max_depth}: {statistics.cut:,} states have more to come"
+        return f"cut at depth {limits.max_depth}: {statistics.cut:,} states have unexplored successors"
     return ""

@@ -21,7 +21,7 @@ class CallSampler:
         self._since = 0.0
 
     def sample(self, frames: Sequence[FrameType], now: float) -> str:
-        """Take a sample of the stack, innermost frame first; describe the call if it is stuck, else return ""."""
+        """Record a stack sample, innermost frame first. Return a description of the call if it is stuck, else ""."""
         call = next(filter(_is_of_model, reversed(frames)), None)
         if self._first is None:
             self._first = now

@@ -1,8 +1,8 @@
 """The time limit of a search, enforced even while the model's code is running.
 
 A search checks the clock itself wherever its data are consistent. But a call into the model may take arbitrarily long.
-So models are called inside ``with time_limit:``, and only there a second thread may interrupt the search by raising
-``SearchAborted`` in the middle of the model's code.
+So models are called inside ``with time_limit:``. Only within such a block may a watchdog thread interrupt the search,
+by raising ``SearchAborted`` in the model's code.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ ProgressCallback = Callable[[Statistics, int], None]
 GRACE_SECONDS = 0.3
 """Seconds that a search may take to stop by itself after its time is up, before it is interrupted."""
 OVERTIME_SHARE = 0.05
-"""All work after a search ends when the limit is exceeded by this share of it, plus twice ``GRACE_SECONDS``."""
+"""Work after a search is aborted once the limit is exceeded by this share, plus twice ``GRACE_SECONDS``."""
 TICK_SECONDS = 0.1
 """Interval of clock checks and progress callbacks, in seconds."""
 
@@ -70,9 +70,9 @@ class TimeLimit:
         self._seconds = math.inf if seconds is None else seconds
         self._on_progress, self._statistics = on_progress, statistics or Statistics()
         self._frontier = 0
-        self._begun = self._reported = 0.0
-        self._until = self._cutoff = math.inf
-        """When the current work must stop, and when the work after the search must have stopped altogether."""
+        self._started = self._reported = 0.0
+        self._deadline = self._cutoff = math.inf
+        """The deadline of the current stage, and the final deadline of all work after the search."""
         self.reason = ""
         """Why the search must stop: "max_seconds" or "interrupt"; empty while it may continue."""
         self.seconds_before = 0.0
@@ -80,41 +80,42 @@ class TimeLimit:
         self.spent = 0.0
         """Seconds of the limit already used by an abandoned search that this one replaces."""
         self.stuck_call = ""
-        """Says which function of the model did not return before the limit; empty if all did."""
+        """Names the model's function that did not return before the limit; empty if there is none."""
         self.is_shortened = False
         """Whether the search stopped early to leave the time that ``reserving`` asked for."""
         self.reserved = _reserved_seconds.get()
-        """Seconds at the end of the limit that are for drawing a counterexample."""
+        """Seconds at the end of the limit that are reserved for drawing a counterexample."""
         self._is_over = False
         """Whether the search has been interrupted; no new call into the model may start."""
         self._busy: dict[int, int] = {}
         """The threads that may be interrupted, with the nesting depth of their ``with`` blocks."""
         self._interrupted: set[int] = set()
         """The threads in which ``SearchAborted`` was raised, or is about to be."""
-        self._ending = threading.Lock()
+        self._abort_lock = threading.Lock()
 
     @contextmanager
     def running(self) -> Iterator[None]:
         """Start the clock, and enforce the limit until the context ends."""
-        self._begun = time.monotonic()
-        self._until = self._begun + self._seconds - self.spent
-        self._cutoff = self._until + OVERTIME_SHARE * self._seconds + GRACE_SECONDS
+        self._started = time.monotonic()
+        self._deadline = self._started + self._seconds - self.spent
+        self._cutoff = self._deadline + OVERTIME_SHARE * self._seconds + GRACE_SECONDS
         with self._supervised():
             yield
 
     @contextmanager
     def extended(self) -> Iterator[None]:
-        """Enforce the limit on work after the search: the time left, or only ``GRACE_SECONDS`` if the search was stopped.
+        """Enforce the limit on work after the search.
 
-        However many stages of such work there are, they share the overtime.
+        The work gets the remaining time, or only ``GRACE_SECONDS`` if the search was stopped. All stages of such work
+        share one overtime.
         """
         if self.reason:
-            self._until = min(time.monotonic(), self._cutoff)
+            self._deadline = min(time.monotonic(), self._cutoff)
         with self._supervised():
             yield
 
     def try_call(self, work: Callable[[], T]) -> T | None:
-        """Do some work after the search; return its result, or None if time ran out."""
+        """Call ``work`` after the search, and return its result, or None if time ran out."""
         if self.stuck_call:
             return None  # the work may make the same call
         with self.extended():
@@ -125,13 +126,13 @@ class TimeLimit:
                 return None
 
     def completes(self, work: Callable[[], object]) -> bool:
-        """Do some work after the search; return whether there was time for it."""
+        """Call ``work`` after the search, and return whether it finished in time."""
         return self.try_call(lambda: (work(),)) is not None
 
     @contextmanager
     def _supervised(self) -> Iterator[None]:
         self._reported = time.monotonic()
-        if self._until == math.inf and self._on_progress is None:
+        if self._deadline == math.inf and self._on_progress is None:
             yield
             return
         raise_deferred()
@@ -155,7 +156,7 @@ class TimeLimit:
             frontier: the number of states still to expand.
         """
         now = time.monotonic()
-        if now > self._until:
+        if now > self._deadline:
             self.reason = self.reason or StopReason.MAX_SECONDS
         self._frontier = frontier
         if not self.reason and now - self._reported > TICK_SECONDS:
@@ -163,14 +164,14 @@ class TimeLimit:
         return self.reason
 
     def stop_for_reserve(self, has_counterexample: Callable[[], bool]) -> None:
-        """Give the search a reason to stop if only the reserved time is left and there is something to draw."""
+        """Make the search stop if it has a counterexample and only the time reserved for drawing is left."""
         if self.reserved and not self.reason and 0 < self.left < self.reserved and has_counterexample():
             self.reason, self.is_shortened = StopReason.MAX_SECONDS, True
 
     @property
     def left(self) -> float:
         """Seconds left."""
-        return self._until - time.monotonic()
+        return self._deadline - time.monotonic()
 
     def each(self, make: Callable[[], Iterable[T]]) -> Iterator[T]:
         """Yield the items of a model's iterator, each under the time limit."""
@@ -186,9 +187,9 @@ class TimeLimit:
 
     @contextmanager
     def shielded(self) -> Iterator[None]:
-        """Do something that must not be interrupted, although what it is part of may be."""
+        """Protect a block from interruption, even inside an interruptible one."""
         thread = threading.get_ident()
-        with self._ending:
+        with self._abort_lock:
             depth = self._busy.pop(thread, 0)
         try:
             yield
@@ -205,7 +206,7 @@ class TimeLimit:
         """Call the progress callback; record if it stops the search."""
         self._reported = now
         if self._on_progress is not None:
-            self._statistics.seconds = self.seconds_before + now - self._begun
+            self._statistics.seconds = self.seconds_before + now - self._started
             try:
                 self._on_progress(self._statistics, self._frontier)
             except KeyboardInterrupt:
@@ -215,23 +216,23 @@ class TimeLimit:
         """Interrupt the search if time is up or the callback stops it; return whether to keep supervising."""
         now = time.monotonic()
         stuck_call = sampler.sample(watchdog.frames(thread) if thread in self._busy else (), now)
-        if now > self._until + GRACE_SECONDS:
+        if now > self._deadline + GRACE_SECONDS:
             if not self.reason:
                 self.reason, self.stuck_call = StopReason.MAX_SECONDS, stuck_call
-            self._end(watchdog)
+            self._abort(watchdog)
         elif self._is_over:
-            self._end(watchdog)  # the interruption may have been deferred
+            self._abort(watchdog)  # the interruption may have been deferred
         elif now > self._reported + GRACE_SECONDS:
             try:
                 self._report(now)
             except Exception:
                 return False  # raised again when the search itself calls the callback
             if self.reason:
-                self._end(watchdog)
+                self._abort(watchdog)
         return True
 
-    def _end(self, watchdog: Watchdog) -> None:
-        with self._ending:
+    def _abort(self, watchdog: Watchdog) -> None:
+        with self._abort_lock:
             self._is_over = True
             lost = self._interrupted & lost_interruptions
             for thread in set(self._busy) - (self._interrupted - lost):
@@ -257,10 +258,10 @@ class TimeLimit:
         del self._busy[thread]
         if self._is_over:
             try:
-                with self._ending:
+                with self._abort_lock:
                     was_interrupted = thread in self._interrupted
                 receive_pending()
             finally:
                 self._interrupted.discard(thread)
             if was_interrupted and (raised is None or issubclass(raised, Exception)):
-                raise SearchAborted  # the model may have caught it, and then neither its answer nor its error counts
+                raise SearchAborted  # the model may have caught the abort, so discard its result or error

@@ -1,4 +1,4 @@
-"""The names that a model lists in ``may_be_unused``, checked against what it defines."""
+"""Validates the names in a model's ``may_be_unused``."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ from everyway.language.action import Kind
 from everyway.language.faults import Timeouts
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
-from everyway.language.naming import enumerated, hyphenated, spaced
+from everyway.language.naming import counted, enumerated, hyphenated, spaced
 from everyway.language.network import Network
 from everyway.language.node import Process, Server, role_of
 from everyway.language.shared import Shared, action_names
@@ -60,7 +60,7 @@ def notices(findings: Iterable[Finding]) -> tuple[Finding, ...]:
 
 
 def assumptions(findings: Iterable[Finding]) -> tuple[Finding, ...]:
-    """Return the findings that state what the verdicts take for granted."""
+    """Return the findings that state an assumption of the verdicts."""
     return tuple(one for one in findings if one.is_assumption)
 
 
@@ -83,11 +83,11 @@ def vacuity(
     if 0 < statistics.states <= statistics.pruned:
         found.append(START_OUTSIDE_BOUNDARY)
     if isinstance(system, Shared):
-        found += [_about(expected, *found) for found in _actions(system, statistics)]
+        found += [_mark_if_unused(expected, *found) for found in _actions(system, statistics)]
     if isinstance(system, System):
         found += [
-            *(_about(expected, *found) for found in _messages(system, statistics)),
-            *(_about(expected, *found) for found in _handlers(system, statistics, expected)),
+            *(_mark_if_unused(expected, *found) for found in _messages(system, statistics)),
+            *(_mark_if_unused(expected, *found) for found in _handlers(system, statistics, expected)),
             *_faults(system, statistics, is_complete=is_complete and not statistics.pruned),
             *dict.fromkeys(one for node in system.start.values() for one in node._findings(system.start)),
         ]
@@ -105,7 +105,7 @@ def _premises(statistics: Statistics, properties: Sequence[Property]) -> Iterato
 
 
 def _actions(model: Shared, statistics: Statistics) -> Iterator[tuple[str, Finding]]:
-    """Yield the actions that happened for none of their arguments."""
+    """Yield the actions that were never enabled, for any arguments."""
     happened = {action.label.partition("(")[0] for action in statistics.action_counts}
     for name in action_names(type(model)):
         if spaced(name) not in happened:
@@ -165,7 +165,7 @@ def _handlers(
     if system.timeouts is Timeouts.NEVER or not timeouts_fired:
         ruled_out.add(Occasion.TIMEOUT)
     has_timeouts = False
-    # What runs code has handlers of ours, of which a model may need only some.
+    # Nodes that run production code have built-in handlers, and a model may need only some of them.
     for kind in [kind for kind in system.node_classes if not issubclass(kind, Server)]:
         role = role_of(kind)
         for occasion in Occasion:
@@ -181,7 +181,9 @@ def _handlers(
                 yield expected[0] if is_for_unused else handler.name, Finding("handler-never-ran", text)
     if has_timeouts and not timeouts_fired and system.timeouts is not Timeouts.NEVER:
         late = (
-            ": late ones fire only when nothing else can happen" if system.timeouts is Timeouts.LATE else ""
+            ": late timeouts fire only when nothing else can happen"
+            if system.timeouts is Timeouts.LATE
+            else ""
         )
         yield "timeouts", Finding("timeouts-never-fired", f"no timeout ever fired{late}")
 
@@ -243,7 +245,7 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
 
 
 def _why_no_message_fault(kind: str, system: System) -> str:
-    """Return how the kind of transport rules out losses or duplicates; empty if it does not."""
+    """Return why the transport rules out losses or duplicates, or "" if it does not."""
     if kind == "duplicates" and _has_only_exact_calls(system):
         return f"calls are never repeated. {AT_LEAST_ONCE_ADVICE}"
     if Network.SET in system.networks and not _has_calls(system):
@@ -268,7 +270,7 @@ def _has_handlers(system: System, occasion: Occasion) -> bool:
 
 def _assumptions(system: Any, statistics: Statistics) -> Iterator[Finding]:
     if statistics.pruned:
-        states = f"{statistics.pruned:,} state{'' if statistics.pruned == 1 else 's'}"
+        states = counted(statistics.pruned, "state")
         yield Finding(
             "search-pruned",
             f"within_boundary pruned the search at {states}: nothing beyond the boundary was checked, and runs that "
@@ -289,8 +291,8 @@ def _assumptions(system: Any, statistics: Statistics) -> Iterator[Finding]:
         )
 
 
-def _about(unused: Container[type | str], subject: type | str, finding: Finding) -> Finding:
-    """Return a finding about a message class, a handler, an action or "timeouts"; as ``Unused`` if it is listed."""
+def _mark_if_unused(unused: Container[type | str], subject: type | str, finding: Finding) -> Finding:
+    """Return the finding, as ``Unused`` if its subject is listed in ``may_be_unused``."""
     return Unused(finding.code, finding.text) if _is_listed(unused, subject) else finding
 
 

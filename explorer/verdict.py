@@ -19,7 +19,7 @@ class Outcome(Enum):
     """Whether a property holds."""
 
     HOLDS = "holds"
-    """In all reachable states under the stated bounds."""
+    """It holds in all reachable states under the stated bounds."""
     VIOLATED = "violated"
     """There is a counterexample."""
     UNKNOWN = "unknown"
@@ -58,8 +58,8 @@ class Verdict:
     why: str = ""
     """For ``unknown``: what stopped the search. For ``recoverable``: how many states are trapped."""
     loop: int | None = None
-    """For promises over time: the position where the loop begins, whose state is repeated at the end of the path; the
-    last position if the run ends there."""
+    """For a liveness violation: the position in ``path`` where the loop begins. The last state of the path equals the
+    state there. If the run terminates instead, this is the last position."""
     times: tuple[Fraction, ...] | None = None
     """Under time bounds: the earliest time of each state on the path, in seconds."""
     trapped: Collection[Any] = frozenset()

@@ -22,7 +22,7 @@ from collections.abc import Callable
 from types import FrameType
 
 MAX_DEFERRAL_SECONDS = 10.0
-"""How long an interruption waits for an import, a constructor or a lock; these may never finish either."""
+"""Maximum time that an interruption waits for an import, a constructor or a lock, which may hang too."""
 _BLOCKING = ("Condition.wait", "Thread.join", "Thread._wait_for_tstate_lock")
 """Functions of ``threading`` in which a thread may spend all its time. They expect Ctrl-C."""
 
@@ -39,9 +39,11 @@ class Watchdog:
     def __init__(self, name: str, seconds: float, poll: Callable[[], bool]) -> None:
         self._seconds, self._poll = seconds, poll
         self._callers = {one for one in _stack(sys._getframe(1)) if one.f_globals is not vars(contextlib)}
-        """The frames that were running before the watched work began; the work may be part of an import.
+        """The frames that were already running when the watched work began. They are ignored, as the work may be part
+        of an import.
 
-        Those of ``contextlib`` would keep an abandoned context manager alive, whose finalizer must call ``stop``.
+        Frames of ``contextlib`` are excluded: they would keep alive an abandoned context manager, whose finalizer must
+        call ``stop``.
         """
         self._deferred_since: float | None = None
         self._running = threading.Lock()

@@ -1,4 +1,4 @@
-"""Checking a system: search it, decide its promises, and tell what was covered."""
+"""``check`` and ``probability``: search a system exhaustively and decide its properties."""
 
 from __future__ import annotations
 
@@ -58,19 +58,19 @@ def check(
     <agreement holds>
 
     Args:
-        subject: what to check; of a protocol's class, the one with the default parameters.
-        properties: what to decide, as properties or by name; by default what the protocol promises.
-        on_progress: called several times a second.
-        checkpoints: a folder in which the search is kept, every few minutes and when it is stopped.
-        resumes: go on from the checkpoint in that folder.
-        request: stored with the checkpoint: how the check was asked for.
+        subject: the model to check. A protocol class is instantiated with its default parameters.
+        properties: properties, or names of the model's promises. The default is all its promises.
+        on_progress: called several times a second with the statistics and the number of queued states.
+        checkpoints: a folder in which to save the search, every few minutes and when it stops.
+        resumes: continue from the checkpoint in that folder.
+        request: the command that started the check; it is stored with the checkpoint.
         watcher: deprecated: use ``on_progress``.
         threads: deprecated: has no effect.
-        options: faults, bounds, and how to search; ``everyway.explorer.CheckOptions`` explains each.
+        options: faults, bounds and search options; see ``everyway.explorer.CheckOptions``.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
-        UsageError: if the arguments make no sense together.
+        UsageError: if an argument is invalid, or the arguments are incompatible.
     """
     on_progress = progress_callback(on_progress, watcher, threads)
     asked = Check.of(subject, properties, **options)
@@ -93,7 +93,7 @@ def run(
     request: Mapping[str, Any] | None = None,
     ranks: Ranks | None = None,
 ) -> Report:
-    """Run a check; ``request`` and ``ranks`` are as for ``explorer.explore``, and the rest is as for ``check``."""
+    """Run a ``Check``. ``ranks`` is as for ``explorer.explore``; the other arguments are as for ``check``."""
     began = time.monotonic()
     searched = check.with_implicit_promises()
     purity = Purity(check.system, searched.properties)
@@ -124,15 +124,15 @@ def run(
         exploration.is_complete,
         exploration.limit_description,
         exploration.stopped_by or (StopReason.MAX_DEPTH if statistics.cut else ""),
-        (*found, *_undecided(verdicts)),
+        (*found, *_undecided_implicit_promises(verdicts)),
         growth,
         exploration,
         began=began,
     )
 
 
-def _undecided(verdicts: Sequence[Verdict]) -> Iterator[Finding]:
-    """Yield an assumption for each implicit promise that is undecided although all that was asked for holds."""
+def _undecided_implicit_promises(verdicts: Sequence[Verdict]) -> Iterator[Finding]:
+    """If all requested properties hold, yield an assumption for each implicit promise that is still undecided."""
     asked = [one for one in verdicts if not is_implicit(one.property)]
     if asked and all(one.outcome is Outcome.HOLDS for one in asked):
         for one in verdicts:
@@ -167,20 +167,20 @@ def probability(
     max_states: Count | None = None,
     **options: Unpack[SystemOptions],
 ) -> Probability:
-    """Return how likely a goal is to be reached, and how long that takes: the least and the most.
+    """Return the minimum and maximum probability of reaching a goal, and the expected number of steps to it.
 
-    Steps that handlers return with weights (``Step.weighted``) are left to chance; everything else is up to an
-    adversary: who acts, which message arrives, what fails. See ``docs/probability.md``.
+    Weighted steps (``Step.weighted``) are random. An adversary makes all other choices: which node acts, which message
+    arrives and which fault occurs. See ``docs/probability.md``.
 
     Args:
-        subject: as for ``check``, like the faults and the network.
-        goal: a predicate of a state.
-        reward: what a step counts, of the state before, the action and the state after; by default 1.
-        max_states: the most states to explore, by default 200,000.
+        subject: the model, as for ``check``. So are the options for faults and the network.
+        goal: a predicate over a state.
+        reward: ``reward(before, action, after)`` returns the cost of a step. The default is 1.
+        max_states: the maximum number of states to explore. The default is 200,000.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
-        UsageError: if there are too many states, or the arguments make no sense together.
+        UsageError: if there are too many states, or an argument is invalid.
     """
     from everyway.explorer.mdp.probability import probability as of_system
 

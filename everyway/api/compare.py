@@ -1,6 +1,7 @@
-"""Comparing two protocols, often a variant with its original: where does one break a promise that the other keeps?
+"""``compare``: finds faults under which one protocol violates a promise that the other keeps.
 
-Both climb (``climbing.py``), and where one breaks, the other is checked under the same faults and parameters.
+The automatic search (``frontier.py``) runs on both. For each violation in one protocol, the other is checked under the
+same faults and parameters.
 """
 
 from __future__ import annotations
@@ -27,17 +28,17 @@ if TYPE_CHECKING:
     from everyway.explorer.frontier.frontier import Break, Combination, Frontier
 
 SEARCH_TIME_SHARE = 0.3
-"""The share of the time that each of the two climbs has."""
+"""The share of the time limit for each of the two automatic searches."""
 
 
 @frozen
 class Divergence:
-    """Where a run of one protocol leaves what the other does."""
+    """The point at which a run of one protocol diverges from the other protocol."""
 
     step: int
-    """The first step that the other does not take in this way."""
+    """The number of the first step that the other protocol takes differently."""
     instead: str
-    """What the other does with the same message or at the same occasion; empty if it does nothing."""
+    """The other protocol's reaction to the same event, as text; empty if it has none."""
 
 
 @frozen
@@ -45,13 +46,13 @@ class Difference:
     """A promise that one of two protocols breaks, and the other keeps under the same faults and parameters."""
 
     broken: Break
-    """What breaks it, with the shortest counterexample."""
+    """The faults and parameters that break the promise, with the shortest counterexample."""
     breaker: int
-    """Which of the two breaks it: 0 the first, 1 the second."""
+    """The protocol that breaks it: 0 for the first, 1 for the second."""
     states: int
-    """In how many states the other keeps it, which are all it has."""
+    """The size of the other protocol's state space, in all of which the promise holds."""
     parting: Divergence | None
-    """Where the counterexample leaves what the other does; None if they are not variants of one protocol."""
+    """Where the counterexample diverges from the other protocol; None unless both are variants of one protocol."""
 
     @property
     def promise(self) -> str:
@@ -61,19 +62,19 @@ class Difference:
 
 @frozen
 class Comparison:
-    """How two protocols differ, as far as there was time to see."""
+    """The differences between two protocols that were found within the time limit."""
 
     frontiers: tuple[Frontier, Frontier]
     differences: tuple[Difference, ...]
-    """What takes the fewest faults comes first, then the shortest."""
+    """Sorted by number of faults, then by length of the counterexample."""
     alike: tuple[str, ...]
-    """The promises that both make, and for which no difference was found."""
+    """The shared promises for which no difference was found."""
     undecided: tuple[str, ...]
-    """Those of them that only one was seen to break, while there was no time to decide the other."""
+    """The shared promises that one protocol breaks, and that could not be decided in time for the other."""
 
     @property
     def names(self) -> tuple[str, str]:
-        """What the two are called."""
+        """The titles of the two protocols."""
         first, second = (frontier.check.system for frontier in self.frontiers)
         return (
             type(getattr(first, "protocol", first)).title(),
@@ -111,18 +112,18 @@ def compare(
 
     Args:
         first: a protocol, or its class for the default parameters.
-        second: another one, often a variant of the first; promises are compared by their names.
-        properties: what to compare, by name; by default all that both promise.
-        within: seconds, or a time such as ``"30s"``, after which it ends with what it knows.
+        second: another protocol, often a variant of the first. Promises are matched by name.
+        properties: the names of the promises to compare. The default is all that both protocols make.
+        within: the time limit, in seconds or as text such as ``"30s"``. Partial results are returned.
         workers: where the single checks run, as for ``climb``.
-        on_progress: called several times a second while one of the two climbs.
-        options: what all checks have in common, as for ``climb``.
+        on_progress: called several times a second during the automatic searches.
+        options: options for all checks, as for ``climb``.
 
     Raises:
         ModelError: if a model breaks a rule of the language.
-        UsageError: if the arguments make no sense together.
+        UsageError: if the protocols share no promise, or an argument is invalid.
     """
-    _refuse_strangers(first, second, properties)
+    _require_shared_promise(first, second, properties)
     until = time.monotonic() + parse_duration(within, "within")
     share = SEARCH_TIME_SHARE * parse_duration(within, "within")
     common: Any = {"workers": workers, "on_progress": on_progress, **options}
@@ -150,22 +151,22 @@ def compare(
     for found, breaker in breaks:
         name, frontier = found.verdict.property.name, frontiers[1 - breaker]
         if any(_is_within(one.combination, found.combination) for one in frontier[name].breaks):
-            continue  # it breaks there, too
-        other = _under(frontier.check.system, found)
-        outcome, states = _decided(name, other, max((until - time.monotonic()) / 2, 0.5))
+            continue  # both protocols break it
+        other = _with_same_bounds(frontier.check.system, found)
+        outcome, states = _decide(name, other, max((until - time.monotonic()) / 2, 0.5))
         if outcome is Outcome.HOLDS:
-            parting = _parting(found.verdict.path, other) if are_related else None
+            parting = _find_divergence(found.verdict.path, other) if are_related else None
             differences.append(Difference(found, breaker, states, parting))
         elif outcome is Outcome.UNKNOWN:
             undecided.append(name)
-    unlike = {one.promise for one in differences}
-    open_ones = tuple(name for name in both if name in undecided and name not in unlike)
-    alike = tuple(name for name in both if name not in unlike and name not in open_ones)
-    return Comparison(frontiers, tuple(differences), alike, open_ones)
+    differing = {one.promise for one in differences}
+    still_undecided = tuple(name for name in both if name in undecided and name not in differing)
+    alike = tuple(name for name in both if name not in differing and name not in still_undecided)
+    return Comparison(frontiers, tuple(differences), alike, still_undecided)
 
 
-def _refuse_strangers(first: Any, second: Any, properties: Properties) -> None:
-    """Raise ``UsageError`` if two models promise nothing of the same name."""
+def _require_shared_promise(first: Any, second: Any, properties: Properties) -> None:
+    """Raise ``UsageError`` if two models have no promise name in common."""
     models = [subject() if isinstance(subject, type) else subject for subject in (first, second)]
     names = [
         {
@@ -180,7 +181,7 @@ def _refuse_strangers(first: Any, second: Any, properties: Properties) -> None:
 
 
 def _is_within(one: Combination, other: Combination) -> bool:
-    """Return whether a combination asks for no more than another; a restart may also save a run."""
+    """Return whether ``one`` needs no more faults than ``other``. Restarts must be equal, as they can also help."""
     return (
         one.parameters == other.parameters
         and one.faults.get("restarts") == other.faults.get("restarts")
@@ -188,17 +189,17 @@ def _is_within(one: Combination, other: Combination) -> bool:
     )
 
 
-def _decided(name: str, system: Any, left: float) -> tuple[Outcome, int]:
-    """Return what a system does to a promise, and how many states it took to know."""
+def _decide(name: str, system: Any, left: float) -> tuple[Outcome, int]:
+    """Check one promise for at most ``left`` seconds, and return the outcome and the number of states."""
     try:
         report = check(system, name, deadlock=False, limits=Limits(max_seconds=left))
-    except EverywayError:  # such faults or parameters make no sense there
+    except EverywayError:  # this model rejects the faults or parameters
         return Outcome.UNKNOWN, 0
     return report[name].outcome, report.statistics.states
 
 
-def _under(system: Any, found: Break) -> Any:
-    """Return another system with the faults and, as far as it has them, the parameters of a break."""
+def _with_same_bounds(system: Any, found: Break) -> Any:
+    """Return ``system`` with the faults of a violation, and with those of its parameters that the model has."""
     model: Model = getattr(system, "protocol", system)
     known = {field.name for field in fields(type(model))} if has(type(model)) else set()
     parameters = {name: value for name, value in found.combination.parameters.items() if name in known}
@@ -214,16 +215,16 @@ def _under(system: Any, found: Break) -> Any:
     )
 
 
-def _parting(path: Path | None, other: Any) -> Divergence | None:
-    """Return the first step of a run that another system does not take in the same way."""
+def _find_divergence(path: Path | None, other: Any) -> Divergence | None:
+    """Return the first step of a run that the other system takes differently, or None."""
     from everyway.counterexamples.story import told
 
     if path is None or not isinstance(other, System):
         return None
     here = next(iter(other.initial()))
     for number, visit in enumerate(path[1:], 1):
-        asked = _occasion(visit.action)
-        steps = [(action, after) for action, after in other.steps(here) if _occasion(action) == asked]
+        asked = _event(visit.action)
+        steps = [(action, after) for action, after in other.steps(here) if _event(action) == asked]
         same = [
             after for action, after in steps if _effect(action, after) == _effect(visit.action, visit.state)
         ]
@@ -233,14 +234,14 @@ def _parting(path: Path | None, other: Any) -> Divergence | None:
     return None
 
 
-def _occasion(action: Action) -> tuple[Any, ...]:
-    """Return what happened, whatever the node made of it."""
+def _event(action: Action) -> tuple[Any, ...]:
+    """Return the event that triggered an action, without the node's reaction."""
     envelope = action.envelope
     message = None if envelope is None else (envelope.sender, envelope.to, str(envelope.message))
     return action.kind, action.node, message, action.about, action.sides, action.crashed
 
 
 def _effect(action: Action, after: Any) -> tuple[Any, ...]:
-    """Return what a node made of it: its state in words, and what it sent."""
+    """Return the node's reaction: its new state as text, and the messages that it sent."""
     state = str(after[action.node]) if action.node is not None else ""
     return state, sorted((envelope.to, str(envelope.message)) for envelope in action.sent)

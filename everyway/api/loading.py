@@ -17,7 +17,7 @@ from everyway.language import ModelError, UsageError, did_you_mean
 from everyway.language.errors import place_in_model
 
 MODULE_PREFIX = "everyway_model_"
-"""Begins the module name of a file whose own name is taken, or is not an identifier."""
+"""Prefix for the module name of a file whose own name is taken or is not an identifier."""
 
 
 def file_module(place: str) -> ModuleType:
@@ -29,12 +29,12 @@ def file_module(place: str) -> ModuleType:
             did_you_mean(path.name, [other.name for other in folder.glob("*.py")]) if folder.is_dir() else ""
         )
         raise UsageError(f"there is no file {place}.{near}")
-    # Not under the name of another module, or whoever imports that later would get the model instead.
-    is_taken = path.stem in sys.modules or not path.stem.isidentifier() or _hides_another(path.stem, path)
+    # Do not take another module's name, or a later import of that module would get the model.
+    is_taken = path.stem in sys.modules or not path.stem.isidentifier() or _shadows_module(path.stem, path)
     name = MODULE_PREFIX + path.stem if is_taken else path.stem
     loader = _FromSource(name, str(path))
     specification = importlib.util.spec_from_file_location(name, path, loader=loader)
-    assert specification is not None  # as it has a loader
+    assert specification is not None  # a loader was given
     module = importlib.util.module_from_spec(specification)
     sys.modules[name] = module
     linecache.checkcache(str(path))  # it may have been edited since it was imported before
@@ -48,14 +48,14 @@ def file_module(place: str) -> ModuleType:
 
 
 class _FromSource(SourceFileLoader):
-    """Compiles a file as it is now: bytecode that Python keeps is taken for right if it is of the same second."""
+    """Always compiles from source. Cached bytecode would be stale after an edit within the same second."""
 
     def get_code(self, fullname: str) -> CodeType:
         return self.source_to_code(self.get_data(self.path), self.path)
 
 
 def named_module(place: str) -> ModuleType:
-    """Return the module of a name; raise ``UsageError`` if it cannot be imported."""
+    """Import a module by name; raise ``UsageError`` if that fails."""
     found: list[ModuleType] = []
     with _first_on_the_path(Path.cwd()):
         _import(lambda: found.append(importlib.import_module(place)), place)
@@ -64,10 +64,10 @@ def named_module(place: str) -> ModuleType:
 
 @contextmanager
 def _first_on_the_path(folder: Path) -> Iterator[None]:
-    """Let a model import what lies in a folder, as when Python runs it there.
+    """Put a folder first on ``sys.path`` while a model is imported, as Python does for a script.
 
-    Afterwards the folder stands behind all others, and what the model got there under the name of another module no
-    longer has that name, or everyway would get it as well when it needs the other.
+    Afterwards the folder moves to the end of the path. Any of its modules that shadows another module is removed from
+    ``sys.modules``, so that everyway's own imports still get the right one.
     """
     place, loaded = str(folder), set(sys.modules)
     sys.path.insert(0, place)
@@ -77,20 +77,20 @@ def _first_on_the_path(folder: Path) -> Iterator[None]:
         sys.path.remove(place)
         for name in [name for name in sys.modules if name not in loaded and "." not in name]:
             file = Path(getattr(sys.modules[name], "__file__", None) or "")
-            if folder in file.parents and _hides_another(name, file):
+            if folder in file.parents and _shadows_module(name, file):
                 del sys.modules[name]
     if place not in sys.path:
         sys.path.append(place)
 
 
-def _hides_another(name: str, path: Path) -> bool:
-    """Return whether others mean another module by the name of a file: one of Python's own, or an installed one."""
+def _shadows_module(name: str, path: Path) -> bool:
+    """Return whether a file would shadow a module of the standard library or of an installed package."""
     found = PathFinder.find_spec(name)
     return found is not None and found.origin is not None and Path(found.origin).resolve() != path.resolve()
 
 
 def _import(run: Any, place: str) -> None:
-    """Import a module; tell in one line what is wrong with it if that fails."""
+    """Call ``run`` to import a module, and turn any failure into a one-line ``UsageError``."""
     try:
         run()
     except UsageError:

@@ -34,33 +34,32 @@ if TYPE_CHECKING:
     from everyway.explorer.distance import ViolationDistances
 
 MIN_STAGE_SHARE, MIN_STAGE_SECONDS = 0.015, 0.15
-"""After a time limit is used up, each stage of an explanation still gets this share of it plus these seconds."""
+"""The minimum time for each stage of an explanation, even past the time limit: this share of it plus these seconds."""
 DRAWING_SHARE = 0.1
 """Drawing is aborted when a time limit is exceeded by this share of it."""
 
 
 @frozen
 class Report(OldReportAttributes):
-    """The result of a check: a verdict for each property, and how much of the space they cover."""
+    """The result of a check: a verdict for each property, and how much of the state space was searched."""
 
     check: Check
-    """What was asked."""
+    """The system, properties and options that were checked."""
     verdicts: tuple[Verdict, ...]
     statistics: Statistics
     is_complete: bool
     """Whether every state under the bounds was visited."""
     stopped: str = ""
-    """What stopped the search before it was done, in words."""
+    """Why the search stopped early, as text; empty if it is complete."""
     stopped_by: str = ""
-    """The same as a word for scripts: "max_states", "max_seconds", "max_memory", "max_disk", "max_depth",
-    "large_round",
-    "interrupt", "decided", or nothing."""
+    """Why the search stopped early: "max_states", "max_seconds", "max_memory", "max_disk", "max_depth", "large_round",
+    "interrupt", "decided" or "walks". Empty if it is complete."""
     findings: tuple[Finding, ...] = ()
-    """What the verdicts do not cover; see ``notices`` and ``assumptions``."""
+    """Caveats to the verdicts; see ``notices`` and ``assumptions``."""
     growth: Growth | None = None
     """If a limit on states or time stopped the search: the part of the state that kept growing."""
     search: Explored | None = field(default=None, eq=False, repr=False)
-    """The search itself, which knows what else could have happened; see ``everyway.api.explanation``."""
+    """The finished search, with the state graph that explanations use."""
     began: float = field(factory=time.monotonic, eq=False, repr=False, kw_only=True)
     """When the check began, by ``time.monotonic()``."""
     _created: float = field(factory=time.monotonic, init=False, eq=False, repr=False)
@@ -77,17 +76,17 @@ class Report(OldReportAttributes):
 
     @property
     def notices(self) -> tuple[Finding, ...]:
-        """What never happened, so that a promise may hold vacuously."""
+        """Faults, messages, handlers and premises that never occurred. A promise may hold vacuously because of them."""
         return notices(self.findings)
 
     @property
     def assumptions(self) -> tuple[Finding, ...]:
-        """What the verdicts take for granted."""
+        """The unverified assumptions that the verdicts depend on."""
         return assumptions(self.findings)
 
     @property
     def fails_on_notices(self) -> bool:
-        """Whether the check is strict and has notices. Those of a search that was stopped early do not count."""
+        """Whether the check is strict and has notices. Notices are ignored if the search stopped early."""
         is_finished = self.is_complete or self.stopped_by == StopReason.WALKS
         return self.check.strict and is_finished and bool(self.notices)
 
@@ -97,14 +96,14 @@ class Report(OldReportAttributes):
         return self.check.system
 
     def __getitem__(self, name: str) -> Verdict:
-        """Return the verdict on the property of this name."""
+        """Return the verdict on the property with this name. Raises ``UsageError`` if there is none."""
         properties = [verdict.property for verdict in self.verdicts]
         return self.verdicts[properties.index(find_property(name, properties))]
 
     def trace(self, verdict: Verdict) -> Trace:
-        """Return the run that shows a verdict, after running it again under the plain-Python semantics.
+        """Return a verdict's counterexample or witness, after replaying it under the Python semantics.
 
-        Raises ``UsageError`` if the verdict has none.
+        Raises ``UsageError`` if the verdict has neither.
         """
         from everyway.counterexamples.replay import replayed
 
@@ -123,7 +122,7 @@ class Report(OldReportAttributes):
         )
 
     def shown(self) -> Verdict | None:
-        """Return the verdict whose run is drawn: of the violations the shortest, or else the first witness."""
+        """Return the verdict that ``draw`` shows: the shortest counterexample, else the shortest witness, else None."""
         drawn = [verdict for verdict in self.verdicts if verdict.path is not None]
         return min(
             drawn,
@@ -132,13 +131,15 @@ class Report(OldReportAttributes):
         )
 
     def draw(self, path: str | Path, *, theme: ThemeName = "light") -> Path:
-        """Save the picture of the shortest counterexample; without one, of the first witness.
+        """Save a diagram of the shortest counterexample, or of a witness if nothing is violated, and return its
+        path.
 
         Args:
-            path: where; ``.svg``, ``.png``, ``.pdf`` or ``.gv`` chooses the format, and ``.html`` the whole page.
+            path: the file to write. Its suffix selects the format: ``.svg``, ``.png``, ``.pdf``, ``.gv``, or ``.html``
+                for the interactive run page.
             theme: ``"light"``, ``"dark"``, or for SVG ``"auto"`` to follow the reader's browser.
 
-        Raises ``UsageError`` if there is nothing to draw, or no such format.
+        Raises ``UsageError`` if there is nothing to draw, or the format is unknown.
         """
         path = Path(path)
         if path.suffix.lower() in (".html", ".htm"):
@@ -161,13 +162,12 @@ class Report(OldReportAttributes):
 
     @cached_property
     def dangers(self) -> ViolationDistances:
-        """How near the states that were searched are to breaking each promise."""
+        """The distance to violation of each searched state, for each property."""
         from everyway.explorer.distance import ViolationDistances
 
         search = self.search
-        if (
-            self.stopped_by == StopReason.DECIDED and self.check.timing is None
-        ):  # what comes after the violation matters here
+        if self.stopped_by == StopReason.DECIDED and self.check.timing is None:
+            # Distances also need the states after the first violation.
             limits = evolve(self.check.limits, max_seconds=self.patience)
             search = explore(
                 evolve(self.check.with_implicit_promises(), limits=limits, stop_when_decided=False)
@@ -176,13 +176,13 @@ class Report(OldReportAttributes):
 
     @property
     def patience(self) -> float:
-        """How many seconds each stage of explaining the report may take: as long as its check, but from 2 to 20.
+        """The time budget for each stage of an explanation, in seconds: the check's duration, clamped to 2 to 20.
 
-        There are up to three: searching on after a violation, the dangers, and further checks. Under a limit on time
-        they share what the check has left of it, but each has a little time.
+        There are up to three stages: continuing the search past a violation, computing distances, and running further
+        checks. Under a time limit they share the remaining time, but each gets a small minimum.
         """
         spent, limit = self.statistics.seconds, self.check.limits.max_seconds
-        # Whoever pressed Ctrl-C waits for the program to end.
+        # After Ctrl-C the user expects a quick exit.
         usual = 2.0 if self.stopped_by == StopReason.INTERRUPT else min(max(spent, 2.0), 20.0)
         if limit is None:
             return usual
@@ -193,18 +193,18 @@ class Report(OldReportAttributes):
 
     @property
     def drawing_deadline(self) -> float:
-        """When a command gives up drawing the report, by ``time.monotonic()``."""
+        """The ``time.monotonic()`` value at which a command stops drawing the report."""
         limit = self.check.limits.max_seconds
         return math.inf if limit is None else self.began + (1 + DRAWING_SHARE) * limit
 
     def explanation(self, verdict: Verdict, trace: Trace | None = None) -> Explanation:
-        """Return why a run broke its promise: the faults that it took, and which other steps would have saved it.
+        """Explain a violation: which faults it needed, and which other steps would have avoided it.
 
-        It takes further checks, for which there is time as ``patience`` says.
+        This runs further checks, within the time budget of ``patience``. The result is cached.
 
         Args:
-            verdict: one with a run.
-            trace: that run, if it was replayed already.
+            verdict: a verdict with a counterexample.
+            trace: that counterexample, if it has already been replayed.
         """
         from .explanation import explain
 

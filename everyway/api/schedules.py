@@ -1,6 +1,6 @@
-"""Stored schedules: how a test spells the steps of a counterexample, and how they are matched with a model.
+"""Stored schedules: how regression tests write the steps of a counterexample, and how these are replayed on a model.
 
-The spelling is a storage format. It is that of release ed677c3 and must not change, however reports word a step.
+The text of a step is a storage format, that of release ed677c3. It must not change when the wording of reports does.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from everyway.language.node import Server
 from everyway.language.shared import Act, acts
 
 MAX_REPLAYS = 100
-"""A schedule can be followed in several ways. With more than this, it is left to a check of all runs."""
+"""Maximum number of matching runs to replay. If a schedule matches more, the promise is checked on all runs."""
 _SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
 
 # Spelling.
@@ -94,7 +94,7 @@ class Run:
 
     path: Path
     is_exact: bool = True
-    """False if a node reacted to an event otherwise than the schedule says."""
+    """False if a node reacted to an event differently from the schedule."""
 
 
 @frozen
@@ -104,13 +104,13 @@ class Replay:
     violation: Trace | None = None
     """A run that follows the schedule, or a prefix of it, and breaks a promise."""
     is_conclusive: bool = True
-    """Whether the schedule could be judged as it is written; otherwise the promise must be checked again."""
+    """Whether the replay decides the test. If not, the promise must be checked on all runs."""
     followed: int = 0
     """The number of steps that could be followed, if there is no violation."""
 
 
 def replay_schedule(check: Check, schedule: Sequence[str], loop: int | None) -> Replay:
-    """Follow a schedule, and judge it by the one property of a check and by the implicit promises."""
+    """Replay a schedule, and evaluate the check's single property and the implicit promises on it."""
     prop = check.properties[0]
     safety = [one for one in check.with_implicit_promises().properties if one.kind in _SAFETY]
     followed, whole = 0, []
@@ -151,8 +151,8 @@ def _trace(check: Check, prop: Property, run: Run, loop: int | None) -> Trace:
 def follow(system: Any, schedule: Sequence[str]) -> Iterator[Run]:
     """Yield the runs that follow each prefix of a schedule, shortest first.
 
-    Of the runs of one length that reach the same state, only one is continued. Where a step is not possible as it
-    is spelled, the same delivery, timeout, suspicion or restart counts, however the node reacts.
+    Runs of equal length that reach the same state are merged. If no step matches the text exactly, any step with the
+    same delivery, timeout, suspicion or restart matches, whatever the node's reaction.
     """
     runs = [Run((Visit(None, state),)) for state in system.initial()]
     yield from runs
@@ -193,18 +193,18 @@ _AFTER_LABEL = r"(?: \(.*|, crashing in mid-step| but crashes before sending .*)
 
 
 def unknown_name(system: Any, text: str) -> str:
-    """Return what a step names that the model does not have, as a sentence; empty if nothing is known to be missing."""
+    """Return a sentence about a name in the step that the model does not define, or "" if none is found."""
     if isinstance(system, Shared):
         names = {spaced(act.name) for act in acts(system)}
         return _missing("action", text.partition("(")[0], names)
     if not isinstance(system, System):
         return ""  # a plain transition system does not declare its actions
-    # A message may be worded like a part of a step, so one reading without unknown names is enough.
-    readings = [found for pattern in _STEP_PATTERNS if (found := re.fullmatch(pattern, text, re.DOTALL))]
-    complaints = [_unknown_part(system, found.groupdict()) for found in readings]
-    if not complaints:
+    # A message's text may resemble part of a step, so accept the step if any parse has no unknown names.
+    parses = [found for pattern in _STEP_PATTERNS if (found := re.fullmatch(pattern, text, re.DOTALL))]
+    problems = [_unknown_part(system, found.groupdict()) for found in parses]
+    if not problems:
         return "it is not a step of any kind."
-    return complaints[0] if all(complaints) else ""
+    return problems[0] if all(problems) else ""
 
 
 def _unknown_part(system: System, parts: dict[str, str]) -> str:
@@ -229,7 +229,7 @@ def _missing(what: str, name: str, known: Iterable[str]) -> str:
 
 
 def _message_names(system: System) -> set[str] | None:
-    """Return the first words of all messages; None if a message class has a spelling of its own."""
+    """Return the names of all message classes as steps write them, or None if one overrides ``__str__``."""
     kinds = list(message_types(system.node_classes))
     modules = {base.__module__ for kind in system.node_classes for base in kind.__mro__}
     for kind in kinds:  # the list grows

@@ -1,4 +1,4 @@
-"""Simulating a system: random walks through it, where a check would take too long."""
+"""``simulate``: random walks through a system that is too large to check exhaustively."""
 
 from __future__ import annotations
 
@@ -27,29 +27,29 @@ DEFAULT_FAULT_RATE = 0.1
 
 @frozen(repr=False)
 class Simulation(Report):
-    """What some random walks found: violations and witnesses, but never that a promise holds.
+    """The result of random walks. They can find violations and witnesses, but cannot show that a promise holds.
 
-    In ``statistics``, ``states`` and ``spent`` are of distinct states, as far as they are told apart. ``ends`` counts
-    the walks after which nothing but faults could happen, ``cut`` those that were given up at their longest.
-    ``transitions`` are all steps that could be taken where a walk came by, as often as it did.
+    In ``statistics``, ``states`` and ``spent`` count distinct states, up to about 4 million. ``ends`` counts the walks
+    that ended with only faults enabled, and ``cut`` those that reached the maximum length. ``transitions`` counts the
+    enabled steps on every visit to a state.
     """
 
     walks: int = field(default=0, kw_only=True)
-    """How many walks were done."""
+    """The number of finished walks."""
     unfinished: int = field(default=0, kw_only=True)
-    """How many more had set out when time was up, or Ctrl-C was pressed."""
+    """The number of walks that were cut short by the time limit or by Ctrl-C."""
     seed: int = field(default=0, kw_only=True)
-    """What the walks were drawn from."""
+    """The random seed."""
     fault_rate: float = field(default=DEFAULT_FAULT_RATE, kw_only=True)
-    """How likely a step was a fault where one could happen."""
+    """The probability of choosing a fault when one was enabled."""
     steps_taken: int = field(default=0, kw_only=True)
-    """How many steps all walks took together."""
+    """The total number of steps of all walks."""
     distinct: int | None = field(default=None, kw_only=True)
-    """How many distinct states were visited; None if they were too many to tell."""
+    """The number of distinct states visited, or None if there were too many to count."""
 
     @property
     def outcome(self) -> Outcome:
-        """Violated, or unknown: there may always be more than what was seen."""
+        """Violated or unknown; a simulation never establishes that all promises hold."""
         if self.fails_on_notices or any(verdict.outcome is Outcome.VIOLATED for verdict in self.verdicts):
             return Outcome.VIOLATED
         return Outcome.UNKNOWN
@@ -70,29 +70,28 @@ def simulate(
     threads: int | None = None,
     **options: Unpack[CheckOptions],
 ) -> Simulation:
-    """Walk at random through a protocol under faults, a system, or any object with ``initial()`` and ``steps(state)``.
+    """Run random walks through a protocol, a system, or any object with ``initial()`` and ``steps(state)``.
 
-    Each walk begins at a start and takes, again and again, one of the steps that change something, until nothing but
-    faults can happen. Where faults can happen too, it takes one with a probability of ``fault_rate``: its kind is drawn
-    (a crash, a loss, ...), and then which of that kind, all of them alike likely. Else it takes one of the other steps,
-    all of them alike likely. The shortest walk that violates a promise is reported; a shorter schedule
-    may exist.
+    Each walk starts in an initial state and takes state-changing steps until only faults are enabled. When a fault is
+    enabled, the walk takes one with probability ``fault_rate``, choosing uniformly first its kind (crash, loss, ...)
+    and then a step of that kind. Otherwise it chooses uniformly among the other steps. The shortest walk that violates
+    a promise is reported, but a shorter counterexample may exist.
 
     Args:
-        subject: as for ``check``, like ``properties`` and the options.
-        walks: how many walks.
-        steps: the most steps of a walk.
-        seed: what the walks are drawn from: the same seed gives the same walks, on any machine and engine; with
-            more walks, those of before and others.
-        fault_rate: how likely a step is a fault where one could happen, from 0 to 1.
-        max_seconds: when to stop although walks are left.
+        subject: the model, as for ``check``. So are ``properties`` and the options.
+        walks: the number of walks.
+        steps: the maximum length of a walk.
+        seed: the random seed. A seed gives the same walks on every machine and engine, and raising ``walks`` only adds
+            new ones.
+        fault_rate: the probability of choosing a fault when one is enabled, from 0 to 1.
+        max_seconds: the time limit.
         on_progress: called several times a second.
         watcher: deprecated: use ``on_progress``.
         threads: deprecated: has no effect.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
-        UsageError: if the arguments make no sense together.
+        UsageError: if an argument is invalid, or does not apply to random walks.
 
     >>> from everyway.models.two_phase_commit import TwoPhaseCommit
     >>> simulate(TwoPhaseCommit(), walks=100)["commit is possible"]
@@ -106,7 +105,7 @@ def simulate(
     for name in ("search", "limits", "timing", "symmetry", "stop_when_decided"):
         if options.get(name) is not None:
             raise UsageError(
-                f"random walks have no use for {name}; bound them by walks, steps and max_seconds."
+                f"random walks do not take {name}; limit them with walks, steps and max_seconds."
             )
     options["search"] = "walks"
     options["limits"] = Limits(max_depth=steps, max_states=None, max_seconds=max_seconds)

@@ -1,10 +1,12 @@
-"""The command line: ``everyway list``, ``show``, ``check``, ``simulate``, ``claims``, ``prove``, ``timing`` and others.
+"""The command line.
 
-``program.py`` has the list of all commands. Those of this folder have files of their own, named after them; those about
-proofs and claims stand with what they command. ``command.py`` makes a command of a function, ``options.py`` has the
-options that it may take, ``preparation.py`` makes of their words what is asked of which system: ``target.py`` finds the
-model that is meant, and ``parameters.py`` reads the options that it brings along. ``summary.py`` prints a report and
-``description.py`` a model, ``progress.py`` shows a running search and ``interruption.py`` ends it.
+To add a command, write a module in ``commands/`` and list it in ``program.py``.
+
+- ``command.py`` turns a function into a command, and ``options.py`` declares the shared options.
+- ``preparation.py`` turns arguments into a check: ``target.py`` finds the model, and ``parameters.py`` parses its
+  parameters.
+- ``summary.py`` prints a report and ``description.py`` a model, both through ``terminal.py``. ``progress.py`` shows a
+  running search.
 """
 
 from __future__ import annotations
@@ -22,11 +24,11 @@ def main() -> None:
     """Run the command line; the entry point of the program ``everyway``."""
     from everyway.explorer.memory import reduced_gc
 
-    with reduced_gc():  # also while modules are loaded, which makes many objects that stay
+    with reduced_gc():  # also during imports, which create many long-lived objects
         try:
             _run()
         finally:
-            gc.freeze()  # what is left ends with the program; to look through it again takes a tenth of a small check
+            gc.freeze()  # skip the collection at exit, which takes a tenth of a small check
 
 
 def _show_deprecations() -> None:
@@ -50,20 +52,17 @@ def _run() -> None:
     from .program import app
     from .terminal import discard_output
 
-    # NumPy's linear algebra is hardly used here, and to start its threads takes a sixth of the time of a small check.
+    # BLAS is hardly used here, and starting its threads takes a sixth of the time of a small check.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
-    if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:  # not if whoever started us ignores it
+    if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:  # unless the parent process ignores it
         signal.signal(signal.SIGTERM, interrupt)
-    if (
-        sys.platform == "win32"
-    ):  # Ctrl-Break is the only signal that one can send to a single child process there
+    if sys.platform == "win32":
+        # On Windows, Ctrl-Break is the only signal that can be sent to a single child process.
         signal.signal(signal.SIGBREAK, lambda *_: signal.raise_signal(signal.SIGINT))
     _show_deprecations()
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(
-                errors="replace"
-            )  # a model's own words may be in characters that it cannot show
+            stream.reconfigure(errors="replace")  # a model's text may not fit the terminal's encoding
     if sys.stdout is None:  # as in `everyway check 2pc >&-`, where only the exit code is wanted
         sys.stdout = open(os.devnull, "w", encoding="utf-8")  # noqa: SIM115
     try:

@@ -49,7 +49,7 @@ async def _wait(process: subprocess.Popen[bytes], seconds: float) -> bool:
 
 
 def _interrupt(process: subprocess.Popen[bytes]) -> bool:
-    """Ask a command to stop and report; return False if it cannot be reached, as on Windows without a console."""
+    """Signal a command to stop and report. Return False if that fails, as on Windows without a console."""
     try:
         if sys.platform == "win32":
             process.send_signal(signal.CTRL_BREAK_EVENT)

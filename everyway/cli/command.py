@@ -1,4 +1,4 @@
-"""What all commands share: how one is declared, how its options are grouped, and how mistakes are reported."""
+"""The ``command`` decorator: declares a command, expands its option groups, and reports its errors."""
 
 from __future__ import annotations
 
@@ -33,39 +33,37 @@ def command(
     more_words: bool = False,
     hidden: bool = False,
 ) -> Callable[[Callable[..., int | None]], Any]:
-    """Make a command of a function that returns the exit code.
+    """Turn a function that returns an exit code into a command.
 
-    A parameter whose type is an attrs class of ``options.py`` stands for all options in it.
+    A parameter whose type is an attrs class, such as those in ``options.py``, expands to one option per field.
 
     Args:
-        name: what is typed after ``everyway``.
-        examples: command lines, for the help.
-        notes: paragraphs below them, such as what the exit codes mean.
-        cls: the class of the command.
-        more_words: let it have words that are no options of its own: parameters of the model.
-        hidden: leave it out of the list of commands.
+        name: the name of the command.
+        examples: command lines for the help text.
+        notes: paragraphs below the examples, such as the exit codes.
+        cls: the Typer class of the command.
+        more_words: accept unknown options, which are parameters of the model.
+        hidden: omit it from the list of commands.
     """
     epilog = "\n".join(["Examples:", "", *examples, ""] if examples else [])
     epilog += "\n".join(f"\n{note}" for note in notes)
     settings = {"allow_extra_args": True, "ignore_unknown_options": True} if more_words else {}
 
-    def made(function: Callable[..., int | None]) -> Any:
+    def decorate(function: Callable[..., int | None]) -> Any:
         paragraphs = (inspect.getdoc(function) or "").split("\n\n")
-        text = "\n\n".join(
-            " ".join(each.split()) for each in paragraphs
-        )  # Typer would keep the ends of lines
+        text = "\n\n".join(" ".join(each.split()) for each in paragraphs)  # Typer would keep line breaks
         single = typer.Typer(add_completion=False, pretty_exceptions_enable=False)
         declared = single.command(
             name, cls=cls, help=text, context_settings=settings, epilog=epilog, hidden=hidden
         )
-        declared(_reporting_mistakes(_ungrouped(function)))
+        declared(_with_error_reporting(_expand_option_groups(function)))
         return typer.main.get_command(single)
 
-    return made
+    return decorate
 
 
-def _ungrouped(function: Callable[..., int | None]) -> Callable[..., int | None]:
-    """Return a function that takes each option by itself, as Typer needs it, and makes the groups of them."""
+def _expand_option_groups(function: Callable[..., int | None]) -> Callable[..., int | None]:
+    """Return a wrapper with one parameter per option, as Typer requires, which rebuilds the option groups."""
     hints = get_type_hints(function, include_extras=True)
     groups: dict[str, Any] = {}
     parameters: list[inspect.Parameter] = []
@@ -96,17 +94,17 @@ def _ungrouped(function: Callable[..., int | None]) -> Callable[..., int | None]
         }
         return function(**options, **made)
 
-    _declare(run, parameters)
+    _set_signature(run, parameters)
     return run
 
 
-def _declare(function: Any, parameters: Sequence[inspect.Parameter]) -> None:
+def _set_signature(function: Any, parameters: Sequence[inspect.Parameter]) -> None:
     function.__signature__ = inspect.Signature(list(parameters))
     function.__annotations__ = {parameter.name: parameter.annotation for parameter in parameters}
 
 
-def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., None]:
-    """Report a user's mistake in a sentence and exit with code 2; tracebacks are for ``--debug``."""
+def _with_error_reporting(function: Callable[..., int | None]) -> Callable[..., None]:
+    """Return a wrapper that validates options and reports errors with exit code 2. ``--debug`` shows the traceback."""
     own = [as_quantity(parameter) for parameter in inspect.signature(function).parameters.values()]
     parsers = {parameter.name: parse for parameter, parse in own}
 
@@ -124,17 +122,17 @@ def _reporting_mistakes(function: Callable[..., int | None]) -> Callable[..., No
         except Exception as error:
             if debug:
                 raise
-            _tell(error, as_json=bool(options.get("json") or options.get("brief")))
+            _print_error(error, as_json=bool(options.get("json") or options.get("brief")))
             code = USAGE_ERROR
         raise typer.Exit(code or 0)
 
     debug = inspect.Parameter("debug", inspect.Parameter.KEYWORD_ONLY, default=False, annotation=_DEBUG)
-    _declare(run, [*(parameter for parameter, _ in own), debug])
+    _set_signature(run, [*(parameter for parameter, _ in own), debug])
     return run
 
 
 def _recording_if_stored(options: Mapping[str, Any]) -> AbstractContextManager[object]:
-    """For a search with checkpoints, record the files that the model reads from its import on."""
+    """For a search with checkpoints, record the files that the model reads, starting with its import."""
     if options.get("checkpoint") is None:
         return nullcontext()
     from everyway.explorer.inputs import recording_inputs
@@ -142,9 +140,9 @@ def _recording_if_stored(options: Mapping[str, Any]) -> AbstractContextManager[o
     return recording_inputs()
 
 
-def _tell(error: Exception, *, as_json: bool) -> None:
-    """Print what was wrong: to a person on stderr, to a program as JSON on stdout."""
-    words = printable_lines(_explained(error))
+def _print_error(error: Exception, *, as_json: bool) -> None:
+    """Print an error: as text on stderr, or as JSON on stdout."""
+    words = printable_lines(_error_message(error))
     if as_json:
         from everyway.reports.error_json import error_as_json
 
@@ -154,7 +152,7 @@ def _tell(error: Exception, *, as_json: bool) -> None:
     typer.echo(words, err=True)
 
 
-def _explained(error: Exception) -> str:
+def _error_message(error: Exception) -> str:
     if isinstance(error, EverywayError):
         return str(error)
     if isinstance(error, OSError):

@@ -1,4 +1,4 @@
-"""What a model is, as ``everyway list`` and ``everyway show`` tell it."""
+"""The output of ``everyway list`` and ``everyway show``."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ _WHEN = {
     Occasion.RESTART: "on restart",
     Occasion.SUSPICION: "on suspicion",
 }
-_WIDEST = 26
-"""Where the second column begins at the latest; what is longer has a line of its own."""
+_MAX_FIRST_COLUMN = 26
+"""Maximum width of the first column. A longer entry gets a line of its own."""
 
 
 def print_list(console: Console) -> None:
@@ -40,17 +40,17 @@ def print_list(console: Console) -> None:
     rows = [line.partition(": ")[::2] for line in SUMMARIES.read_text(encoding="utf-8").splitlines()]
     _print_rows(console, rows, indent=0, lead_style="bold")
     console.print()
-    say(console, "`everyway show MODEL` tells more, `everyway check MODEL` checks one.", "dim")
+    say(console, "Run `everyway show MODEL` for details, or `everyway check MODEL` to check one.", "dim")
 
 
 def print_model(kind: type, word: str, console: Console, taken: Collection[str] = ()) -> None:
-    """Print everything that a user of a model wants to know.
+    """Print a model's variables, roles, messages, parameters, promises and variants.
 
     Args:
         kind: the model's class.
-        word: how the user named it, for the command that checks it.
-        console: where.
-        taken: the options that ``everyway check`` has for everybody; a parameter of such a name needs ``--param``.
+        word: the model's name as the user typed it, for the suggested command.
+        console: the console to print to.
+        taken: the options of ``everyway check``. A parameter with one of these names needs ``--param``.
 
     Raises ``UsageError`` for a plain transition system, which has nothing to show.
     """
@@ -62,7 +62,7 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
             f"{kind.__name__} is a plain transition system: it has no roles, messages or parameters to show."
         )
     system = System(default_instance(kind))
-    promises = list(promised(system))  # asked first: a mistake in the model is not to end half a description
+    promises = list(promised(system))  # first, so that a model error precedes any output
     _print_title(console, kind)
     _print_variables(console, call_declaration(system.protocol, "variables"))
     _print_roles(console, system)
@@ -71,7 +71,7 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
     _print_promises(console, promises, declares_final=system.declares_final)
     if kind.declares_state_constraint():
         text = " ".join((kind.state_constraint.__doc__ or "").split("\n\n")[0].split())
-        say(console, f"State constraint: {text or 'of its own.'}", "dim", column=2)
+        say(console, f"State constraint: {text or 'defined by the model.'}", "dim", column=2)
     _print_variants(console, kind)
     how = f" --variant {kind.variant}" if kind.variant else ""
     console.print()
@@ -84,7 +84,7 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
 
 
 def _print_shared(kind: type[Shared], word: str, console: Console, taken: Collection[str]) -> None:
-    """Print everything about a model with shared variables."""
+    """Print the description of a shared-variable model."""
     system = default_instance(kind)
     promises = list(promised(system))
     variables = call_declaration(system, "variables")
@@ -135,7 +135,7 @@ def _print_rows(
 ) -> None:
     """Print pairs in two columns."""
     rows = [(" " * indent + left, right) for left, right in rows]
-    column = min(max((len(left) for left, _ in rows), default=0) + 2, _WIDEST)
+    column = min(max((len(left) for left, _ in rows), default=0) + 2, _MAX_FIRST_COLUMN)
     for left, right in rows:
         say(console, right, style, lead=left, lead_style=lead_style, column=column)
 
@@ -147,11 +147,13 @@ def _print_roles(console: Console, system: System) -> None:
         if about := first_sentence(kind):
             say(console, about, column=2)
         fields = [
-            (field.name, _lasting(field)) for field in attrs.fields(kind) if not is_managed_field(field)
+            (field.name, _describe_durability(field))
+            for field in attrs.fields(kind)
+            if not is_managed_field(field)
         ]
-        handlers = [(_when(handler), handler.words) for handler in handlers_of(kind)]
+        handlers = [(_describe_trigger(handler), handler.words) for handler in handlers_of(kind)]
         # One column for both, so that they read as one table.
-        column = min(max((len(left) for left, _ in [*fields, *handlers]), default=0) + 6, _WIDEST)
+        column = min(max((len(left) for left, _ in [*fields, *handlers]), default=0) + 6, _MAX_FIRST_COLUMN)
         for left, right in fields:
             say(console, right, "dim", lead=f"    {left}", lead_style="dim", column=column)
         if fields and handlers:
@@ -160,7 +162,7 @@ def _print_roles(console: Console, system: System) -> None:
             say(console, right, lead=f"    {left}", column=column)
 
 
-def _when(handler: Handler) -> str:
+def _describe_trigger(handler: Handler) -> str:
     """Return when a handler is called, e.g. "on yes"."""
     trigger = handler.trigger
     if trigger.occasion is Occasion.DELIVERY:
@@ -168,11 +170,11 @@ def _when(handler: Handler) -> str:
     return _WHEN[trigger.occasion]
 
 
-def _lasting(field: attrs.Attribute[object]) -> str:
+def _describe_durability(field: attrs.Attribute[object]) -> str:
     lasts = survives(field)
     if lasts is None:
         return "fixed"
-    default = "" if field.default is attrs.NOTHING else f", at first {shown(field.default)}"
+    default = "" if field.default is attrs.NOTHING else f", initially {shown(field.default)}"
     return ("durable" if lasts else "volatile") + default
 
 
@@ -184,7 +186,7 @@ def _print_messages(console: Console, system: System) -> None:
 
 
 def print_parameters(console: Console, kind: type, taken: Collection[str], whose: str = "") -> None:
-    """Print the options that a model brings along; those whose name is ``taken`` need ``--param``."""
+    """Print a model's parameters as options. Those whose name is in ``taken`` need ``--param``."""
     if not issubclass(kind, Model):
         return
     _heading(console, "Parameters", whose)
@@ -207,5 +209,5 @@ def _print_promises(console: Console, promises: Sequence[Property], declares_fin
     _heading(console, "Promises", "--property NAME")
     rows = [(prop.name, f"{prop.promise} ({prop.kind.value})".strip()) for prop in promises]
     if declares_final:
-        rows.append(("no deadlock", "Where nothing can happen any more, the protocol is done."))
+        rows.append(("no deadlock", "Every state in which nothing can happen is final."))
     _print_rows(console, rows or [("none", "")])

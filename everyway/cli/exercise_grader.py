@@ -1,8 +1,8 @@
-"""Exercises: models with a gap to fill in, and their judge.
+"""Exercises and their grader.
 
-An exercise is one file of ``docs/exercises``. Its docstring tells the story, and the line that ends in ``# your turn``
-is the gap. What stands below ``# For the judge.`` is not given to whoever does the exercise: the faults under which the
-promises must hold, a hint for each promise, and what there is to learn.
+An exercise is a model in ``docs/exercises``. Its docstring states the task, and the line that ends in ``# your turn``
+is the gap to fill in. The student does not get the part below ``# For the judge.``: the faults under which the promises
+must hold, a hint for each promise, and the lesson.
 """
 
 from __future__ import annotations
@@ -37,9 +37,9 @@ ORDER = (
 )
 """All exercises, the easier ones first."""
 LIMITS = Limits(max_states=50_000, max_seconds=20)
-"""A solution needs far less; beyond that something grows for ever."""
+"""Far more than a solution needs. A model that reaches these limits probably has unbounded state."""
 GAP = "# your turn"
-_JUDGE = "\n\n# For the judge."
+_ANSWER_KEY_MARKER = "\n\n# For the judge."
 
 
 @frozen(slots=False)
@@ -56,37 +56,37 @@ class Exercise:
 
     @cached_property
     def text(self) -> str:
-        """What is given to whoever does it."""
+        """The source that the student receives."""
         source = resources.files("everyway.docs.exercises").joinpath(self.file).read_text(encoding="utf-8")
-        return source.partition(_JUDGE)[0].rstrip() + "\n"
+        return source.partition(_ANSWER_KEY_MARKER)[0].rstrip() + "\n"
 
     @property
     def title(self) -> str:
-        """The first line of its story."""
+        """The first line of its docstring."""
         return (ast.get_docstring(ast.parse(self.text)) or "").partition("\n")[0]
 
     @property
     def faults(self) -> Mapping[str, str]:
-        """What may fail, as options of the command line: ``{"losses": "1"}``."""
-        return {kind: str(budget) for kind, budget in self._for_the_judge.FAULTS.items()}
+        """The fault budgets as command-line values: ``{"losses": "1"}``."""
+        return {kind: str(budget) for kind, budget in self._answer_key.FAULTS.items()}
 
     @property
     def lesson(self) -> str:
-        """What there is to learn, for whoever has solved it."""
-        return str(self._for_the_judge.LESSON)
+        """The lesson shown once the exercise is solved."""
+        return str(self._answer_key.LESSON)
 
     def hint(self, promise: str) -> str:
-        """Return what helps if this promise is broken."""
-        return str(self._for_the_judge.HINTS.get(promise, ""))
+        """Return the hint for a violated promise."""
+        return str(self._answer_key.HINTS.get(promise, ""))
 
     @property
-    def _for_the_judge(self) -> Any:
+    def _answer_key(self) -> Any:
         return import_module(f"everyway.docs.exercises.{Path(self.file).stem}")
 
 
 @frozen
 class Grade:
-    """What the judge says of a solution."""
+    """The result of grading a solution."""
 
     exercise: Exercise
     report: Report
@@ -98,7 +98,8 @@ class Grade:
 
     @property
     def hint(self) -> str:
-        """What helps with the promise that is shown as broken; or what grows for ever, so that nothing is decided."""
+        """The hint for the first violated promise that has one. If none is violated, says which part of the state keeps
+        growing."""
         if not self.broken:
             return f"{self.report.growth or 'there are too many states'}. Does something go on for ever?"
         return next(filter(None, map(self.exercise.hint, self.broken)), "")
@@ -117,7 +118,7 @@ def exercises() -> dict[str, Exercise]:
 
 
 def exercise(name: str) -> Exercise:
-    """Return the exercise of this name; that of its file will do.
+    """Return the exercise with this name or file name.
 
     Raises ``UsageError`` if there is none.
     """
@@ -130,7 +131,7 @@ def exercise(name: str) -> Exercise:
 
 
 def judge(asked: Exercise, path: Path) -> Grade:
-    """Return what is to be said of the solution in a file.
+    """Grade the solution in a file.
 
     Raises ``UsageError`` if the file cannot be run, or if more than the gap was changed.
     """
@@ -140,8 +141,8 @@ def judge(asked: Exercise, path: Path) -> Grade:
     changed = list(_changed(asked.text, path))
     if changed:
         raise UsageError(
-            f"{path}: {', '.join(changed)} is not as it was. Yours to change is only what contains the line "
-            f"'{GAP}', and what you add. Move the file away, and `everyway exercises {asked.name}` gives it anew."
+            f"{path}: {', '.join(changed)} was changed. You may add code, and change only the definition with the "
+            f"line '{GAP}'. For a fresh copy, move the file away and run `everyway exercises {asked.name}`."
         )
     kind: Any = find_target(str(path))
     return Grade(
@@ -150,18 +151,18 @@ def judge(asked: Exercise, path: Path) -> Grade:
 
 
 def _changed(given: str, path: Path) -> Iterator[str]:
-    """Yield the names of those functions and classes that were to stay as they are, and did not."""
+    """Yield the names of the definitions without the gap that the student has changed."""
     try:
         found = _definitions(path.read_text(encoding="utf-8"))
     except (OSError, SyntaxError, UnicodeDecodeError):
-        return  # whoever runs it will say what is wrong
+        return  # importing the file will report the error
     for name, (definition, has_gap) in _definitions(given).items():
         if not has_gap and found.get(name, ("", False))[0] != definition:
             yield name
 
 
 def _definitions(source: str) -> dict[str, tuple[str, bool]]:
-    """Return for each name at the top of a file how it is defined, and whether the gap is in it."""
+    """Return the AST dump of each top-level definition by name, and whether it contains the gap."""
     gap = next((number for number, line in enumerate(source.splitlines(), 1) if GAP in line), 0)
     found = {}
     for one in ast.parse(source).body:

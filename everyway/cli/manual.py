@@ -1,4 +1,4 @@
-"""The documentation in the terminal: one page with all that it takes to write models, or any other page."""
+"""The manual as text, for ``everyway learn``."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ from importlib import resources
 from everyway.language import UsageError, did_you_mean
 
 LESSONS = ("programs", "models", "calls", "shared-variables")
-"""The pages that make up the one page."""
+"""The pages that ``everyway learn`` prints by default."""
 _LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)]*)\)")
 _TAG = re.compile(r"</?(?:details|summary|iframe)\b[^>]*>")
-"""Runs to step through, which only the site can show."""
+"""HTML tags of the interactive runs, which only the website can show."""
 
 
 def pages() -> list[str]:
     """Return the names of all pages."""
     files = resources.files("everyway.docs").iterdir()
     names = {file.name.removesuffix(".md") for file in files if file.name.endswith(".md")}
-    return sorted(names - {"README", "reference"})  # the site's start, and what Python's help() says
+    return sorted(names - {"README", "reference"})  # the index, and the API that help() shows
 
 
 def page(name: str = "") -> str:
-    """Return a page as Markdown; without a name the one that teaches how to write models.
+    """Return a page as Markdown. Without a name, return the tutorial on writing models.
 
     Raises ``UsageError`` if there is no such page.
     """
@@ -37,7 +37,7 @@ def page(name: str = "") -> str:
 
 
 def _as_text(link: re.Match[str]) -> str:
-    """Return what a link says where nobody can follow it: the command that prints its page."""
+    """Return a Markdown link as plain text. A link to another page becomes the command that prints it."""
     is_picture, words, target = link.groups()
     place = target.partition("#")[0]
     if is_picture:

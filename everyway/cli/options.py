@@ -1,4 +1,4 @@
-"""The options of the commands, each declared once; those that commands share are grouped in classes."""
+"""The options that commands share, each declared once. Related ones are grouped in classes."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def limit(what: str) -> Any:
     return typer.Option(help=what, show_default=False, rich_help_panel=_SEARCH)
 
 
-# What completes a word that is being typed.
+# Shell completion.
 
 
 def _models(incomplete: str) -> list[str]:
@@ -41,17 +41,17 @@ def _variants(context: typer.Context, incomplete: str) -> list[str]:
 
 
 def properties(context: typer.Context, incomplete: str) -> list[str]:
-    """Return the promises of the model that was typed already which begin like this."""
+    """Complete the name of a promise of the model on the command line."""
     return [name for name in _of_model(context, "promises") if name.startswith(incomplete)]
 
 
 def _of_model(context: typer.Context, what: str) -> list[str]:
-    """Return what completion needs of the model that was typed already; nothing if that is no model yet."""
+    """Return the variants or promises of the model on the command line; empty if it names no valid model."""
     from everyway.explorer.check import as_system, promised
 
     from .target import find_target, may_be_target
 
-    # While the last option still lacks its value, the words before it may not have been told apart yet.
+    # While the last option lacks its value, the parser may not have assigned the earlier arguments.
     words = [context.params.get("model"), *context.args]
     word = next((word for word in words if word and may_be_target(word)), None)
     if word is None:
@@ -66,12 +66,12 @@ def _of_model(context: typer.Context, what: str) -> list[str]:
         return []
 
 
-# The model, and what may happen to it.
+# The model and its environment.
 
 ModelArgument = Annotated[
     str,
     typer.Argument(
-        help="A model of `everyway list`, or path/to/file.py:Class, or package.module:Class.",
+        help="A name from `everyway list`, or path/to/file.py:Class, or package.module:Class.",
         autocompletion=_models,
         show_default=False,
         metavar="MODEL",
@@ -81,7 +81,7 @@ VariantOption = Annotated[
     str,
     typer.Option(
         "--variant",
-        help="A named deviation of the model; `everyway show` lists them.",
+        help="A variant of the model; `everyway show` lists them.",
         autocompletion=_variants,
     ),
 ]
@@ -89,7 +89,7 @@ VariantOption = Annotated[
 
 @frozen
 class ModelOptions:
-    """Which model."""
+    """The model, its variant and its parameters."""
 
     model: ModelArgument
     variant: VariantOption = ""
@@ -101,24 +101,24 @@ class ModelOptions:
 PropertyOption = Annotated[
     list[str],
     typer.Option(
-        "--property", "-p", help="Decide only this promise; may be repeated.", autocompletion=properties
+        "--property", "-p", help="Check only this promise; may be repeated.", autocompletion=properties
     ),
 ]
 
 
 @frozen
 class FaultOptions:
-    """What may go wrong, and how often."""
+    """The fault budgets."""
 
-    losses: Annotated[str | None, fault("Messages that the network may lose.")] = None
-    duplicates: Annotated[str | None, fault("Messages that the network may deliver twice.")] = None
-    crashes: Annotated[str | None, fault("Nodes that may crash, also between two sends.")] = None
-    restarts: Annotated[str | None, fault("Crashed nodes that may come up again.")] = None
-    partitions: Annotated[str | None, fault("Times that the network may split in two.")] = None
-    heals: Annotated[str | None, fault("Partitions that may end; by default all.")] = None
-    suspicions: Annotated[str | None, fault("Wrong suspicions by failure detectors.")] = None
+    losses: Annotated[str | None, fault("How many messages the network may lose.")] = None
+    duplicates: Annotated[str | None, fault("How many messages may be delivered twice.")] = None
+    crashes: Annotated[str | None, fault("How many crashes may occur, even between two sends.")] = None
+    restarts: Annotated[str | None, fault("How many times a crashed node may restart.")] = None
+    partitions: Annotated[str | None, fault("How many times the network may split in two.")] = None
+    heals: Annotated[str | None, fault("How many partitions may heal (default: all).")] = None
+    suspicions: Annotated[str | None, fault("How many times a live node may be suspected dead.")] = None
     premature: Annotated[
-        str | None, fault("Timeouts that fire too soon, though something else can happen.")
+        str | None, fault("How many timeouts may fire while other steps are still possible.")
     ] = None
 
 
@@ -129,7 +129,7 @@ class EnvironmentOptions(FaultOptions):
     timeouts: Annotated[
         str,
         typer.Option(
-            help="When they fire: late, when nothing else can happen; early, at any moment; or never.",
+            help="When timeouts fire. late: only when nothing else can happen; early: at any moment; or never.",
             metavar="late|early|never",
             show_default=False,
         ),
@@ -137,8 +137,8 @@ class EnvironmentOptions(FaultOptions):
     network: Annotated[
         str,
         typer.Option(
-            help="bag: in any order; set: in any order and any number of times; fifo: in the order of sending; "
-            "connection: likewise, and nothing repeated; at-least-once: a bag that also duplicates calls.",
+            help="How messages are delivered. bag: in any order; set: in any order, any number of times; fifo: in the "
+            "order sent; connection: in order and never twice; at-least-once: like bag, and calls may be repeated.",
             metavar="bag|set|fifo|...",
             show_default=False,
         ),
@@ -153,8 +153,8 @@ class TimeOptions:
         list[str],
         typer.Option(
             "--delay",
-            help="How long messages take: 1..10ms, or NAME=1..10ms for those of a class, of a sender or receiver, or "
-            "from one to another as in C:P1. May be repeated.",
+            help="How long messages take, e.g. 1..10ms. NAME=1..10ms applies to one message class, one sender or "
+            "receiver, or one link such as C:P1. May be repeated.",
             metavar="[NAME=]TIME",
             show_default=False,
             rich_help_panel=_TIME,
@@ -175,7 +175,7 @@ class TimeOptions:
         str,
         typer.Option(
             "--drift",
-            help="By how much the clocks behind timeouts may be fast or slow, e.g. 1%.",
+            help="How much the nodes' clocks may run fast or slow, e.g. 1%.",
             metavar="SHARE",
             show_default=False,
             rich_help_panel=_TIME,
@@ -186,13 +186,13 @@ class TimeOptions:
 # How to search.
 
 MaxStatesOption = Annotated[
-    int | None, limit("Most states to visit, e.g. 1M (default 20,000,000; none with --spill or MPI).")
+    int | None, limit("State limit, e.g. 1M (default: 20,000,000; unlimited with --spill or MPI).")
 ]
-MaxSecondsOption = Annotated[float | None, limit("Longest time to search, e.g. 90 or 5min.")]
+MaxSecondsOption = Annotated[float | None, limit("Time limit, e.g. 90 or 5min.")]
 SpillOption = Annotated[
     Path | None,
     typer.Option(
-        help="Keep the states in this folder, for searches that outgrow the memory.",
+        help="Store the states in this folder, for searches that do not fit in memory.",
         metavar="DIR",
         show_default=False,
         rich_help_panel="Search",
@@ -201,7 +201,7 @@ SpillOption = Annotated[
 MemoryOption = Annotated[
     str,
     typer.Option(
-        help="Most memory to take, e.g. 4G (default: most of what is free).",
+        help="Memory limit, e.g. 4G (default: 80% of the free memory).",
         metavar="SIZE",
         show_default=False,
         rich_help_panel=_SEARCH,
@@ -210,7 +210,7 @@ MemoryOption = Annotated[
 EngineOption = Annotated[
     str,
     typer.Option(
-        help="reference: the plain semantics, state by state; auto: the same from tables, many states at once.",
+        help="auto: the fast table engine; reference: a slow, simple engine that gives the same results.",
         metavar="auto|reference",
         rich_help_panel=_SEARCH,
     ),
@@ -218,7 +218,7 @@ EngineOption = Annotated[
 DeadlockOption = Annotated[
     bool | None,
     typer.Option(
-        help="Look for deadlocks; by default if the model defines is_final.", rich_help_panel=_SEARCH
+        help="Look for deadlocks (default: if the model defines is_final).", rich_help_panel=_SEARCH
     ),
 ]
 
@@ -235,14 +235,16 @@ DiagramOption = Annotated[
 GraphOption = Annotated[
     Path | None,
     typer.Option(
-        help="Save the state graph around it, likewise.", show_default=False, rich_help_panel=_OUTPUT
+        help="Save the state graph around the counterexample, in the same formats.",
+        show_default=False,
+        rich_help_panel=_OUTPUT,
     ),
 ]
 PageOption = Annotated[
     Path | None,
     typer.Option(
         "--report",
-        help="Save everything as an HTML page: each run to step through, and what could have happened instead.",
+        help="Save an HTML page on which you can step through each counterexample and its alternatives.",
         metavar="FILE.html",
         show_default=False,
         rich_help_panel=_OUTPUT,
@@ -252,7 +254,7 @@ TestOption = Annotated[
     Path | None,
     typer.Option(
         "--as-test",
-        help="Write a pytest test that replays the counterexample: it fails until the protocol is mended.",
+        help="Write a pytest test that replays the counterexample: it fails until the protocol is fixed.",
         metavar="FILE.py",
         show_default=False,
         rich_help_panel=_OUTPUT,
@@ -273,14 +275,14 @@ QuietOption = Annotated[
 
 @frozen
 class FormatOptions:
-    """As what to print results."""
+    """The output format."""
 
-    json: Annotated[bool, typer.Option("--json", help="Print it all as JSON.", rich_help_panel=_OUTPUT)] = (
-        False
-    )
+    json: Annotated[
+        bool, typer.Option("--json", help="Print the result as JSON.", rich_help_panel=_OUTPUT)
+    ] = False
     ascii: Annotated[
         bool,
-        typer.Option("--ascii", help="Write and draw with ASCII characters only.", rich_help_panel=_OUTPUT),
+        typer.Option("--ascii", help="Print ASCII characters only.", rich_help_panel=_OUTPUT),
     ] = False
 
 
@@ -292,7 +294,7 @@ class ReportOptions(FormatOptions):
         bool,
         typer.Option(
             "--brief",
-            help="Print only what matters, as short JSON for programs: `everyway learn` explains it.",
+            help="Print a short JSON summary for programs; `everyway learn` describes it.",
             rich_help_panel=_OUTPUT,
         ),
     ] = False
@@ -303,7 +305,7 @@ class ReportOptions(FormatOptions):
     ] = False
 
     def __attrs_post_init__(self) -> None:
-        """Take short JSON for JSON."""
+        """Make ``--brief`` imply ``--json``."""
         object.__setattr__(self, "json", self.json or self.brief)
 
 
@@ -316,7 +318,7 @@ class PictureOptions:
     theme: ThemeOption = "light"
 
 
-# What makes no sense, whatever the command.
+# Validation for all commands.
 
 _CHOICES = {
     "timeouts": ("", "late", "early", "never"),
@@ -324,8 +326,8 @@ _CHOICES = {
     "search": ("bfs", "dfs"),
     "theme": ("light", "dark", "auto"),
 }
-"""The options that take one of a few words. Those with an empty one need not be given."""
-_LEAST = {
+"""The allowed values of each choice option. "" means that the option may be omitted."""
+_MINIMUMS = {
     "depth": 0,
     "literals": 0,
     "max_depth": 0,
@@ -339,11 +341,11 @@ _LEAST = {
     "steps": 1,
     "walks": 1,
 }
-"""The options that take a number, and the least that makes sense."""
+"""The minimum value of each numeric option."""
 
 
 def normalize_choices(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options with choices such as ``FIFO`` in their own letter case."""
+    """Return the options with each choice in its canonical case, e.g. ``FIFO`` as ``fifo``."""
     choices = {**_CHOICES, "engine": ("auto", "reference")}
     return {
         name: match_case(value, choices[name]) if name in choices and isinstance(value, str) else value
@@ -352,17 +354,14 @@ def normalize_choices(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def validate_options(options: Mapping[str, Any]) -> None:
-    """Complain of values that make no sense, and of pictures that could not be saved in the end.
-
-    Raises ``UsageError``.
-    """
+    """Raise ``UsageError`` for an unknown choice, a number out of range, or two pictures with the same path."""
     for name, allowed in _CHOICES.items():
         if options.get(name) is not None:
-            _one_of(_spelled(name), options[name], allowed)
-    for name, least in _LEAST.items():
+            _require_one_of(_flag(name), options[name], allowed)
+    for name, least in _MINIMUMS.items():
         number = options.get(name)
         if number is not None and not number >= least:
-            raise UsageError(f"{_spelled(name)} must be {least} or more, not {number:g}.")
+            raise UsageError(f"{_flag(name)} must be {least} or more, not {number:g}.")
     rate = options.get("fault_rate", 0)
     if not 0 <= rate <= 1:
         raise UsageError(f"--fault-rate must be from 0 to 1, not {rate:g}.")
@@ -373,11 +372,11 @@ def validate_options(options: Mapping[str, Any]) -> None:
         )
 
 
-def _one_of(option: str, value: str, allowed: Sequence[str]) -> None:
+def _require_one_of(option: str, value: str, allowed: Sequence[str]) -> None:
     if value not in allowed:
         words = [word for word in allowed if word]
         raise UsageError(f"{option} is one of {', '.join(words)}, not '{value}'.{did_you_mean(value, words)}")
 
 
-def _spelled(name: str) -> str:
+def _flag(name: str) -> str:
     return f"--{name.replace('_', '-')}"

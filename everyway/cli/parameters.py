@@ -1,4 +1,4 @@
-"""Options that are not known before the model is: its parameters; and the fault budgets with their restrictions."""
+"""Parses a model's parameters and the fault budgets from the command line."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
 
     Args:
         kind: the model's class.
-        words: what the command did not understand: ``--participants 3`` or ``--participants=3``.
+        words: the arguments that the command did not recognise: ``--participants 3`` or ``--participants=3``.
         pairs: from ``--param``: ``participants=3``.
-        known_options: the command's own options, to name the nearest when one is misspelt.
+        known_options: the command's own options, for suggestions when one is misspelt.
 
     Raises:
-        UsageError: for an option that neither the command nor the model has, or a value that makes no sense.
+        UsageError: for an unknown option or an invalid value.
     """
     values: dict[str, str] = {}
     for name, value in map(_pair, pairs):
         _set(values, name, value)
     parameters = {p.name: p for p in kind.parameters()} if issubclass(kind, Model) else {}
-    waiting = list(words)
-    while waiting:
-        word = waiting.pop(0)
+    remaining = list(words)
+    while remaining:
+        word = remaining.pop(0)
         if not word.startswith("--"):
             raise UsageError(
                 f"unexpected '{word}': a command takes one model, and options that start with --."
@@ -46,12 +46,12 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
                 f"Parameters of this model: {own}."
             )
         elif not has_value:
-            if parameters[name].kind is bool and (not waiting or waiting[0].startswith("--")):
+            if parameters[name].kind is bool and (not remaining or remaining[0].startswith("--")):
                 value = "yes"
-            elif not waiting:
+            elif not remaining:
                 raise UsageError(f"option '--{name.replace('_', '-')}' needs a value.")
             else:
-                value = waiting.pop(0)
+                value = remaining.pop(0)
         _set(values, name, value)
     if not issubclass(kind, Model):
         if values:
@@ -60,7 +60,7 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
             return kind()
         except TypeError as error:
             raise UsageError(
-                f"{kind.__name__} cannot be checked from here: it is made without arguments, but {error}."
+                f"{kind.__name__} must be constructible without arguments to be checked from the command line: {error}."
             ) from error
     _refuse_missing(kind, values)
     return kind.configured(**values)
@@ -96,9 +96,9 @@ def _pair(pair: str) -> tuple[str, str]:
 
 
 def faults(options: dict[str, str | None]) -> Faults | None:
-    """Return the faults of the command line; None if no option names any.
+    """Return the fault budgets from the command line, or None if none is given.
 
-    Raises ``UsageError`` for a budget that is none.
+    Raises ``UsageError`` for an invalid budget.
     """
     given = {
         kind: Budget.parsed(text, f"--{kind}")

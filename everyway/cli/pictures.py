@@ -1,6 +1,6 @@
-"""The pictures that ``--diagram`` and ``--graph`` save, the page of ``--report``, and the test of ``--as-test``.
+"""Saves the files of ``--diagram``, ``--graph``, ``--report`` and ``--as-test``.
 
-What draws them is imported only if there is something to draw: most checks draw nothing, and start sooner.
+The drawing code is imported lazily, because most checks draw nothing.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ def drawing_seconds(max_seconds: float | None) -> float:
 
 
 def validate_picture_paths(options: PictureOptions) -> None:
-    """Complain before a long search, rather than after it, of pictures that cannot be saved.
+    """Check before the search that the requested pictures can be saved.
 
-    Raises ``UsageError`` for an unknown format, or one whose program is missing.
+    Raises ``UsageError`` for an unknown format, or if the converter for the format is missing.
     """
     paths = [path for path in (options.diagram, options.graph) if path is not None]
     if paths:
@@ -47,7 +47,7 @@ def validate_picture_paths(options: PictureOptions) -> None:
 
 
 def validate_page_path(page: Path | None) -> None:
-    """Complain before a long search of a page that is none by its name."""
+    """Raise ``UsageError`` unless the path of ``--report`` has an HTML suffix."""
     if page is not None and page.suffix.lower() not in (".html", ".htm"):
         raise UsageError(
             f"--report saves an HTML page: call it {page.with_suffix('.html').name}, not {page.name}."
@@ -55,7 +55,7 @@ def validate_page_path(page: Path | None) -> None:
 
 
 def save_page(report: Report, page: Path | None, words: Sequence[str], *, silent: bool) -> None:
-    """Save the page of a report; ``words`` are those that the check was asked for with."""
+    """Save the run page. ``words`` are the command's arguments."""
     if page is None:
         return
     from everyway.reports.run_page import run_page
@@ -66,7 +66,7 @@ def save_page(report: Report, page: Path | None, words: Sequence[str], *, silent
 def save_as_page(
     made: Callable[[str], str], page: Path, words: Sequence[str], *, silent: bool, command: str = "check"
 ) -> None:
-    """Save a page; ``made`` returns it, given the command that asks for the same without it."""
+    """Save the page that ``made`` returns when called with the command line, minus ``--report``."""
     asked = [word for word in words if word not in ("--report", str(page), f"--report={page}")]
     page.parent.mkdir(parents=True, exist_ok=True)
     page.write_text(made(shlex.join(["everyway", command, *asked])), encoding="utf-8")
@@ -87,13 +87,11 @@ def save_test(report: Report, path: Path | None, *, silent: bool) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(as_test(report, verdict, report.trace(verdict), folder=path.parent), encoding="utf-8")
     if not silent:
-        typer.echo(
-            printable(f"saved {path}: it fails until '{verdict.property.name}' is kept"), file=results()
-        )
+        typer.echo(printable(f"saved {path}: it fails until '{verdict.property.name}' holds"), file=results())
 
 
 def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> None:
-    """Save the pictures of the shortest counterexample; without one, of the first witness."""
+    """Save the pictures of the shortest counterexample, or of a witness if nothing is violated."""
     if options.diagram is None and options.graph is None:
         return
     from everyway.counterexamples.render import save
@@ -123,4 +121,4 @@ def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> N
 
 
 def _theme(options: PictureOptions) -> Any:
-    return options.theme  # one of the names of themes: `refuse_nonsense` has seen to it
+    return options.theme  # validate_options has checked that it names a theme

@@ -1,4 +1,4 @@
-"""Preparation: from the words of a command to the model that it is about, and the check that is asked for."""
+"""Turns a command's arguments into a model and a ``Check``."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .target import find_target, may_be_target
 from .terminal import console
 
 WORDS = "everyway.words"
-"""Where a context keeps the words of its command, as they were typed."""
+"""The key in ``context.meta`` for the command's raw arguments."""
 StrictOption = Annotated[
     bool,
     typer.Option("--strict", help="Fail (exit code 1) on a notice, such as a fault that cannot occur."),
@@ -34,32 +34,32 @@ ThreadsOption = Annotated[
     ),
 ]
 _SHARED_WITH_MODELS = ("--strict", "--threads")
-"""Options that leave their name to a model's parameter, as models had these names before the command did."""
+"""Options that a model parameter of the same name overrides, for compatibility with existing models."""
 _BOOLEANS = ("yes", "no", "true", "false")
 
 
 class ModelCommand(TyperCommand):
-    """``everyway check 2pc --help`` lists the options that 2pc brings along, below those of every model."""
+    """A command whose ``--help`` also lists the parameters of the model on the command line."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Keep the words as they were typed: the help is printed before the model is known."""
+        """Save the raw arguments, because ``--help`` is handled before the model argument is parsed."""
         ctx.meta[WORDS] = list(args)
         return super().parse_args(ctx, _without_value_of_strict(args))
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
-        """Print the usual help, and what the model adds to it."""
+        """Print the usual help, followed by the model's parameters."""
         super().format_help(ctx, formatter)
         for word in ctx.meta.get(WORDS, []):
             if may_be_target(word):
                 try:
                     print_parameters(console(), find_target(word), options_of(self), f"of {word}")
                 except EverywayError:
-                    continue  # `everyway check` will explain it
+                    continue  # running the command reports the error
                 return
 
 
 def _without_value_of_strict(words: Sequence[str]) -> list[str]:
-    """Return the words of a command with ``--strict VALUE``, which can only be a model's parameter, as ``--param``."""
+    """Rewrite ``--strict VALUE`` as ``--param``. With a value, it can only be a parameter of the model."""
     rewritten: list[str] = []
     for word in words:
         if word.startswith("--strict="):
@@ -72,13 +72,13 @@ def _without_value_of_strict(words: Sequence[str]) -> list[str]:
 
 
 def warn_of_threads(threads: str) -> None:
-    """Say that ``--threads`` has no effect, if it was given."""
+    """Warn that ``--threads`` has no effect, if it was given."""
     if threads:
         typer.echo(f"warning: --threads is deprecated: {THREADS_ADVICE}.", err=True)
 
 
 def engine_of(name: str) -> str:
-    """Return the engine that ``--engine`` means, and say so if its name is deprecated."""
+    """Return the engine for a value of ``--engine``, with a warning if the value is deprecated."""
     if name not in get_args(OldEngine):
         return name
     typer.echo(
@@ -93,20 +93,21 @@ def options_of(command: Any) -> list[str]:
 
 
 def subject_of(context: typer.Context, options: ModelOptions) -> Any:
-    """Return the model that is meant, with its parameters.
+    """Return the model named on the command line, constructed with its parameters.
 
-    Raises ``UsageError`` for words that mean nothing, ``ModelError`` if the model breaks a rule of the language.
+    Raises ``UsageError`` for invalid arguments, and ``ModelError`` if the model breaks a rule of the language.
     """
     model, words = _model_and_parameters(context, options.model)
-    if context.obj is not None:  # `everyway resume`: the words are those of a folder that may be anybody's
+    if context.obj is not None:  # `everyway resume`: the arguments come from an untrusted folder
         model = context.obj.agreed(model)
     return subject_with_words(context, find_target(model, options.variant), words, options.param)
 
 
 def subject_with_words(context: typer.Context, kind: type, words: Sequence[str], pairs: Sequence[str]) -> Any:
-    """Return a model with its parameters. One that is called like a newer option takes that option's value.
+    """Construct a model with its parameters.
 
-    The value is then removed from ``context.params``, so the command reads these options there.
+    A parameter named like one of ``_SHARED_WITH_MODELS`` takes that option's value, which is then removed from
+    ``context.params``. Commands must therefore read these options from ``context.params``.
     """
     own = {f"--{one.name}" for one in kind.parameters()} if issubclass(kind, Model) else set()
     for option in own.intersection(_SHARED_WITH_MODELS):
@@ -119,13 +120,13 @@ def subject_with_words(context: typer.Context, kind: type, words: Sequence[str],
 
 
 def named_model(context: typer.Context, options: ModelOptions) -> str:
-    """Return the word that names the model in a further command."""
+    """Return the model argument to use in a suggested command."""
     named, _ = _model_and_parameters(context, options.model)
     return named if context.obj is None else str(context.obj.located(named))
 
 
 def request_of(context: typer.Context) -> dict[str, Any]:
-    """Return how a check was asked for, to be kept with it: the words of the command, and where it was started."""
+    """Return the command's arguments and working directory, to be stored with a checkpoint."""
     place = os.getcwd() if context.obj is None else context.obj.place
     return {"words": context.meta.get(WORDS, []), "folder": place}
 
@@ -140,7 +141,7 @@ def words_of(context: typer.Context, model: ModelOptions) -> list[str]:
 def environment_of(options: EnvironmentOptions) -> SystemOptions:
     """Return the faults, the timeouts and the network, as ``Check.of`` takes them.
 
-    Raises ``UsageError`` for a budget that is none.
+    Raises ``UsageError`` for an invalid budget.
     """
     return {
         "faults": faults_of(options),
@@ -155,7 +156,7 @@ def faults_of(options: FaultOptions) -> Any:
 
 
 def check_of(subject: Any, properties: Sequence[str], deadlock: bool | None, options: CheckOptions) -> Check:
-    """Return the check that is asked for: of all promises, or of those that are named, and then of nothing else.
+    """Return the check of all promises, or of only the named ones. The latter stops as soon as they are decided.
 
     Raises ``UsageError`` for a promise that the model does not make.
     """
@@ -167,13 +168,13 @@ def check_of(subject: Any, properties: Sequence[str], deadlock: bool | None, opt
 def memory_of(words: str) -> int | None:
     """Return the memory that ``--memory`` allows, in bytes.
 
-    Raises ``UsageError`` if that is no size.
+    Raises ``UsageError`` if the value is not a size.
     """
     return parse_size(words or None, "--memory")
 
 
 def _model_and_parameters(context: typer.Context, model: str) -> tuple[str, list[str]]:
-    """Return the model, and the words of its parameters, which may have been typed before its name."""
+    """Return the model argument and the arguments for its parameters, which may precede it."""
     words = list(context.args)
     if not model.startswith("-"):
         return model, words

@@ -1,4 +1,4 @@
-"""The program ``everyway`` and the one list of its commands. To add a command, add it here."""
+"""The ``everyway`` program and its list of commands. Register new commands here."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ COMMANDS = {
     "exercises": "everyway.cli.commands.exercises:exercises_command",
     "doctor": "everyway.cli.commands.doctor:doctor",
 }
-"""Each command by name, with the module and the function that it is made of; imported when it is asked for."""
+"""The module and function of each command, by name. Modules are imported on demand."""
 
 
 class Program(TyperGroup):

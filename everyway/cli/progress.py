@@ -1,4 +1,4 @@
-"""Progress of a running search, on a terminal; silent in a pipe."""
+"""Shows the progress of a search on stderr, if that is a terminal."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from everyway.explorer import ProgressCallback, Statistics
 
 @contextmanager
 def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
-    """Yield what a search may call now and then to show how far it is; None where nobody would see it."""
+    """Yield a progress callback, or None if progress is not wanted or stderr is not a terminal."""
     if not is_wanted or not sys.stderr.isatty():
         yield None
         return
@@ -27,8 +27,8 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
         def show(statistics: Statistics, frontier: int) -> None:
             rate = statistics.states / statistics.seconds if statistics.seconds else 0.0
             counts = f"{statistics.states:,} states · {statistics.transitions:,} transitions"
-            # What is known to wait; how much more that leads to, nobody can tell.
-            where = f"depth {statistics.depth:,} · {frontier:,} to go · {rate:,.0f}/s"
+            # Only the queue's length is known, not how many more states it leads to.
+            where = f"depth {statistics.depth:,} · {frontier:,} queued · {rate:,.0f}/s"
             if statistics.memory:
                 where += f" · {format_size(statistics.memory)}"
             status.update(Text(f"{counts} · {where}", no_wrap=True, overflow="ellipsis"))

@@ -1,4 +1,4 @@
-"""``everyway check`` on several processes that MPI starts, and that search together."""
+"""Runs ``everyway check`` as an MPI program."""
 
 from __future__ import annotations
 
@@ -20,26 +20,25 @@ from everyway.reports.exit_codes import ALL_CODES, USAGE_ERROR
 if TYPE_CHECKING:
     from everyway.explorer.large.ranks import Ranks
 
-"""Those of a check that ended by itself."""
 MPI_PREFIX = "mpi:"
-"""What ``--on`` begins with if so many processes are to be started for one search."""
+"""The prefix of ``--on mpi:N``, which starts N ranks for one search."""
 SIZE_VARIABLES = ("PMI_SIZE", "OMPI_COMM_WORLD_SIZE")
-"""Where MPICH and its kin, Slurm, and Open MPI tell their processes how many they are. PMIx does not."""
+"""Environment variables in which MPICH, Slurm and Open MPI pass the number of ranks. PMIx has none."""
 
 
 def is_started_by_mpi() -> bool:
-    """Return whether MPI has started this process, and perhaps others with it."""
-    return _are_several() or "PMIX_RANK" in os.environ
+    """Return whether an MPI launcher started this process."""
+    return _has_several_ranks() or "PMIX_RANK" in os.environ
 
 
-def _are_several() -> bool:
+def _has_several_ranks() -> bool:
     return any(os.environ.get(name, "1") != "1" for name in SIZE_VARIABLES)
 
 
 def relaunch_under_mpi(on: str) -> None:
-    """If ``--on mpi:N`` asks for processes, start them with the same command, and exit as they do.
+    """For ``--on mpi:N``, run the same command under ``mpiexec`` and exit with its code. Otherwise do nothing.
 
-    Raises ``UsageError`` if that cannot be.
+    Raises ``UsageError`` if N is invalid or MPI is not installed.
     """
     if not on.startswith(MPI_PREFIX) or is_started_by_mpi():
         return
@@ -53,7 +52,7 @@ def relaunch_under_mpi(on: str) -> None:
     if program is None or find_spec("mpi4py") is None:
         raise UsageError("MPI is not installed: pip install mpi4py mpich.")
     command = [program, "-n", count, sys.executable, "-m", "everyway", *sys.argv[1:]]
-    # In a session of its own, MPI hears of Ctrl-C only from here, and once: a second one would make it kill them all.
+    # In its own session mpiexec gets Ctrl-C only from here, and so only once. A second would kill all ranks.
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as started:
         _if_killed('kill "$0"', str(started.pid))
         for number in (signal.SIGINT, signal.SIGTERM):
@@ -63,7 +62,7 @@ def relaunch_under_mpi(on: str) -> None:
 
 
 def ranks_of_search(again: str) -> Ranks | None:
-    """Return the processes that search together, if MPI has started several.
+    """Return the ranks of the MPI search, or None if there is only one.
 
     Args:
         again: the command that resumes the search; empty without a checkpoint.
@@ -71,17 +70,17 @@ def ranks_of_search(again: str) -> Ranks | None:
     from everyway.explorer.large.ranks import Ranks
 
     ranks = Ranks()
-    if ranks.count == 1 and _are_several():
+    if ranks.count == 1 and _has_several_ranks():
         raise UsageError(
-            "the processes cannot find each other: mpi4py uses another MPI than the one that started them. Start them "
-            "with the mpiexec beside everyway, or 'pip uninstall mpich' to use the system's."
+            "the processes cannot find each other: mpi4py uses a different MPI from the one that started them. Use the "
+            "mpiexec in everyway's environment, or run 'pip uninstall mpich' to use the system's MPI."
         )
     if ranks.count == 1:
         return None
     if ranks.is_first:
-        _leave_last_words(again, may_be_lost=ranks.here < ranks.count or "SLURM_STEP_ID" in os.environ)
+        _advise_if_killed(again, may_be_lost=ranks.here < ranks.count or "SLURM_STEP_ID" in os.environ)
         return ranks
-    # What all would say is said once, and the first decides what to do about Ctrl-C.
+    # Only rank 0 prints and handles Ctrl-C.
     for stream in (1, 2):
         os.dup2(os.open(os.devnull, os.O_WRONLY), stream)
     for number in (signal.SIGINT, signal.SIGTERM):
@@ -89,25 +88,25 @@ def ranks_of_search(again: str) -> Ranks | None:
     return ranks
 
 
-def _leave_last_words(again: str, *, may_be_lost: bool) -> None:
-    """Say what to do if this process is killed, as MPI kills all when one dies.
+def _advise_if_killed(again: str, *, may_be_lost: bool) -> None:
+    """Arrange for advice to be printed if this process is killed. MPI kills all ranks when one dies.
 
     Args:
         again: the command that resumes the search; empty without a checkpoint.
-        may_be_lost: say it now, too. Launchers on clusters stop passing output on before they kill.
+        may_be_lost: also print the advice now, because cluster launchers stop forwarding output before they kill.
     """
-    advice = "With --checkpoint DIR it could go on."
+    advice = "Use --checkpoint DIR to make it resumable."
     if again:
-        advice = f"Go on with any number of processes:\n{again}"
+        advice = f"Resume it with any number of processes:\n{again}"
     if may_be_lost:
         typer.echo(f"If one process dies, the search ends. {advice}", err=True)
-    words = f"error: a process died, perhaps for want of memory, and the search with it.\n{advice}"
+    words = f"error: a process died, perhaps out of memory, and the search has ended.\n{advice}"
     _if_killed('printf "%s\\n" "$0" >&2', words)
 
 
 def _if_killed(script: str, argument: str) -> None:
-    """Have a shell run a script if this process ends without saying goodbye."""
+    """Start a shell that runs ``script`` if this process dies without running its exit handlers."""
     if shell := shutil.which("sh"):
         command = [shell, "-c", f"read -r goodbye || {script}", argument]
-        witness = subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True)
-        atexit.register(witness.communicate, b"\n")
+        monitor = subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True)
+        atexit.register(monitor.communicate, b"\n")

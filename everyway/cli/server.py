@@ -36,8 +36,8 @@ class PageBackend:
     """Answers the requests of one page.
 
     Args:
-        report: the report whose page it is.
-        command: how its check was asked for.
+        report: the report to show.
+        command: the command line of the check, shown on the page.
     """
 
     def __init__(self, report: Report, command: str = "") -> None:
@@ -47,7 +47,7 @@ class PageBackend:
         self._page = as_html({**data, "live": self.token}, is_served=True)
 
     def answer(self, path: str, query: dict[str, str]) -> Answer:
-        """Return the type and the text of an answer; None if there is nothing at this path."""
+        """Return the content type and body for a request, or None for an unknown path."""
         if path == "/":
             return "text/html", self._page
         if (
@@ -55,15 +55,15 @@ class PageBackend:
             and query.get("state", "").isdigit()
             and int(query["state"]) < len(self._space.states)
         ):
-            return "application/json", as_json(self._more(int(query["state"])))
+            return "application/json", as_json(self._expand(int(query["state"])))
         if path == "/test":
             return "text/plain", self._test(
                 query.get("promise", ""), query.get("start", ""), query.get("way", "")
             )
         return None
 
-    def _more(self, number: int) -> dict[str, Any]:
-        """Return a state with its steps, and what the tables have gained by that."""
+    def _expand(self, number: int) -> dict[str, Any]:
+        """Expand a state, and return it, its successors, and the new rows of the page's lookup tables."""
         space = self._space
         lengths = {name: len(getattr(space, name)) for name in Space.TABLES}
         places = [len(states) for states in space.locals]
@@ -76,7 +76,7 @@ class PageBackend:
         }
 
     def _test(self, promise: str, start: str, way: str) -> str:
-        """Return a test that follows a walk, given by its start and the numbers of the steps taken."""
+        """Return a test that replays a path, given as its initial state and the dot-separated indices of its steps."""
         number, steps = int(start), []
         for edge in filter(None, way.split(".")):
             action, number = self._space.expand(number)[int(edge)]
@@ -97,8 +97,8 @@ class _Server(ThreadingHTTPServer):
     allow_reuse_address = sys.platform != "win32"  # there it would allow binding a port that is in use
     request_queue_size = 64
 
-    def __init__(self, walker: PageBackend, port: int) -> None:
-        self.walker = walker
+    def __init__(self, backend: PageBackend, port: int) -> None:
+        self.backend = backend
         self._requests: queue.SimpleQueue[tuple[str, dict[str, str], Future[Answer]]] = queue.SimpleQueue()
         super().__init__((HOST, port), _Handler)
 
@@ -120,12 +120,12 @@ class _Server(ThreadingHTTPServer):
 
     def _compute(self, path: str, query: dict[str, str], answer: Future[Answer]) -> None:
         try:
-            answer.set_result(self.walker.answer(path, query))
+            answer.set_result(self.backend.answer(path, query))
         except Exception as error:
             answer.set_exception(error)
 
     def answer(self, path: str, query: dict[str, str]) -> Answer:
-        """Return the walker's answer; called from a connection's thread."""
+        """Return the backend's answer. Called from a connection's thread."""
         answer: Future[Answer] = Future()
         self._requests.put((path, query, answer))
         return answer.result()
@@ -146,7 +146,7 @@ class _Handler(BaseHTTPRequestHandler):
         query = {name: values[0] for name, values in parse_qs(url.query).items()}
         hosts = {f"{host}:{self.server.server_port}" for host in (HOST, "localhost")}
         if self.headers.get("Host") not in hosts or not secrets.compare_digest(
-            query.get("token", "").encode(), self.server.walker.token.encode()
+            query.get("token", "").encode(), self.server.backend.token.encode()
         ):
             self.send_error(403)
             return
@@ -177,16 +177,16 @@ class _Handler(BaseHTTPRequestHandler):
         """Do not log requests."""
 
 
-def create_server(walker: PageBackend, port: int = 0) -> HTTPServer:
+def create_server(backend: PageBackend, port: int = 0) -> HTTPServer:
     """Return a server for a page, bound to loopback; port 0 takes a free one."""
     try:
-        return _Server(walker, port)
+        return _Server(backend, port)
     except OSError as error:
         raise UsageError(
             f"port {port} cannot be used: {error.strerror}. Leave out --port to take a free one."
         ) from None
 
 
-def page_url(walker: PageBackend, server: HTTPServer) -> str:
-    """Return where a page is served, with its token."""
-    return f"http://{HOST}:{server.server_port}/?token={walker.token}"
+def page_url(backend: PageBackend, server: HTTPServer) -> str:
+    """Return the page's URL, including its token."""
+    return f"http://{HOST}:{server.server_port}/?token={backend.token}"

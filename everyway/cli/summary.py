@@ -1,4 +1,4 @@
-"""The report of a check, as a person reads it in a terminal."""
+"""Prints the report of a check in the terminal."""
 
 from __future__ import annotations
 
@@ -34,9 +34,9 @@ MARKS = {Outcome.HOLDS: "✓", Outcome.VIOLATED: "✗", Outcome.UNKNOWN: "?"}
 ASCII_MARKS = {Outcome.HOLDS: "+", Outcome.VIOLATED: "x", Outcome.UNKNOWN: "?"}
 STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN: "yellow"}
 COLUMN = 10
-"""Where the words stand beside "visited", "covered" and "notice"."""
+"""The column at which text starts after labels such as "visited" and "notice"."""
 Sections = dict[str, Iterable[str]]
-"""Lines, each section below a word such as "visited"."""
+"""The lines of each section, by label."""
 
 
 def print_report(
@@ -46,9 +46,9 @@ def print_report(
 
     Args:
         report: the report.
-        options: how to print it.
-        model: the words that name the model on the command line.
-        sections: what stands below the verdicts, if that is not what it is for a check.
+        options: the output options.
+        model: the arguments to repeat in suggested commands.
+        sections: the sections below the verdicts, in place of the usual "visited" and "covered".
     """
     if options.brief:
         from everyway.reports.brief_json import report_in_brief
@@ -96,7 +96,7 @@ def print_section(
 
 
 def _print_caveats(report: Report, console: Console, ascii_only: bool) -> None:
-    """Print what belongs next to the verdicts: their assumptions, and that a strict check has failed."""
+    """Print the assumptions of the verdicts, and whether a strict check failed."""
     if report.assumptions or report.fails_on_notices:
         console.print()
     texts = [finding.text for finding in report.assumptions]
@@ -110,7 +110,7 @@ def _print_verdicts(report: Report, console: Console, ascii_only: bool) -> None:
     from rich.text import Text
 
     if not report.verdicts:
-        say(console, "It promises nothing, so there was nothing to decide.", "yellow")
+        say(console, "The model promises nothing, so there was nothing to decide.", "yellow")
     width = max((len(printable(verdict.property.name)) for verdict in report.verdicts), default=0)
     width = min(width, console.width // 2)
     room = max(console.width - width - 5, 20)
@@ -169,13 +169,13 @@ def _print_action_counts(report: Report, console: Console, ascii_only: bool) -> 
     say(console, "how often each kind of step was taken, over all transitions", "dim")
     console.print(table)
     if isinstance(report.system, System):
-        calls = counted(report.system.handler_calls, "distinct question")
-        say(console, f"handlers were asked {calls}; the other answers were remembered", "dim")
+        calls = counted(report.system.handler_calls, "distinct input")
+        say(console, f"handlers ran on {calls}; all other results came from the cache", "dim")
     _print_values(report, console, ascii_only)
 
 
 def _print_values(report: Report, console: Console, ascii_only: bool) -> None:
-    """Print how many values each part of the state took: the product of these is what explodes."""
+    """Print the number of distinct values of each part of the state. Their product bounds the state space."""
     from rich.table import Table
     from rich.text import Text
 

@@ -1,4 +1,4 @@
-"""The target of a command: the model that a word on the command line means."""
+"""Resolves the model argument of a command to a class."""
 
 from __future__ import annotations
 
@@ -14,23 +14,23 @@ from everyway.models.catalogue import PLACES, model
 
 
 def find_target(word: str, variant: str | None = None) -> type:
-    """Return the class that a word means: a protocol, or a class with ``initial()`` and ``steps(state)``.
+    """Return the class that a model argument names: a model, or a class with ``initial()`` and ``steps(state)``.
 
     Args:
-        word: a name of the library, ``path/to/file.py:Class`` or ``package.module:Class``; the class may be
-            left out where only one in the file can be checked.
+        word: the name of a library model, ``path/to/file.py:Class`` or ``package.module:Class``. The class may be
+            omitted if the file defines only one model.
         variant: the name of a variant of it.
 
     Raises:
         UsageError: if there is no such model, file, class or variant.
     """
-    return variant_of(_found(word), variant, word)
+    return variant_of(_resolve(word), variant, word)
 
 
 def variant_of(found: type, variant: str | None, word: str) -> type:
-    """Return the variant of a model that is called so; the model itself if no name is given.
+    """Return a model's variant by name, or the model itself if no name is given.
 
-    Raises ``UsageError`` if it has none of that name; ``word`` is how the user named the model.
+    Raises ``UsageError`` if there is no such variant. ``word`` is the model argument, for that message.
     """
     if not variant:
         return found
@@ -54,7 +54,7 @@ def may_be_target(word: str) -> bool:
     )
 
 
-def _found(word: str) -> type:
+def _resolve(word: str) -> type:
     if word.lower() in PLACES:
         return model(word.lower())
     place, _, kind = word.rpartition(":")
@@ -64,14 +64,14 @@ def _found(word: str) -> type:
         return _class_in(file_module(place), kind, place)
     if "/" in place or "\\" in place:
         hint = f" Did you mean '{place}.py'?" if Path(f"{place}.py").is_file() else ""
-        raise UsageError(f"{place} is no Python file: its name must end in .py.{hint}")
+        raise UsageError(f"{place} is not a Python file: its name must end in .py.{hint}")
     if (kind or "." in place) and not all(part.isidentifier() for part in place.split(".")):
         raise UsageError(
             f"'{word}' is neither a model of `everyway list`, nor path/to/file.py:Class, nor package.module:Class."
         )
     if kind or "." in place:
         return _class_in(named_module(place), kind, place)
-    return model(word)  # explains that there is none
+    return model(word)  # raises an error with suggestions
 
 
 def _class_in(module: ModuleType, kind: str, place: str) -> type:

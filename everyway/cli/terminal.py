@@ -1,4 +1,4 @@
-"""What commands print: wrapped paragraphs and JSON, without the control characters of a model."""
+"""Terminal output: wrapped text and JSON, with control characters escaped."""
 
 from __future__ import annotations
 
@@ -18,22 +18,22 @@ if TYPE_CHECKING:
     from rich.console import Console
 
 BROKEN_PIPE = 141
-"""What a shell reports of a program that SIGPIPE ended."""
+"""The exit code that a shell reports for a program killed by SIGPIPE."""
 MAX_WIDTH = 120
-"""Columns that are used of a terminal that has more."""
-_NARROWEST = 24
+"""Maximum width of the output, in columns."""
+_MIN_TEXT_WIDTH = 24
 
 TO_ASCII: dict[int, str] = {
     ord(fine): plain for fine, plain in zip("≤≥·→…×–—’“”", ("<=", ">=", *'->~x--\'""'), strict=True)
 }
-"""For ``str.translate``: what stands for the typographic characters where only ASCII can be shown."""
+"""A ``str.translate`` table from typographic characters to ASCII."""
 
 _results: TextIO | None = None
 
 
 @contextmanager
 def model_output_to_stderr() -> Iterator[None]:
-    """Let ``print`` in a model write to stderr, so that stdout has the results of the command alone."""
+    """Redirect a model's ``print`` to stderr, so that stdout carries only the command's results."""
     global _results
     if _results is not None:  # one command runs another, as `everyway resume` does
         yield
@@ -47,23 +47,23 @@ def model_output_to_stderr() -> Iterator[None]:
 
 
 def results() -> TextIO:
-    """Return where the results of a command go."""
+    """Return the stream for the command's results: the real stdout."""
     return _results or sys.stdout
 
 
 def discard_output() -> int:
-    """Send what is left of the output nowhere, as its reader is gone; return the exit code for that."""
+    """Discard all further output after a broken pipe, and return the exit code for that."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     return BROKEN_PIPE
 
 
 def console(out: TextIO | None = None) -> Console:
-    """Return the terminal to print results to; wider ones are not filled, as long lines are hard to read."""
+    """Return a console for results, at most ``MAX_WIDTH`` columns wide."""
     from rich.console import Console
     from rich.segment import Segment
 
     class Terminal(Console):
-        """Prints no control characters of a model, and raises for a broken pipe, for which rich would exit with 1."""
+        """Escapes control characters, and raises on a broken pipe, where rich would exit with code 1."""
 
         def render(self, *arguments: Any, **options: Any) -> Iterator[Segment]:
             for text, style, control in super().render(*arguments, **options):
@@ -78,7 +78,7 @@ def console(out: TextIO | None = None) -> Console:
 
 
 def print_json(values: Any, *, ascii_only: bool = False) -> None:
-    """Print values as JSON; characters that a terminal obeys, or that the output does not have, are escaped."""
+    """Print values as JSON, escaping control characters and those that the output's encoding lacks."""
     out = results()
     is_unicode = (getattr(out, "encoding", None) or "").lower().replace("-", "") == "utf8"
     text = json.dumps(values, indent=2, ensure_ascii=ascii_only or not is_unicode)
@@ -92,7 +92,7 @@ def _escaped(line: str) -> str:
 
 
 def supports_unicode(console: Console) -> bool:
-    """Return whether a console's encoding has the characters with which reports are written."""
+    """Return whether a console's encoding has all the symbols that reports use."""
     try:
         "✓✗≤·─│▶→…×’".encode(console.encoding)
     except (UnicodeError, LookupError):
@@ -110,9 +110,9 @@ def say(
     column: int = 0,
     ascii_only: bool = False,
 ) -> None:
-    """Print words from a column on, wrapped at the console's width; the lead stands before their first line.
+    """Print wrapped text, indented to ``column``, with the label ``lead`` before its first line.
 
-    A lead that reaches into the column has a line of its own.
+    A label that reaches ``column`` gets a line of its own.
     """
     from rich.text import Text
 
@@ -124,7 +124,7 @@ def say(
         if not words:
             return
         lead = ""
-    room = max(console.width - column, _NARROWEST)
+    room = max(console.width - column, _MIN_TEXT_WIDTH)
     for number, line in enumerate(textwrap.wrap(words, room, break_on_hyphens=False) or [""]):
         text = Text(no_wrap=True, overflow="ellipsis", end="\n")
         text.append(

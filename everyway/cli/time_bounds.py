@@ -1,4 +1,4 @@
-"""Time bounds of the command line: ``--delay``, ``--timeout-of`` and ``--drift``."""
+"""Parses the time bounds ``--delay``, ``--timeout-of`` and ``--drift``."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from .options import TimeOptions
 
 
 def timing_of(options: TimeOptions, *, is_drift_alone_fine: bool = False) -> Timing | None:
-    """Return the time bounds that were asked for; None if no option gives any.
+    """Return the time bounds from the command line, or None if none is given.
 
-    Where timeouts may be unknown, ``is_drift_alone_fine``.
+    ``is_drift_alone_fine`` allows ``--drift`` without ``--timeout-of``, for commands that treat timeouts as unknowns.
 
-    Raises ``UsageError`` for what is no time, no share, or given twice.
+    Raises ``UsageError`` for an invalid time or percentage, or a bound that is given twice.
     """
     delays, timeouts, drift = options.delay, options.timeout_of, options.drift
     if not delays and not timeouts and not drift:
@@ -29,7 +29,7 @@ def timing_of(options: TimeOptions, *, is_drift_alone_fine: bool = False) -> Tim
     if len(general) > 1:
         raise UsageError(
             f"--delay is given twice for all messages: {general[0].takes} and {general[1].takes}. "
-            f"Name those that one is for, as in NAME=1..10ms."
+            f"Restrict one of them to some messages, as in NAME=1..10ms."
         )
     waits: list[Rule] = []
     for words in timeouts:
@@ -44,6 +44,6 @@ def timing_of(options: TimeOptions, *, is_drift_alone_fine: bool = False) -> Tim
             option = "--delay" if rules is special else "--timeout-of"
             raise UsageError(f"{option} {twice} is given twice.")
     if drift and not waits and not is_drift_alone_fine:
-        raise UsageError("--drift is of the clocks behind timeouts, and no --timeout-of is given.")
+        raise UsageError("--drift affects only timeouts, so it needs --timeout-of.")
     found = Timing(delays=special, timeouts=waits, drift=drift or "0")
     return Timing(general[0], special, waits, drift or "0") if general else found

@@ -1,7 +1,7 @@
-"""Trust: the folder of a checkpoint may come from anybody.
+"""Decides what ``everyway resume`` may run. A checkpoint folder is untrusted input.
 
-So nothing that it names is run, read or written unless whoever types the command names it as well, or agrees: it may
-only say which model of the library to check, and how.
+A file that it names is run, read or written only if the user also names it, or confirms. By itself, the folder can
+select only a library model and the options of its check.
 """
 
 from __future__ import annotations
@@ -22,23 +22,23 @@ from everyway.models.catalogue import PLACES
 
 @frozen
 class Resumption:
-    """What ``everyway check`` must know of a check that it goes on with."""
+    """What ``everyway resume`` passes to ``everyway check``."""
 
     kept: Path
     """The folder of the checkpoint."""
     place: str
-    """Where the check was started."""
+    """The working directory of the original command."""
     given: str
     """The model that was named on the command line; empty if none was."""
 
     def located(self, named: str) -> str:
-        """Return the model as it is named from here, given the name that the folder has for it."""
+        """Return the model argument for the current directory, given the one stored in the checkpoint."""
         return self.given or (str(Path(self.place, named)) if _is_file(named) else named)
 
     def agreed(self, named: str) -> str:
-        """Return the model to go on with, in place of the one that the folder names.
+        """Return the model to resume with, given the one stored in the checkpoint.
 
-        Raises ``UsageError`` if that one is none of the library, and nobody agrees to run it.
+        Raises ``UsageError`` if it is not a library model and the user does not agree to run it.
         """
         if self.given or named.lower() in PLACES:
             return self.given or named
@@ -55,9 +55,9 @@ class Resumption:
         except typer.Abort:  # Ctrl-C
             is_trusted = False
         if not is_trusted:
-            raise UsageError("the check does not go on, and nothing was run.")
+            raise UsageError("the check was not resumed, and no code was run.")
         if os.path.isdir(self.place):
-            os.chdir(self.place)  # where the model found whatever it reads
+            os.chdir(self.place)  # the model may read files by relative paths
         return model
 
 
@@ -66,10 +66,10 @@ def _is_file(model: str) -> bool:
 
 
 def resume_command(folder: Path, model: str) -> str:
-    """Return the command that continues a check; it names the model, unless that is one of the library."""
+    """Return the command that resumes a check. It names the model unless that is a library model."""
     return shlex.join(["everyway", "resume", str(folder), *([] if model.lower() in PLACES else [model])])
 
 
 def is_interactive() -> bool:
-    """Return whether a question would be seen and answered."""
+    """Return whether stdin and stderr are terminals, so that the user can be prompted."""
     return sys.stdin.isatty() and sys.stderr.isatty()

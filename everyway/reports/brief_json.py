@@ -1,4 +1,4 @@
-"""Reports as short JSON, for programs that read every word; ``docs/programs.md`` describes it."""
+"""Brief JSON reports, for clients with little room such as language models; see ``docs/json.md``."""
 
 from __future__ import annotations
 
@@ -20,31 +20,31 @@ if TYPE_CHECKING:
 
 SCHEMA = "everyway-brief/1"
 MAX_RUNS = 2
-"""So many runs are told; of further violations only the reason."""
+"""Number of counterexamples listed with their steps. Further violations get only a reason."""
 MAX_STEPS = 20
-"""Of a longer run the first and the last steps are told."""
+"""Longer runs are shortened to their first and last steps."""
 MAX_LINES = 8
-"""The most lines of any other list."""
+"""Maximum length of any other list."""
 MAX_WIDTH = 120
-"""The most characters of a line."""
+"""Maximum characters per line."""
 
 
 def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
-    """Return what matters of a report; ``model`` are the words that name it on the command line."""
+    """Return a report as brief JSON. ``model`` holds the arguments to repeat in suggested commands."""
     drawn = violations(report)
-    told = {name for _, names in drawn for name in names}
+    drawn_names = {name for _, names in drawn for name in names}
     broken = [
         {
             "promises": names,
             **run_in_brief(report.trace(verdict), number < MAX_RUNS),
-            **_explained(report, verdict, number),
+            **_explanation(report, verdict, number),
         }
         for number, (verdict, names) in enumerate(drawn)
     ]
     broken += [
         {"promises": [one.property.name], "reason": describe_verdict(report, one)}
         for one in report.verdicts
-        if one.outcome is Outcome.VIOLATED and one.property.name not in told
+        if one.outcome is Outcome.VIOLATED and one.property.name not in drawn_names
     ]
     return without_empty(
         {
@@ -61,36 +61,37 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
             "unknown": [one.property.name for one in report.verdicts if one.outcome is Outcome.UNKNOWN],
             "holds": [one.property.name for one in report.verdicts if one.outcome is Outcome.HOLDS],
             "never_happened": _never_happened(report.findings),
-            "next": list(_next(report, model)),
+            "next": list(_next_steps(report, model)),
         }
     )
 
 
-def run_in_brief(trace: Trace, is_told: bool) -> dict[str, Any]:
-    steps = [f"{step.number} {truncate(_told(step))}" for step in trace.steps]
+def run_in_brief(trace: Trace, with_steps: bool) -> dict[str, Any]:
+    """Return the reason for a violation and, if ``with_steps``, the steps of its counterexample."""
+    steps = [f"{step.number} {truncate(_describe_step(step))}" for step in trace.steps]
     if len(steps) > MAX_STEPS:
         steps[MAX_STEPS // 3 : MAX_STEPS // 3 - MAX_STEPS] = [
             f"... {len(steps) - MAX_STEPS} steps are left out ..."
         ]
     return {
         "reason": truncate(trace.sentence, 2 * MAX_WIDTH),
-        "run": steps if is_told else None,
+        "run": steps if with_steps else None,
         "repeats_from_step": trace.loop + 1
         if trace.loop is not None and trace.loop < len(trace.steps)
         else None,
     }
 
 
-def _told(step: TraceStep) -> str:
+def _describe_step(step: TraceStep) -> str:
     if step.chip:
         return f"{step.text} -> {step.chip}"
-    if step.node:  # then its text says what it wrote
+    if step.node:  # the text already lists the writes
         return step.text
     written = [f"{change.field} = {shown(change.after)}" for change in step.changes if not change.where]
     return f"{step.text} ({', '.join(written)})" if written else step.text
 
 
-def _explained(report: Report, verdict: Any, number: int) -> dict[str, Any]:
+def _explanation(report: Report, verdict: Any, number: int) -> dict[str, Any]:
     if number >= MAX_RUNS:
         return {}
     trace = report.trace(verdict)
@@ -98,8 +99,8 @@ def _explained(report: Report, verdict: Any, number: int) -> dict[str, Any]:
     return {lead.replace(" ", "_"): first_lines(lines) for lead, lines in facts}
 
 
-def _next(report: Report, model: Sequence[str]) -> Iterator[str]:
-    """Yield commands that tell more."""
+def _next_steps(report: Report, model: Sequence[str]) -> Iterator[str]:
+    """Yield suggestions for what to run next."""
     if report.outcome is Outcome.UNKNOWN and report.check.search == "walks":
         yield shlex.join(["everyway", "check", *model, "--brief"])
     elif report.outcome is Outcome.UNKNOWN:
@@ -115,7 +116,7 @@ def full_texts(findings: Iterable[Finding]) -> list[str]:
 
 
 def _never_happened(findings: Sequence[Finding]) -> list[str]:
-    """Return the first notices, then what the protocol expects to be unused. Their advice is not cut off."""
+    """Return the first notices, then the findings listed in ``may_be_unused``, with room for their advice."""
     texts = full_texts(
         dict.fromkeys([*notices(findings), *(one for one in findings if not one.is_assumption)])
     )
@@ -123,17 +124,19 @@ def _never_happened(findings: Sequence[Finding]) -> list[str]:
 
 
 def first_lines(lines: Sequence[str], width: int = MAX_WIDTH) -> list[str]:
+    """Return the first ``MAX_LINES`` lines, truncated to ``width``, and a count of the rest."""
     more = [f"... and {len(lines) - MAX_LINES} more"] if len(lines) > MAX_LINES else []
     return [truncate(line, width) for line in lines[:MAX_LINES]] + more
 
 
 def truncate(text: str, width: int = MAX_WIDTH) -> str:
+    """Return text with control characters escaped, shortened to ``width`` characters."""
     text = printable(text)
     return text if len(text) <= width else f"{text[: width - 3]}..."
 
 
 def without_empty(values: dict[str, Any]) -> dict[str, Any]:
-    """Leave out what says nothing; in lists of objects, too."""
+    """Remove empty and zero values recursively, except the exit code."""
     kept = {}
     for name, value in values.items():
         if isinstance(value, dict):

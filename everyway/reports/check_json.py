@@ -30,7 +30,7 @@ def exit_code(report: Report) -> int:
 
 
 def as_json(report: Report) -> dict[str, Any]:
-    """Return a report as values that ``json.dumps`` takes."""
+    """Return a report as JSON-serialisable values."""
     statistics = report.statistics
     values = {
         "schema": SCHEMA,
@@ -123,7 +123,7 @@ def _explanation(report: Report, verdict: Verdict, trace: Trace) -> dict[str, An
 
 
 def trace_as_json(trace: Trace) -> dict[str, Any]:
-    """Return a run as values that ``json.dumps`` takes."""
+    """Return a counterexample or witness as JSON-serialisable values."""
     return {
         "headline": trace.headline,
         "sentence": trace.sentence,

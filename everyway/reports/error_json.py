@@ -1,4 +1,4 @@
-"""A mistake as JSON, for programs that write models: a stable code, the place, what is wrong, and what to do."""
+"""Errors as JSON, for programs that write models: a stable code, the location, the problem and the remedy."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ _END_OF_SENTENCE = re.compile(r"(?<=[.?])\s(?=[A-Z`'@])|;\s")
 
 
 def error_as_json(error: Exception, message: str) -> dict[str, Any]:
-    """Return a mistake as values that ``json.dumps`` takes.
+    """Return an error as JSON-serialisable values.
 
     Args:
-        error: what was raised.
-        message: the same in words, as a person would be told.
+        error: the exception.
+        message: its message, as the command line would print it.
     """
     message, _, schedule = message.partition("\nThis schedule leads to it:\n")
-    file, line = _place(error, message)
+    file, line = _location(error, message)
     what, *rest = message.split("\n", 1) if "\n" in message else _END_OF_SENTENCE.split(message, maxsplit=1)
     return {
         "schema": SCHEMA,
@@ -40,14 +40,14 @@ def error_as_json(error: Exception, message: str) -> dict[str, Any]:
     }
 
 
-def _place(error: Exception, message: str) -> tuple[str | None, int | None]:
+def _location(error: Exception, message: str) -> tuple[str | None, int | None]:
     """Return the file and the line that a message is about.
 
-    It names either a line, or a method of a class of the model, such as ``Player.hit``.
+    A message names either a line, or a method of one of the model's classes, such as ``Player.hit``.
     """
     if found := _LINE.search(message) or _LINE.search(place_in_model(error)):
         return found[1], int(found[2])
-    kinds = {kind.__name__: kind for base in (Node, Model) for kind in _below(base)}
+    kinds = {kind.__name__: kind for base in (Node, Model) for kind in _all_subclasses(base)}
     for name, member in _METHOD.findall(message):
         if name in kinds:
             try:
@@ -59,9 +59,9 @@ def _place(error: Exception, message: str) -> tuple[str | None, int | None]:
     return None, None
 
 
-def _below(kind: Any) -> Iterator[type]:
-    """Yield the subclasses of a class, at any depth, those of the model last."""
+def _all_subclasses(kind: Any) -> Iterator[type]:
+    """Yield all direct and indirect subclasses, in order of definition, so that the user's come last."""
     for one in kind.__subclasses__():
-        if getattr(sys.modules.get(one.__module__), one.__name__, one) is one:  # attrs leaves copies behind
+        if getattr(sys.modules.get(one.__module__), one.__name__, one) is one:  # attrs leaves stale copies
             yield one
-        yield from _below(one)
+        yield from _all_subclasses(one)

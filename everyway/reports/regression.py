@@ -65,8 +65,8 @@ def source(
         system: the system that was checked.
         promise: the promise's name.
         steps: the schedule, each step as ``schedules.spell`` writes it.
-        sentence: what is wrong, for a comment.
-        loop: after how many steps the rest repeats for ever.
+        sentence: a description of the violation, for a comment.
+        loop: the number of steps before the part that repeats for ever.
         check: the check that found the schedule, for its limits.
         folder: where the test will be saved; by default the current directory.
 
@@ -76,10 +76,10 @@ def source(
     kind = type(model)
     if "<locals>" in kind.__qualname__:
         raise UsageError(f"{kind.__qualname__} is defined in a function, so no test can import it.")
-    schedule = "".join(f"\n            {_quoted(step)}," for step in steps)
+    schedule = "".join(f"\n            {_string_literal(step)}," for step in steps)
     arguments = [
-        _constructed(model),
-        _quoted(promise),
+        _constructor_call(model),
+        _string_literal(promise),
         f"[{schedule}\n        ]" if steps else "[]",
         *([] if loop is None else [f"loop={loop}"]),
         *_system_options(system),
@@ -105,13 +105,13 @@ def source(
     )
 
 
-def _quoted(text: str) -> str:
-    """Return a string as Python code, in which nothing is hidden."""
+def _string_literal(text: str) -> str:
+    """Return a string literal in which invisible characters are escaped."""
     return json.dumps(text, ensure_ascii=False) if text.isprintable() else ascii(text)
 
 
 def _imports(kind: type, folder: Path) -> tuple[dict[str, str], list[str]]:
-    """Return what a test in a folder imports from each module, and further lines that it needs to get the model."""
+    """Return a test's imports by module, and any further lines that it needs to load the model."""
     name, module = kind.__qualname__.partition(".")[0], kind.__module__
     file = getattr(sys.modules.get(module), "__file__", None)
     if file and (module == "__main__" or module.startswith(MODULE_PREFIX)):
@@ -121,12 +121,12 @@ def _imports(kind: type, folder: Path) -> tuple[dict[str, str], list[str]]:
     path = Path(file).resolve()
     with suppress(ValueError):  # on another drive
         path = Path(os.path.relpath(path, folder.resolve()))
-    definition = f"{name} = load_module(Path(__file__).parent / {_quoted(path.as_posix())}).{name}"
+    definition = f"{name} = load_module(Path(__file__).parent / {_string_literal(path.as_posix())}).{name}"
     return {"everyway.testing": "assert_kept, load_module", "pathlib": "Path"}, ["", definition]
 
 
 def _is_importable(module: str, file: Path) -> bool:
-    """Return whether an import statement with this module name can mean the file."""
+    """Return whether an import statement with this module name can refer to the file."""
     parts = module.split(".")
     return (
         all(part.isidentifier() and not keyword.iskeyword(part) for part in parts)
@@ -135,8 +135,8 @@ def _is_importable(module: str, file: Path) -> bool:
     )
 
 
-def _constructed(model: Any) -> str:
-    """Return the expression that makes a model with its parameters.
+def _constructor_call(model: Any) -> str:
+    """Return the expression that constructs a model with its parameters.
 
     Raises ``UsageError`` if the value of a parameter cannot be written as a literal.
     """
@@ -147,7 +147,7 @@ def _constructed(model: Any) -> str:
         for field in fields
         if (value := getattr(model, field.name)) != _default(field, model)
     }
-    # Members of an enumeration would have to be imported as well; as words they are parsed.
+    # Enum members would need imports, so pass their names to ``configured``, which parses them.
     is_parsed = isinstance(model, Model) and any(isinstance(value, Enum) for value in given.values())
     arguments = []
     for name, value in given.items():
@@ -171,19 +171,20 @@ def _default(field: attrs.Attribute[Any], model: Any) -> Any:
 
 
 def _system_options(system: Any) -> Iterator[str]:
-    """Yield the options under which a system runs, as far as they are not its protocol's own."""
+    """Yield the keyword arguments for the system's faults, and for settings that differ from the protocol's
+    defaults."""
     if not isinstance(system, System):
         return
     for kind, budget in system.faults:
         if budget or kind == "heals":  # without a budget, every partition may heal
-            only = _quoted(f"{budget.count}:{','.join(budget.only)}")
+            only = _string_literal(f"{budget.count}:{','.join(budget.only)}")
             yield f"{kind}={only if budget.only else budget.count}"
-    usual = System(system.protocol)
+    defaults = System(system.protocol)
     for name in ("timeouts", "network"):
-        if getattr(system, name) is not getattr(usual, name):
+        if getattr(system, name) is not getattr(defaults, name):
             yield f'{name}="{getattr(system, name).value}"'
-    if system.fairness != usual.fairness:
-        yield f"fairness={_quoted(_fairness_text(system.fairness))}"
+    if system.fairness != defaults.fairness:
+        yield f"fairness={_string_literal(_fairness_text(system.fairness))}"
 
 
 def _fairness_text(fairness: Fairness) -> str:
@@ -200,11 +201,11 @@ def _fairness_text(fairness: Fairness) -> str:
 
 def _search_options(check: Check) -> Iterator[str]:
     """Yield the options of a search that can change its verdict."""
-    usual = attrs.asdict(Limits())
+    defaults = attrs.asdict(Limits())
     limits = [
         f"{name}={None if value == math.inf else value}"
         for name, value in attrs.asdict(check.limits).items()
-        if value != usual[name]
+        if value != defaults[name]
     ]
     if limits:
         yield f"limits=Limits({', '.join(limits)})"

@@ -17,12 +17,12 @@ from everyway.language import Kind, System
 from everyway.language.naming import counted, hyphenated, spaced
 from everyway.models.catalogue import PLACES, model
 
-MANY_STATES = 10_000
-"""Of so many states it is told how much memory they took."""
+MIN_STATES_FOR_MEMORY_LINE = 10_000
+"""Memory use is reported for searches with more states than this."""
 
 
 def subject(system: Any) -> str:
-    """Return what was checked: the protocol with its parameters, or a plain system's own words, else its class."""
+    """Return the title of a system: its ``str()`` if its class defines one, otherwise the class name."""
     kind = type(system)
     has_words = any("__str__" in vars(base) or "__repr__" in vars(base) for base in kind.__mro__[:-1])
     return str(system) if has_words else kind.__name__
@@ -39,15 +39,15 @@ def describe_verdict(report: Report, verdict: Verdict) -> str:
             return f"possible: reached in {steps}" if verdict.length else "possible: true from the start"
         return f"never reached in all {states}"
     if verdict.property.kind is PropertyKind.TEMPORAL:
-        return _describe_over_time(verdict, states)
+        return _describe_temporal_verdict(verdict, states)
     if verdict.outcome is Outcome.HOLDS:
         return f"holds in all {states}"
     reason = f": {verdict.broken.reason}" if verdict.broken is not None and verdict.broken.reason else ""
     return f"violated in {steps}{reason}" if verdict.length else f"violated from the start{reason}"
 
 
-def _describe_over_time(verdict: Verdict, states: str) -> str:
-    """Return a verdict on a promise over time in words."""
+def _describe_temporal_verdict(verdict: Verdict, states: str) -> str:
+    """Return the verdict on a temporal property as text."""
     if verdict.outcome is Outcome.HOLDS:
         return f"holds on all fair runs through {states}"
     length, loop = verdict.length or 0, verdict.loop or 0
@@ -60,7 +60,7 @@ def _describe_over_time(verdict: Verdict, states: str) -> str:
 
 
 def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
-    """Return the violations to draw, shortest first; those with the same schedule together with all their names."""
+    """Return the violations to draw, shortest first, each with the names of all properties that its path violates."""
     by_path: dict[Path, tuple[Verdict, list[str]]] = {}
     for verdict in report.verdicts:
         if verdict.outcome is Outcome.VIOLATED and verdict.path is not None:
@@ -69,9 +69,9 @@ def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
 
 
 def describe_conditions(report: Report, room: int) -> str:
-    """Return the faults and timeouts under which a promise holds, to stand behind "holds in all ... states".
+    """Return the bounds to print after "holds in all ... states", or "" if they do not fit in ``room`` columns.
 
-    Nothing where they do not fit; they stand above the verdicts in any case.
+    The header of the report states them in any case.
     """
     if not isinstance(report.system, System):
         return ""
@@ -86,7 +86,7 @@ def describe_conditions(report: Report, room: int) -> str:
 
 
 def describe_statistics(report: Report) -> Iterator[str]:
-    """Yield the size of what was searched, and what it took."""
+    """Yield lines about the size of the search, and the time and memory that it took."""
     statistics = report.statistics
     depth = (
         f"longest path {statistics.depth:,}"
@@ -102,7 +102,7 @@ def describe_statistics(report: Report) -> Iterator[str]:
     rate = f", {statistics.states / statistics.seconds:,.0f} {what}/s" if statistics.seconds > 0.5 else ""
     seconds = max(statistics.seconds, time.monotonic() - report.began)  # with verdicts and explanations
     yield f"{ends}, in {seconds:.2f} s{rate}"
-    if statistics.memory and statistics.states > MANY_STATES:
+    if statistics.memory and statistics.states > MIN_STATES_FOR_MEMORY_LINE:
         held = format_size(statistics.memory)
         each = f"{statistics.memory / statistics.states:,.1f} bytes each"
         kept = "the states on disk" if report.check.spill else f"{held} for the states, {each}"
@@ -117,7 +117,7 @@ def describe_statistics(report: Report) -> Iterator[str]:
 
 
 def describe_coverage(report: Report) -> Iterator[str]:
-    """Yield what the verdicts cover: the whole space or how much of it, and which bounds were touched how often."""
+    """Yield lines about what the verdicts cover, and how often each fault budget was used up."""
     states = counted(report.statistics.states, "zone" if report.check.timing else "state")
     if report.is_complete:
         boundary = ", within the model's boundary" if report.statistics.pruned else ""
@@ -179,7 +179,7 @@ def describe_action(action: CountedAction) -> str:
 
 
 def docstring(kind: type) -> str:
-    """Return a class's docstring, or that of the class it varies; not what the language says of its own classes."""
+    """Return the docstring of a model class or of its nearest base, ignoring everyway's own base classes."""
     for base in kind.__mro__:
         if base is object or base.__module__.startswith("everyway.language"):
             break
@@ -194,11 +194,11 @@ def first_sentence(kind: type) -> str:
 
 
 def summaries() -> str:
-    """Return a line for each model of the library: its name, and what it is."""
+    """Return one line for each library model, with its name and summary."""
     lines = []
     for name in PLACES:
         kind = model(name)
         count = len(kind.variants())
-        variants = f" ({count} variant{'' if count == 1 else 's'})" if count else ""
+        variants = f" ({counted(count, 'variant')})" if count else ""
         lines.append(f"{name}: {first_sentence(kind)}{variants}\n")
     return "".join(lines)

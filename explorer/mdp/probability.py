@@ -1,6 +1,6 @@
 """The probability of reaching a goal: weighted steps are random, all other choices are made by an adversary.
 
-The explored graph is a Markov decision process (``decision_process.py``): in every state an adversary chooses which
+The explored graph is a Markov decision process (``solver.py``): in every state an adversary chooses which
 node acts, which message arrives or which fault occurs; then one of the handler's weighted steps is drawn at random.
 """
 
@@ -43,7 +43,7 @@ class Probability:
     has_adversary: bool
     """Whether there are nondeterministic choices."""
     least_strategy: Mapping[Any, Any] = field(eq=False, repr=False)
-    """The adversary's action in each relevant state that minimises the probability."""
+    """The adversary's strategy for the minimum probability: its action in each relevant state."""
     most_strategy: Mapping[Any, Any] = field(eq=False, repr=False)
 
     def __str__(self) -> str:
@@ -88,13 +88,13 @@ def probability(
     goals = graph.goals
     least, least_policy = process.least_probability(goals)
     most, most_policy = process.greatest_probability(goals)
-    quick, _ = process.least_reward(goals)
-    slow, _ = process.greatest_reward(goals)
+    min_reward, _ = process.least_reward(goals)
+    max_reward, _ = process.greatest_reward(goals)
     return Probability(
         least=float(min(least[k] for k in graph.starts)),
         most=float(max(most[k] for k in graph.starts)),
-        expected_least=float(min(quick[k] for k in graph.starts)),
-        expected_most=float(max(slow[k] for k in graph.starts)),
+        expected_least=float(min(min_reward[k] for k in graph.starts)),
+        expected_most=float(max(max_reward[k] for k in graph.starts)),
         states=len(graph.states),
         transitions=graph.transitions,
         by_chance=tuple(sorted(graph.by_chance)),
@@ -165,7 +165,7 @@ class _Graph:
         """Return the adversary's alternatives in a state."""
         weighted: dict[Any, dict[Any, list[tuple[Any, Any]]]] = {}
         found: list[Alternative] = []
-        must_go_on = False
+        must_continue = False
         for action, after in system.steps(state):
             self.transitions += 1
             chance = getattr(action, "chance", None)
@@ -176,7 +176,7 @@ class _Graph:
                             self._reward_of(state, action, after), (self._number(after),), (1.0,), action
                         )
                     )
-                    must_go_on = must_go_on or not _is_optional(action)
+                    must_continue = must_continue or not _is_optional(action)
                 continue
             who = (action.kind, action.node, action.handler, action.envelope, action.about, action.is_false)
             weighted.setdefault(who, {}).setdefault((action.outcome, chance), []).append((action, after))
@@ -185,9 +185,9 @@ class _Graph:
                 continue
             first = next(iter(outcomes.values()))[0][0]
             self.by_chance.add(f"{first.node}'s {spaced(first.handler)}")
-            must_go_on = must_go_on or not _is_optional(first)
+            must_continue = must_continue or not _is_optional(first)
             found.append(self._chance_step(state, outcomes))
-        if found and not must_go_on:
+        if found and not must_continue:
             # Only faults and repairs are left, which need not happen, so the run may end here.
             found.append(Alternative(0.0, (self._end(),), (1.0,), None))
         return found

@@ -29,14 +29,14 @@ class Alternative:
 
 
 class DecisionProcess:
-    """States by number, each with the adversary's alternatives; a state without alternatives is terminal."""
+    """A Markov decision process: the adversary's alternatives in each numbered state. Terminal states have none."""
 
     def __init__(self, alternatives: Sequence[Sequence[Alternative]]) -> None:
         self.alternatives = alternatives
-        self._sources: list[list[int]] = [[] for _ in self.alternatives]
+        self._predecessors: list[list[int]] = [[] for _ in self.alternatives]
         for state, choices in enumerate(self.alternatives):
             for target in {target for choice in choices for target in choice.targets}:
-                self._sources[target].append(state)
+                self._predecessors[target].append(state)
 
     # Qualitative analysis, on the graph.
 
@@ -45,7 +45,7 @@ class DecisionProcess:
         found = set(goals)
         waiting = list(found)
         while waiting:
-            for source in self._sources[waiting.pop()]:
+            for source in self._predecessors[waiting.pop()]:
                 if source not in found and (within is None or source in within):
                     found.add(source)
                     waiting.append(source)
@@ -55,34 +55,38 @@ class DecisionProcess:
         """Return the states from which the adversary can avoid all goals with probability 1."""
         safe = set(range(len(self.alternatives))) - goals
         while True:
-            lost = {state for state in safe if self.alternatives[state] and not self._staying(state, safe)}
+            lost = {
+                state
+                for state in safe
+                if self.alternatives[state] and not self._alternatives_within(state, safe)
+            }
             if not lost:
                 return safe
             safe -= lost
 
     def can_be_sure(self, goals: set[int]) -> set[int]:
         """Return the states from which the adversary can reach a goal with probability 1 (Algorithm 46)."""
-        hopeful = self.can_reach(goals)
+        candidates = self.can_reach(goals)
         while True:
             found = set(goals)
             waiting = list(found)
             while waiting:
-                for source in self._sources[waiting.pop()]:
-                    if source in found or source not in hopeful:
+                for source in self._predecessors[waiting.pop()]:
+                    if source in found or source not in candidates:
                         continue
-                    if any(found & set(one.targets) for one in self._staying(source, hopeful)):
+                    if any(found & set(one.targets) for one in self._alternatives_within(source, candidates)):
                         found.add(source)
                         waiting.append(source)
-            if found == hopeful:
+            if found == candidates:
                 return found
-            hopeful = found
+            candidates = found
 
     def must_be_sure(self, goals: set[int]) -> set[int]:
         """Return the states from which every adversary reaches a goal with probability 1."""
         everything = set(range(len(self.alternatives)))
         return everything - self.can_reach(self.can_avoid(goals), within=everything - goals)
 
-    def _staying(self, state: int, inside: set[int]) -> list[Alternative]:
+    def _alternatives_within(self, state: int, inside: set[int]) -> list[Alternative]:
         return [one for one in self.alternatives[state] if all(target in inside for target in one.targets)]
 
     # Quantitative analysis.
@@ -98,7 +102,11 @@ class DecisionProcess:
         first = dict.fromkeys(open_states, 0)
         policy = _iterate_policy(values, choices, first, is_greatest=False, with_reward=False)
         values[list(self.must_be_sure(goals))] = 1  # exactly
-        held = {state: self._staying(state, avoiding)[0] for state in avoiding if self.alternatives[state]}
+        held = {
+            state: self._alternatives_within(state, avoiding)[0]
+            for state in avoiding
+            if self.alternatives[state]
+        }
         return values, held | policy
 
     def greatest_probability(self, goals: set[int]) -> tuple[Any, dict[int, Alternative]]:
@@ -121,7 +129,7 @@ class DecisionProcess:
         sure = self.can_be_sure(goals)
         values = np.full(len(self.alternatives), np.inf)
         values[list(goals)] = 0
-        choices = {state: self._staying(state, sure) for state in sorted(sure - goals)}
+        choices = {state: self._alternatives_within(state, sure) for state in sorted(sure - goals)}
         policy = _iterate_policy(
             values, choices, self._proper_policy(choices, goals), is_greatest=False, with_reward=True
         )
@@ -148,7 +156,7 @@ class DecisionProcess:
         waiting = list(near)
         while waiting:
             here = waiting.pop(0)
-            for source in self._sources[here]:
+            for source in self._predecessors[here]:
                 if source in choices and source not in near:
                     for number, one in enumerate(choices[source]):
                         if here in one.targets:

@@ -1,8 +1,8 @@
-"""The ends of runs: what a walk says of promises about whole runs, once it may stay where it is for ever.
+"""Checks deadlock, recoverability and liveness properties at the points where a random walk may terminate.
 
-Other promises are broken by a state or a step that a walk comes by. These are broken by a run that never does
-something, and a walk that goes on may still do it. But where nothing need happen any more the run is complete, and
-judged: wherever nothing but faults can happen, and for some promises earlier, as a node that is down may stay down.
+A single state or step cannot violate these properties: a walk that continues may still reach its goal. But where no
+further step is required, the walk is a complete run and can be judged. That is so when only faults are enabled. For
+some properties it is so earlier, because a crashed node need not restart.
 """
 
 from __future__ import annotations
@@ -18,24 +18,24 @@ from everyway.invariants.state_constraint import unless_at_a_bound
 from everyway.language.fairness import fairness_classes
 
 WHOLE_RUN_KINDS = (PropertyKind.NO_DEADLOCK, PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
-"""The kinds of promises about whole runs."""
+"""The kinds of property that only a complete run can violate."""
 
 
 @frozen(eq=False)
 class EndCondition:
-    """Where runs end as far as some promises are concerned, and what is asked of them there."""
+    """A definition of where runs may end, with the properties to check there."""
 
     forces_progress: Callable[[Any], bool]
-    """Tells of an action whether no run ends where it can be taken."""
+    """Returns whether an enabled action prevents the run from ending."""
     of_states: tuple[Property, ...] = ()
-    """What is asked of a run's last state, each under the name of its promise."""
+    """Properties of the last state, each named after the promise that it stands for."""
     over_time: tuple[MonitoredProperty, ...] = ()
-    """What is asked of the whole run."""
+    """Temporal properties of the whole run."""
 
 
 @frozen(eq=False)
 class MonitoredProperty:
-    """A promise over time that is followed along walks."""
+    """A temporal property that is monitored along each walk by formula progression."""
 
     name: str
     atoms: tuple[Property, ...]
@@ -43,20 +43,20 @@ class MonitoredProperty:
 
 
 def end_conditions(properties: Sequence[Property], system: Any) -> list[EndCondition]:
-    """Return where walks through a system are to be judged as runs that end."""
+    """Return the end conditions that these properties need."""
     class_of = fairness_classes(system)
 
     def is_urgent(action: Any) -> bool:
         kind = class_of(action)
         return kind is not None and kind.is_urgent
 
-    def does_something(action: Any) -> bool:
+    def is_not_fault(action: Any) -> bool:
         return not getattr(action, "is_fault", False)
 
-    def does_more_than_repair(action: Any) -> bool:
-        return does_something(action) and not getattr(action, "is_repair", False)
+    def is_not_fault_or_repair(action: Any) -> bool:
+        return is_not_fault(action) and not getattr(action, "is_repair", False)
 
-    # From where a run ends it reaches no other state: a goal that can still be reached there is one that is met.
+    # No other state is reachable from the end of a run, so there a goal is recoverable only if it already holds.
     last = [
         evolve(prop, kind=PropertyKind.NO_DEADLOCK)
         for prop in properties
@@ -69,21 +69,21 @@ def end_conditions(properties: Sequence[Property], system: Any) -> list[EndCondi
             atoms = tuple(dict.fromkeys(formula.atoms()))
             followed.append(MonitoredProperty(prop.name, atoms, Progression(formula)))
     ends = [
-        EndCondition(does_something, tuple(prop for prop in last if prop.repairs)),
-        EndCondition(does_more_than_repair, tuple(prop for prop in last if not prop.repairs)),
+        EndCondition(is_not_fault, tuple(prop for prop in last if prop.repairs)),
+        EndCondition(is_not_fault_or_repair, tuple(prop for prop in last if not prop.repairs)),
         EndCondition(is_urgent, over_time=tuple(followed)),
     ]
     return [one for one in ends if one.of_states or one.over_time]
 
 
 def per_state_properties(properties: Sequence[Property], ends: Sequence[EndCondition]) -> list[Property]:
-    """Return what is asked of every state and step that a walk comes by.
+    """Return the properties to evaluate on every state and step of a walk.
 
-    Of a promise about whole runs that is what it is made of, and how often its premise is true.
+    A whole-run property contributes its atoms, and a trivial invariant that counts how often its premise is true.
     """
     asked = [prop for prop in properties if prop.kind not in WHOLE_RUN_KINDS]
     asked += [
-        evolve(prop, kind=PropertyKind.ALWAYS, predicate=_is_fine, formula=None)
+        evolve(prop, kind=PropertyKind.ALWAYS, predicate=_always_true, formula=None)
         for prop in properties
         if prop.kind in WHOLE_RUN_KINDS and prop.when is not None
     ]
@@ -91,5 +91,5 @@ def per_state_properties(properties: Sequence[Property], ends: Sequence[EndCondi
     return list(dict.fromkeys(asked))
 
 
-def _is_fine(_: Any) -> bool:
+def _always_true(_: Any) -> bool:
     return True

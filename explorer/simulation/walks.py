@@ -1,11 +1,10 @@
-"""Random walks: for spaces too big to cover, many runs through the system, one enabled step after the other.
+"""Random walks, for state spaces that are too large to enumerate.
 
-A walk is a function of its *key* and nothing else (``dice.py``): the key chooses the start, and at the n-th state which
-of the steps that change something is taken. So nothing of a walk needs to be kept while it runs, and one that ends
-badly is walked again under the plain semantics; and walks are the same on every machine, with any engine, and however
-many of them there are. Where one comes to rest it is a whole run, and judged as such (``run_ends.py``).
+A walk depends only on its *key* (``rng.py``), which selects the initial state and each state-changing step. So walks
+need not be stored: one that finds a violation is replayed under the Python semantics. They are also the same on every
+machine and engine, and for any number of walks. A walk that terminates is judged as a complete run (``run_ends.py``).
 
-Here they are walked one after the other, under the plain semantics; ``tables/walks.py`` does many at once.
+This module runs walks one at a time. ``tables/walks.py`` runs many at once.
 """
 
 from __future__ import annotations
@@ -26,45 +25,46 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import EverywayError, UsageError
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
+from everyway.language.naming import counted
 from everyway.language.system import System
 
 from .rng import choose_step, key_stream, random_index, step_kind
 from .run_ends import MonitoredProperty, end_conditions, per_state_properties
 
 MAX_DISTINCT_STATES = 4_000_000
-"""States are told from each other up to about so many; beyond that the set costs more memory than it tells."""
+"""Distinct states are counted up to about this number, to limit the memory of the set."""
 
 
 @frozen(order=True)
 class WalkPosition:
-    """Where a property was seen violated, or witnessed; the least one is kept."""
+    """The point of a walk at which a violation or witness was found. Ordered so that the shortest sorts first."""
 
     length: int
-    """How many steps led there."""
+    """The number of steps from the initial state."""
     walk: int
     """The number of the walk."""
     key: int
     """The walk's key."""
     ordinal: int = -1
-    """For a step, which of all steps of the state before; it need not be the one that the walk took."""
+    """For a violating step: its index among all steps of the previous state. The walk itself may have taken another."""
 
 
 class Walks(BoundedSearch):
-    """Some random walks through one system: run them once, then read their verdicts and statistics.
+    """Random walks through one system. Call ``run`` once, then read the verdicts and statistics.
 
-    Steps, and how often premises were true, are counted in every state that a walk visits, as often as it is visited:
-    each step that could be taken there. ``ends`` and ``cut`` are walks: those after which nothing but faults could
-    happen, and those of ``steps`` steps. ``states`` and ``spent`` are of distinct states.
+    Enabled steps and true premises are counted on every visit to a state. ``ends`` counts the walks that ended with
+    only faults enabled, and ``cut`` those that reached the maximum length. ``states`` and ``spent`` count distinct
+    states.
 
     Args:
-        system: what is walked through.
-        properties: what to look for on the way.
-        walks: how many walks, 1 or more.
-        steps: the most steps of a walk, 1 or more.
-        seed: what the walks are drawn from, 0 or more.
-        fault_rate: how likely a step is a fault where one could happen, from 0 to 1.
-        max_seconds: when to stop although walks are left.
-        on_progress: is called several times a second, for progress, with the number of walks still to be done.
+        system: the transition system.
+        properties: the properties to check.
+        walks: the number of walks, at least 1.
+        steps: the maximum length of a walk, at least 1.
+        seed: the random seed, at least 0.
+        fault_rate: the probability of choosing a fault when one is enabled.
+        max_seconds: the time limit.
+        on_progress: progress callback, called several times a second with the number of remaining walks.
     """
 
     def __init__(
@@ -83,23 +83,23 @@ class Walks(BoundedSearch):
         self.system = system
         self.walks, self.steps, self.seed, self.fault_rate = walks, steps, seed, fault_rate
         self.begun = 0
-        """How many walks have set out."""
+        """The number of walks started."""
         self.done = 0
-        """How many have ended, or are as long as a walk may be."""
+        """The number of walks that terminated or reached the maximum length."""
         self.taken = 0
-        """How many steps all walks took together."""
+        """The total number of steps of all walks."""
         self.found: dict[str, WalkPosition] = {}
-        """By the names of the properties."""
+        """The shortest violation or witness of each property, by name."""
         self.starts: list[Any] = []
         self._wrong_starts: dict[str, list[bool]] = {}
-        """For each property that says something of the start, which of the starts break it."""
+        """For each refinement property, a mask of the initial states that violate it."""
         self._ends = end_conditions(self.properties, system)
         self._asked = per_state_properties(self.properties, self._ends)
         self._keys = key_stream(seed)
         self._counts_distinct = True
 
     def _begin_at(self, starts: Iterable[Any]) -> None:
-        """Take the states at which walks may begin."""
+        """Set the initial states, and check refinement properties on them."""
         self.starts = list(dict.fromkeys(starts))
         self.statistics.starts = len(self.starts)
         for prop in self.properties:
@@ -107,32 +107,32 @@ class Walks(BoundedSearch):
                 self._wrong_starts[prop.name] = [prop.judge_start(start) is not None for start in self.starts]
 
     def _finish(self) -> None:
-        # Tables number steps in the order in which batches came across them, which says nothing.
+        # The table engine numbers steps in order of discovery. Sort them so that both engines report the same order.
         action_counts = sorted(self.statistics.action_counts.items(), key=lambda item: str(item[0]))
         self.statistics.action_counts = Counter(dict(action_counts))
         self.statistics.spent = Counter(dict(sorted(self.statistics.spent.items())))
 
     @property
     def distinct(self) -> int | None:
-        """How many distinct states were visited; None if they were too many to tell."""
+        """The number of distinct states visited, or None if there were too many to count."""
         return self.statistics.states if self._counts_distinct else None
 
-    def _note(self, name: str, sighting: WalkPosition) -> None:
-        if name not in self.found or sighting < self.found[name]:
-            self.found[name] = sighting
+    def _note(self, name: str, position: WalkPosition) -> None:
+        if name not in self.found or position < self.found[name]:
+            self.found[name] = position
 
     # Results.
 
     @property
     def extent(self) -> str:
-        """How much was walked, e.g. "10,000 random walks of at most 200 steps"."""
-        walks = "1 random walk" if self.done == 1 else f"{self.done:,} random walks"
+        """The number and length of the walks as text, e.g. "10,000 random walks of at most 200 steps"."""
+        walks = counted(self.done, "random walk")
         under_way = f" and {self.begun - self.done:,} unfinished ones" if self.begun > self.done else ""
-        return f"{walks} of at most {self.steps:,} step{'' if self.steps == 1 else 's'}{under_way}"
+        return f"{walks} of at most {counted(self.steps, 'step')}{under_way}"
 
     @property
     def limit_description(self) -> str:
-        """What kept the walks from saying more, in words."""
+        """The extent of the simulation, its seed, and the reason if it stopped early, as text."""
         early: dict[str, str] = {
             StopReason.MAX_SECONDS: f"stopped after {self.limits.max_seconds or 0:g} s, at ",
             StopReason.INTERRUPT: f"interrupted after {self.statistics.seconds:.1f} s, at ",
@@ -142,12 +142,12 @@ class Walks(BoundedSearch):
 
     @property
     def _has_faults(self) -> bool:
-        """Whether the rate of faults may matter."""
+        """Whether the system has any fault budget."""
         faults = getattr(self.system, "faults", None)
         return isinstance(faults, Faults) and any(budget for _, budget in faults)
 
     def verdicts(self) -> tuple[Verdict, ...]:
-        """Return what is known about each property: that it is violated, that it is possible, or nothing."""
+        """Return the verdicts. Walks can find violations and witnesses; everything else is unknown."""
         return tuple(self._verdict(prop) for prop in self.properties)
 
     def _verdict(self, prop: Property) -> Verdict:
@@ -155,7 +155,7 @@ class Walks(BoundedSearch):
         if prop.name not in self.found:
             why = f"not {'seen' if is_possible else 'violated'} in {self.extent}"
             if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL):
-                why = f"not violated by any of {self.extent} that came to rest; a check can tell more"
+                why = f"not violated by any of {self.extent} that terminated; `everyway check` can decide it"
             return Verdict(prop, Outcome.UNKNOWN, why=why)
         path = self.path_to(self.found[prop.name])
         if prop.kind is PropertyKind.TEMPORAL:
@@ -179,18 +179,18 @@ class Walks(BoundedSearch):
         return Verdict(prop, outcome, path, violation, is_shortest=False, trapped=trapped)
 
     def _taken(self, key: int, step: int, actions: Sequence[Any]) -> int:
-        """Return which of the steps that change something a walk takes."""
+        """Return the index of the state-changing action that a walk takes."""
         return choose_step(key, step, [step_kind(action) for action in actions], self.fault_rate)
 
-    def path_to(self, sighting: WalkPosition) -> Path:
-        """Return the way that a walk took, walked again under the plain semantics."""
-        key = sighting.key
+    def path_to(self, position: WalkPosition) -> Path:
+        """Return the path of a walk up to a position, by replaying it under the Python semantics."""
+        key = position.key
         state = self.starts[random_index(key, 0, len(self.starts))]
         path = [Visit(None, state)]
-        for at in range(1, sighting.length + 1):
+        for at in range(1, position.length + 1):
             steps = list(self.system.steps(state))
-            if sighting.ordinal >= 0 and at == sighting.length:
-                action, state = steps[sighting.ordinal]
+            if position.ordinal >= 0 and at == position.length:
+                action, state = steps[position.ordinal]
             else:
                 moving = [step for step in steps if step[1] != state]
                 action, state = moving[self._taken(key, at, [action for action, _ in moving])]
@@ -199,7 +199,7 @@ class Walks(BoundedSearch):
 
 
 class ReferenceWalks(Walks):
-    """The same walks under the plain semantics, one after the other; also through plain transition systems."""
+    """Runs walks one at a time under the Python semantics. Also works for plain transition systems."""
 
     def __init__(self, system: Any, properties: Sequence[Property] = (), **options: Any) -> None:
         super().__init__(system, properties, **options)
@@ -207,9 +207,9 @@ class ReferenceWalks(Walks):
         self._spent: Callable[[Any], Iterable[str]] = getattr(system, "spent", lambda _: ())
         self._by_kind = {kind: [p for p in self._asked if p.kind is kind] for kind in PropertyKind}
         self._left: dict[MonitoredProperty, int] = {}
-        """What is left of each promise over time on the walk."""
+        """The progression state of each temporal property on the current walk."""
         self._steps = Exploration(system)._steps
-        """The steps of a state, and complaints if they are none."""
+        """Returns a state's steps; raises ``ModelError`` if they are malformed."""
 
     def _search(self) -> None:
         self._begin_at(starts_of(self.system, self.time_limit))
@@ -236,7 +236,7 @@ class ReferenceWalks(Walks):
             self.statistics.depth = max(self.statistics.depth, length)
 
     def _visit(self, state: Any, here: WalkPosition) -> list[tuple[Any, Any]]:
-        """Look at where a walk is; return the steps by which it may go on."""
+        """Check the properties at the current state, and return the steps by which the walk may continue."""
         self._judge(state, here)
         true = frozenset(atom for atom in self._by_kind[PropertyKind.ATOM] if atom.judge(state) is None)
         broken = []
@@ -277,7 +277,9 @@ class ReferenceWalks(Walks):
             self.statistics.spent.update(self._spent(state))
         for prop in [*self._by_kind[PropertyKind.ALWAYS], *self._by_kind[PropertyKind.NEVER]]:
             is_met = prop.is_premise_met(state)
-            self.statistics.premises[prop.name] += is_met  # 0 is told as well: it was asked, and never true
+            self.statistics.premises[prop.name] += (
+                is_met  # a count of 0 records that the premise was evaluated
+            )
             if is_met and prop.judge(state) is not None:
                 self._note(prop.name, here)
         for prop in self._by_kind[PropertyKind.POSSIBLE]:
@@ -292,10 +294,10 @@ def walk(
     engine: str = "auto",
     **options: Any,
 ) -> Walks:
-    """Walk through a system on an engine, as ``explore`` searches it; the options are those of ``Walks``.
+    """Run random walks on the given engine. The options are those of ``Walks``.
 
     Raises:
-        UsageError: for a number of walks or of steps, or a rate of faults, that makes no sense.
+        UsageError: if ``walks``, ``steps``, ``seed`` or ``fault_rate`` is out of range.
         ModelError: if the model breaks a rule of the language.
     """
     for name, least in (("walks", 1), ("steps", 1), ("seed", 0)):

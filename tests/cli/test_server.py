@@ -83,7 +83,7 @@ def test_a_model_error_is_reported_without_a_traceback(served, monkeypatch, caps
         raise ModelError("Counter.tick raised KeyError")
 
     walker, port = served
-    monkeypatch.setattr(walker, "_more", fail)
+    monkeypatch.setattr(walker, "_expand", fail)
     assert status(port, f"/more?state=0&token={walker.token}") == 500
     assert status(port, f"/?token={walker.token}") == 200
     assert capsys.readouterr().err == "error: Counter.tick raised KeyError\n"

@@ -52,7 +52,7 @@ def expiring_in_the_handler(monkeypatch):
     def expire(self, watchdog, sampler, thread):
         frames = watchdog.frames(thread)
         if frames and frames[0].f_code.co_name == "increment" and sampler._call in frames:
-            sampler._since = self._until = -1000
+            sampler._since = self._deadline = -1000
         return supervise(self, watchdog, sampler, thread)
 
     monkeypatch.setattr(time_limit.TimeLimit, "_supervise", expire)

@@ -91,8 +91,8 @@ from everyway.reports.check_json import exit_code
         "A fault budget is a number, or number:names to restrict it to nodes, roles or message types, as in "
         "--crashes 1:C. A model's own parameters are options after its name; `everyway check 2pc --help` "
         "lists those of 2pc.",
-        "Exit codes: 0 all promises hold, 1 one is violated, 2 bad input, 3 unknown as a limit was reached, "
-        "130 interrupted by Ctrl-C or SIGTERM before anything was found to be violated.",
+        "Exit codes: 0 all promises hold, 1 a promise is violated, 2 bad input, 3 unknown because a limit was reached, "
+        "130 interrupted by Ctrl-C or SIGTERM before a violation was found.",
     ],
 )
 def check(
@@ -105,8 +105,8 @@ def check(
     fairness: Annotated[
         str,
         typer.Option(
-            help="For promises over time: which steps may not be put off for ever. none, weak or strong; or by kind, "
-            "e.g. weak,restarts=strong,exempt=write.",
+            help="For liveness promises: which steps cannot be postponed for ever. none, weak or strong; or per kind "
+            "of step, e.g. weak,restarts=strong,exempt=write.",
             metavar="none|weak|strong|...",
             show_default=False,
         ),
@@ -114,12 +114,12 @@ def check(
     search: Annotated[
         str,
         typer.Option(
-            help="bfs finds shortest counterexamples, dfs goes deep first.",
+            help="bfs (breadth-first) finds the shortest counterexample; dfs (depth-first) tries long runs first.",
             metavar="bfs|dfs",
             rich_help_panel="Search",
         ),
     ] = "bfs",
-    max_depth: Annotated[int | None, limit("Longest schedule to look at, in steps.")] = None,
+    max_depth: Annotated[int | None, limit("Maximum length of a schedule, in steps.")] = None,
     max_states: MaxStatesOption = None,
     max_seconds: MaxSecondsOption = None,
     memory: MemoryOption = "",
@@ -136,7 +136,7 @@ def check(
     checkpoint: Annotated[
         Path | None,
         typer.Option(
-            help="Keep the search in this folder, every few minutes and when it is stopped; `everyway resume` goes on.",
+            help="Save the search in this folder every few minutes and when it stops, for `everyway resume`.",
             metavar="DIR",
             show_default=False,
             rich_help_panel="Search",
@@ -152,28 +152,28 @@ def check(
     as_test: TestOption = None,
     report: ReportOptions,
 ) -> int:
-    """Find out what breaks a protocol's promises, or decide them under given faults and bounds.
+    """Check a protocol's promises, or find out which faults break them.
 
-    Without bounds it climbs: it tries ever more faults and greater sizes, and tells what each promise survives.
-    With a fault budget, a parameter of the model or any option of the search it makes exactly that one check.
+    Without bounds, the search is automatic: it tries more and more faults and larger instances, and reports what each
+    promise survives. With a fault budget, a model parameter or any search option, it runs exactly that one check.
     """
     validate_picture_paths(pictures)
     validate_page_path(page)
     on = climbing.on
     relaunch_under_mpi(on)
-    # With --on mpi the other processes wait for the checks of a climb.
-    again = "" if checkpoint is None else resume_command(checkpoint, named_model(context, model))
-    ranks = ranks_of_search(again) if is_started_by_mpi() and on != "mpi" else None
+    # With --on mpi, the other ranks are workers that wait for the checks of an automatic search.
+    resume_hint = "" if checkpoint is None else resume_command(checkpoint, named_model(context, model))
+    ranks = ranks_of_search(resume_hint) if is_started_by_mpi() and on != "mpi" else None
     subject = subject_of(context, model)
     options: Any = {**environment_of(environment), "fairness": fairness or None}
     is_asked = climb or bool(climbing.within or (on and not on.startswith(MPI_PREFIX)))
     if wants_automatic_search(context, subject, is_asked=is_asked):
         if ranks is not None:
-            raise UsageError("several processes share a single search: give it bounds, such as --crashes 1.")
+            raise UsageError("an MPI search needs explicit bounds, such as --crashes 1.")
         options["properties"] = property or None
         options["deadlock"] = False if property and deadlock is None else deadlock
         return run_automatic_search(context, subject, model, options, climbing, checkpoint, page, report)
-    if max_states is None and not (spill or ranks or on):  # whoever asks for these expects more
+    if max_states is None and not (spill or ranks or on):  # these options are for larger searches
         max_states = DEFAULT_MAX_STATES
     options |= {
         "timing": timing_of(time),
@@ -187,21 +187,21 @@ def check(
     asked, request = check_of(subject, property, deadlock, options), request_of(context)
     if spill is not None:
         request["spill"] = str(spill.resolve())
-    if ranks is not None and not on:  # so that it has the same limits if it goes on without MPI
+    if ranks is not None and not on:  # keep the same limits if it is resumed without MPI
         request["words"] = [*request["words"], "--on", f"{MPI_PREFIX}1"]
     with interruptible() as stop_on_signal:
         reserved = drawing_seconds(max_seconds) if pictures.diagram or pictures.graph or page else 0
-        with progress(is_wanted=not report.quiet) as shower, reserving(reserved):
+        with progress(is_wanted=not report.quiet) as show_progress, reserving(reserved):
             found = run(
                 asked,
-                on_progress=stop_on_signal(shower),
+                on_progress=stop_on_signal(show_progress),
                 checkpoints=checkpoint,
                 resumes=context.obj is not None,
                 request=request,
                 ranks=ranks,
             )
         if found.stopped_by == StopReason.DECIDED:
-            found = attrs.evolve(found, findings=found.assumptions)  # what never happened still might
+            found = attrs.evolve(found, findings=found.assumptions)  # notices need a complete search
         print_report(found, report, words_of(context, model))
         silent, is_over = report.json or report.quiet, overtime(found.drawing_deadline)
         if pictures.diagram or pictures.graph:
@@ -211,7 +211,7 @@ def check(
             words = context.meta.get(WORDS, [])
             _draw_in_time(is_over, "page", lambda: save_page(found, page, words, silent=silent))
         if checkpoint is not None and not (report.json or report.quiet):
-            _tell_how_to_go_on(found, again)
+            _print_resume_hint(found, resume_hint)
     return exit_code(found)
 
 
@@ -223,14 +223,13 @@ def _draw_in_time(must_abort: Callable[[], bool], what: str, draw: Callable[[], 
         typer.echo(f"there was no time left to draw the {what}: raise --max-seconds.", err=True)
 
 
-def _tell_how_to_go_on(report: Report, again: str) -> None:
-    """Say that a search was kept, if it was stopped and has more to find."""
-    has_failed = (
-        "no checkpoint could be written" in report.statistics.checkpoint_error
-    )  # it also explains a restart
+def _print_resume_hint(report: Report, resume_hint: str) -> None:
+    """Print the resume command, if the search stopped early and was saved."""
+    # checkpoint_error may also describe a restart, which is not a failure.
+    has_failed = "no checkpoint could be written" in report.statistics.checkpoint_error
     if report.stopped_by in RESUMABLE_REASONS and not has_failed:
-        # These limits remain, and would stop it again at once; the time begins anew.
+        # State and memory limits are stored, and would stop the search again at once. The time limit starts afresh.
         flags: dict[str, str] = {StopReason.MAX_STATES: "--max-states", StopReason.MAX_MEMORY: "--memory"}
         option = flags.get(report.stopped_by)
         how = f", add a greater {option} to" if option else ""
-        typer.echo(f"saved the search; to go on{how}:\n{printable(again)}", file=results())
+        typer.echo(f"saved the search; to go on{how}:\n{printable(resume_hint)}", file=results())

@@ -53,8 +53,8 @@ def compare(
 ) -> int:
     """Compare two protocols: under which faults does one break a promise that the other keeps?
 
-    Both are tried under ever more faults, as by `everyway check` without bounds. Where one breaks a promise, the other
-    is checked under the same faults.
+    Both are checked with more and more faults, as by `everyway check` without bounds. When one breaks a promise, the
+    other is checked under the same faults.
     """
     from everyway.api.compare import compare as compared
     from everyway.reports.frontier_json import comparison_as_json
@@ -85,29 +85,29 @@ def compare(
 def _print(found: Comparison, out: Console, ascii_only: bool) -> None:
     ascii_only = ascii_only or not supports_unicode(out)
 
-    def tell(words: str, style: str = "", lead: str = "", column: int = 5) -> None:
+    def write(words: str, style: str = "", lead: str = "", column: int = 5) -> None:
         say(out, words, style, lead=lead, lead_style="dim", column=column, ascii_only=ascii_only)
 
     first, second = found.names
-    tell(f"{first} beside {second}", "bold", column=0)
+    write(f"{first} compared with {second}", "bold", column=0)
     out.print()
     for name in dict.fromkeys(one.promise for one in found.differences):
-        tell(name, "bold", " !=" if ascii_only else " ≠", 3)
-        unlike = [one for one in found.differences if one.promise == name]
-        for one in unlike[:MAX_LISTED]:
-            tell(f"{found.names[one.breaker]}: broken {cause(one.broken)}", "red")
-            tell(f"{found.names[1 - one.breaker]}: holds there, in all {counted(one.states, 'state')}")
-        if len(unlike) > MAX_LISTED:
-            tell(f"and under {len(unlike) - MAX_LISTED} more")
+        write(name, "bold", " !=" if ascii_only else " ≠", 3)
+        differing = [one for one in found.differences if one.promise == name]
+        for one in differing[:MAX_LISTED]:
+            write(f"{found.names[one.breaker]}: broken {cause(one.broken)}", "red")
+            write(f"{found.names[1 - one.breaker]}: holds there, in all {counted(one.states, 'state')}")
+        if len(differing) > MAX_LISTED:
+            write(f"and under {len(differing) - MAX_LISTED} more")
     for mark, names, words in (
         ("=", found.alike, "no difference found"),
-        ("?", found.undecided, "only one was seen to break it, and there was no time to decide the other"),
+        ("?", found.undecided, "one protocol breaks it; time ran out before the other was decided"),
         ("+", found.own[0], f"only {first} promises it"),
         ("+", found.own[1], f"only {second} promises it"),
     ):
         if names:
-            tell(", ".join(names), "bold", f" {mark}", 3)
-            tell(words)
+            write(", ".join(names), "bold", f" {mark}", 3)
+            write(words)
     if found.differences:
         one = found.differences[0]
         print_trace(one.broken, out, ascii_only)
@@ -115,10 +115,10 @@ def _print(found: Comparison, out: Console, ascii_only: bool) -> None:
             out.print()
             instead = one.parting.instead or "this does not happen"
             words = f"in step {one.parting.step}; in {found.names[1 - one.breaker]} {instead}"
-            tell(words, "", "they part", COLUMN)
+            write(words, "", "diverge", COLUMN)
     out.print()
     checks = sum(frontier.checks for frontier in found.frontiers)
     states = sum(frontier.states for frontier in found.frontiers)
-    tell(f"{counted(checks, 'check')}, {counted(states, 'state')} in all", "", "visited", COLUMN)
+    write(f"{counted(checks, 'check')}, {counted(states, 'state')} in all", "", "visited", COLUMN)
     if not all(frontier.is_done for frontier in found.frontiers):
-        tell("there is more to look at: --within takes another time, such as 10s or 300s", column=COLUMN)
+        write("the search is incomplete: allow more time with --within, e.g. --within 300s", column=COLUMN)

@@ -24,7 +24,7 @@ _NAMES = 20
 """Columns for the name of an exercise."""
 
 
-def _completed(incomplete: str) -> list[str]:
+def _complete_name(incomplete: str) -> list[str]:
     return [name for name in ("check", *exercises()) if name.startswith(incomplete)]
 
 
@@ -38,59 +38,57 @@ def exercises_command(
     words: Annotated[
         list[str] | None,
         typer.Argument(
-            help="An exercise to begin; or check, and which ones to judge, by default all in this folder.",
+            help="An exercise to start; or `check` and the exercises to grade (default: all in this folder).",
             metavar="[NAME | check [NAME]...]",
-            autocompletion=_completed,
+            autocompletion=_complete_name,
             show_default=False,
         ),
     ] = None,
-    ascii: Annotated[
-        bool, typer.Option("--ascii", help="Write and draw with ASCII characters only.")
-    ] = False,
+    ascii: Annotated[bool, typer.Option("--ascii", help="Print ASCII characters only.")] = False,
 ) -> int:
     """Learn by doing: fill the gap in a small protocol, and see the first schedule that breaks it.
 
-    Without a name it lists the exercises. With one it writes that exercise into the current folder, as a file that
-    tells what to do. `everyway exercises check` judges what you made of it.
+    Without a name it lists the exercises. With one it writes that exercise into the current folder, as a file with
+    instructions. `everyway exercises check` grades your solution.
     """
     out = console()
     ascii = ascii or not supports_unicode(out)
-    tell = partial(say, out, ascii_only=ascii)
+    write = partial(say, out, ascii_only=ascii)
     if not words:
-        _list(tell)
+        _list(write)
         return 0
     if words[0] == "check":
-        return _check([exercise(name) for name in words[1:]], out, tell, ascii)
+        return _check([exercise(name) for name in words[1:]], out, write, ascii)
     if len(words) > 1:
-        raise UsageError("one exercise after the other: give a single name, or `check` before several.")
-    _begin(exercise(words[0]), tell)
+        raise UsageError("start one exercise at a time: give a single name, or `check` followed by several.")
+    _begin(exercise(words[0]), write)
     return 0
 
 
-def _list(tell: Callable[..., None]) -> None:
+def _list(write: Callable[..., None]) -> None:
     for each in exercises().values():
         is_here = Path(each.file).exists()
-        tell(each.title, lead=each.name, lead_style="bold" if is_here else "", column=_NAMES)
-    tell("")
-    tell("`everyway exercises two-generals` puts the first one into this folder.")
+        write(each.title, lead=each.name, lead_style="bold" if is_here else "", column=_NAMES)
+    write("")
+    write("`everyway exercises two-generals` puts the first one into this folder.")
 
 
-def _begin(asked: Exercise, tell: Callable[..., None]) -> None:
+def _begin(asked: Exercise, write: Callable[..., None]) -> None:
     try:
         with open(asked.file, "x", encoding="utf-8") as file:
             file.write(asked.text)
     except FileExistsError:
         raise UsageError(
-            f"{asked.file} is here already, and stays as it is. `everyway exercises check` judges it; move it away to "
-            f"begin anew."
+            f"{asked.file} already exists and was not overwritten. Run `everyway exercises check` to grade it, or move "
+            f"it away to start again."
         ) from None
-    tell(
-        f"{asked.file} tells the story, and marks what is yours to write. `everyway exercises check` judges it."
+    write(
+        f"{asked.file} describes the task and marks the gap to fill in. `everyway exercises check` grades it."
     )
 
 
-def _check(asked: list[Exercise], out: Console, tell: Callable[..., None], ascii_only: bool) -> int:
-    """Judge the exercises in this folder, up to the first one that is not solved; return the exit code."""
+def _check(asked: list[Exercise], out: Console, write: Callable[..., None], ascii_only: bool) -> int:
+    """Grade the exercises in this folder, up to the first unsolved one, and return the exit code."""
     every = list(exercises().values())
     chosen = asked or [each for each in every if Path(each.file).exists()] or every[:1]
     for each in chosen:
@@ -105,19 +103,19 @@ def _check(asked: list[Exercise], out: Console, tell: Callable[..., None], ascii
         if judged.is_solved:
             words = f"solved: every promise holds in all {counted(judged.report.statistics.states, 'state')}"
         mark = f" {(ASCII_MARKS if ascii_only else MARKS)[outcome]}"
-        tell(f"{each.name}  {words}", "bold", lead=mark, lead_style=STYLES[outcome], column=3)
+        write(f"{each.name}  {words}", "bold", lead=mark, lead_style=STYLES[outcome], column=3)
         if not judged.is_solved:
-            _show(judged, out, tell, ascii_only)
+            _show(judged, out, write, ascii_only)
             return 1
-    tell(chosen[-1].lesson, column=3)
+    write(chosen[-1].lesson, column=3)
     following = [each for each in every[every.index(chosen[-1]) + 1 :] if not Path(each.file).exists()]
     if following:
-        tell("")
-        tell(f"everyway exercises {following[0].name}", lead="next", lead_style="dim", column=6)
+        write("")
+        write(f"everyway exercises {following[0].name}", lead="next", lead_style="dim", column=6)
     return 0
 
 
-def _show(judged: Grade, out: Console, tell: Callable[..., None], ascii_only: bool) -> None:
+def _show(judged: Grade, out: Console, write: Callable[..., None], ascii_only: bool) -> None:
     """Show the shortest run that breaks a promise, and a hint."""
     from everyway.counterexamples.terminal import to_terminal
 
@@ -125,10 +123,10 @@ def _show(judged: Grade, out: Console, tell: Callable[..., None], ascii_only: bo
     verdict = report[judged.broken[0]] if judged.broken else report.verdicts[0]
     if verdict.path is None:
         name, words = verdict.property.name, describe_verdict(report, verdict)
-        tell(f"{name}: {words}. {verdict.property.promise}", column=3)
+        write(f"{name}: {words}. {verdict.property.promise}", column=3)
     else:
         trace = report.trace(verdict)
-        tell("")
+        write("")
         out.print(to_terminal(trace, ascii_only=ascii_only, explanation=report.explanation(verdict, trace)))
-    tell("")
-    tell(judged.hint, lead="hint", lead_style="yellow", column=6)
+    write("")
+    write(judged.hint, lead="hint", lead_style="yellow", column=6)

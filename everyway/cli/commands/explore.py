@@ -24,7 +24,7 @@ from everyway.cli.progress import progress
 from everyway.cli.terminal import results
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 
-SECONDS = 10.0
+DEFAULT_SECONDS = 10.0
 
 
 @command(
@@ -33,7 +33,7 @@ SECONDS = 10.0
     more_words=True,
     examples=["everyway explore 2pc --crashes 1", "everyway explore raft --variant no-up-to-date-check"],
     notes=[
-        "The model, its parameters, faults, timeouts and network are those of `everyway check`. Ctrl-C ends it."
+        "The model, parameters, faults, timeouts and network are as for `everyway check`. Press Ctrl-C to stop."
     ],
 )
 def explore(
@@ -49,26 +49,26 @@ def explore(
     ] = 0,
     browser: Annotated[bool, typer.Option(help="Open the page in the browser.")] = True,
 ) -> int:
-    """Walk through a protocol by hand: see what can happen next, and which promises each way keeps or breaks.
+    """Step through a protocol in the browser: see what can happen next, and which promises each step endangers.
 
-    First the protocol is checked, for 10 seconds unless --max-seconds says otherwise, so that the page knows what lies
-    ahead. The page is served on this machine alone.
+    The protocol is checked first, for 10 seconds or --max-seconds, so that the page can show where each step leads. The
+    page is served on localhost only.
     """
     from everyway.cli.server import PageBackend, create_server, page_url
 
     limits = Limits(
         max_states=DEFAULT_MAX_STATES if max_states is None else max_states,
-        max_seconds=SECONDS if max_seconds is None else max_seconds,
+        max_seconds=DEFAULT_SECONDS if max_seconds is None else max_seconds,
     )
     options: Any = {**environment_of(environment), "limits": limits}
     asked = check_of(subject_of(context, model), property, None, options)
-    with interruptible() as stop_on_signal, progress(is_wanted=True) as shower:
-        found = run(asked, on_progress=stop_on_signal(shower))
+    with interruptible() as stop_on_signal, progress(is_wanted=True) as show_progress:
+        found = run(asked, on_progress=stop_on_signal(show_progress))
     words = [word for word in context.meta.get(WORDS, []) if word not in ("--browser", "--no-browser")]
-    walker = PageBackend(found, shlex.join(["everyway", "explore", *words]))
-    with create_server(walker, port) as server:
-        address = page_url(walker, server)
-        typer.echo(f"{address}\nCtrl-C ends it.", file=results())
+    backend = PageBackend(found, shlex.join(["everyway", "explore", *words]))
+    with create_server(backend, port) as server:
+        address = page_url(backend, server)
+        typer.echo(f"{address}\nPress Ctrl-C to stop.", file=results())
         results().flush()
         if browser:
             webbrowser.open(address)

@@ -21,7 +21,7 @@ def learn(
     name: Annotated[
         str,
         typer.Argument(
-            help="Another page of the documentation.",
+            help="A page of the manual to print instead of the tutorial.",
             metavar="[PAGE]",
             autocompletion=_pages,
             show_default=False,
@@ -30,6 +30,6 @@ def learn(
 ) -> None:
     """Learn to write models: print all rules of the language and three complete models, on one page.
 
-    It is made for programs that write models, and for people without a browser.
+    The output is Markdown, for programs that write models and for reading in a terminal.
     """
     typer.echo(page(name), file=results())

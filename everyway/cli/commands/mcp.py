@@ -35,7 +35,7 @@ _MAX_ERROR_CHARACTERS = 2_000
 def mcp() -> None:
     """Let an AI assistant check models: serve the Model Context Protocol over stdin and stdout.
 
-    Programs start it by themselves; `everyway learn` shows what to write into their settings.
+    An MCP client starts this command itself. `everyway learn` shows how to configure one.
     """
     try:
         server_class = _server_class()
@@ -45,7 +45,7 @@ def mcp() -> None:
     server = server_class(
         "everyway",
         version=__version__,
-        instructions="Read the page of the tool learn before you write a model.",
+        instructions="Call the learn tool before you write a model.",
     )
     for tool in (learn, check, strength, conform, explain):
         server.tool()(_flag_errors(tool))
@@ -117,19 +117,19 @@ async def check(model: str, options: list[str] | None = None, seconds: float | s
 
     Args:
         model: path/to/file.py or path/to/file.py:Class, the source of a model, or the name of one in the library.
-        options: none to try ever more faults, or those of one check: ["--crashes", "1", "--losses", "2"].
+        options: omit to search fault budgets automatically, or give those of one check: ["--crashes", "1"].
         seconds: the time limit, such as 90 or "2min"; the answer then reports what is known.
     """
     return await _answer("check", model, ["--brief", *(options or [])], seconds)
 
 
 async def strength(model: str, options: list[str] | None = None, seconds: float | str = 60) -> str:
-    """Find out which mistakes in a model's code its promises would not notice; the arguments are those of check."""
+    """Mutation testing: find the bugs in a model that its promises would not detect. The arguments are as for check."""
     return await _answer("strength", model, ["--brief", *(options or [])], seconds)
 
 
 async def conform(model: str, role: str, options: list[str] | None = None, seconds: float | str = 60) -> str:
-    """Return the unit tests, as JSON, that an implementation must pass to do what a node of a model does.
+    """Return, as JSON, the unit tests that an implementation must pass to behave like a node of a model.
 
     Args:
         model: as for check.
@@ -143,11 +143,11 @@ async def conform(model: str, role: str, options: list[str] | None = None, secon
 async def explain(
     model: str, logs: list[str], options: list[str] | None = None, seconds: float | str = 60
 ) -> str:
-    """Tell whether a real system did what a model allows, by its logs; the answer is JSON.
+    """Check whether a real system's logs match a run of a model; the answer is JSON.
 
     Args:
         model: as for check.
-        logs: files of JSON lines or OpenTelemetry spans; the page check-your-code of the tool learn describes them.
+        logs: files of JSON lines or OpenTelemetry spans; learn(name="logs") describes them.
         options: such as ["--node", "orders-7f9c=S1"].
         seconds: as for check.
     """
@@ -193,7 +193,7 @@ def _failure(result: CommandResult, seconds: float) -> dict[str, Any]:
     output = (result.stderr.strip() or result.stdout.strip())[-_MAX_ERROR_CHARACTERS:]
     if result.exit_code == USAGE_ERROR and output:
         return _error(
-            "usage", output.removeprefix("error: "), "The page commands of the tool learn lists the options."
+            "usage", output.removeprefix("error: "), "Call learn with name='commands' for the options."
         )
     return _error(
         "no-answer", f"the command exited with code {result.exit_code} and printed no JSON.", output or None

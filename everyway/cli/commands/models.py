@@ -12,13 +12,13 @@ from everyway.cli.terminal import console
 
 @command("list", examples=["everyway list"])
 def list_models() -> None:
-    """See which protocols you can check, prove or change without writing one."""
+    """List the library's models."""
     print_list(console())
 
 
 @command("show", examples=["everyway show 2pc", "everyway show 2pc --variant as-noted"])
 def show(*, context: typer.Context, model: ModelArgument, variant: VariantOption = "") -> None:
-    """Get to know a protocol: its roles, messages, parameters, promises and variants."""
+    """Describe a model: its roles, messages, parameters, promises and variants."""
     from everyway.cli.preparation import options_of
     from everyway.cli.target import find_target
 

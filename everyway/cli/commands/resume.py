@@ -1,4 +1,4 @@
-"""The command ``everyway resume``, which goes on with a check that ``--checkpoint`` kept."""
+"""The command ``everyway resume``, which continues a check saved by ``--checkpoint``."""
 
 from __future__ import annotations
 
@@ -39,12 +39,12 @@ from .check import check
         "everyway resume kept/ my_model.py:MyProtocol",
     ],
     notes=[
-        "Options replace those that the check was started with; what is checked, and how deep, remains. Files "
-        "are saved if they are asked for here.",
-        "After an upgrade of everyway the check continues, or else starts again in DIR/restarted and says why. If your "
-        "own model or a file that it reads has changed, it is refused.",
-        "To go on with a model that is not of the library is to run its code. Name it, or you are asked whether to "
-        "run the file that the folder names.",
+        "Options given here override the original ones. The model, faults, promises and depth cannot change. Output "
+        "files are written only if you request them again.",
+        "After an upgrade of everyway the check continues if it can; otherwise it starts again in DIR/restarted and "
+        "says why. It is not resumed if your model, or a file that it reads, has changed.",
+        "Resuming a model from outside the library runs its code. Name the model, or you will be asked to confirm "
+        "the file that the checkpoint names.",
     ],
 )
 def resume(
@@ -56,7 +56,7 @@ def resume(
     model: Annotated[
         str,
         typer.Argument(
-            help="The model, unless it is one of `everyway list`: path/to/file.py:Class, or package.module:Class.",
+            help="The model, unless it is in `everyway list`: path/to/file.py:Class, or package.module:Class.",
             metavar="MODEL",
             show_default=False,
         ),
@@ -75,27 +75,31 @@ def resume(
     as_test: TestOption = None,
     report: ReportOptions,
 ) -> None:
-    """Go on with a check that was kept by --checkpoint, whether it was interrupted, killed or stopped by a limit.
+    """Continue a check saved by --checkpoint, after it was interrupted, killed or stopped by a limit.
 
-    It ends with the same counts and verdicts as if nothing had happened, and the same exit code.
+    The counts, verdicts and exit code are the same as those of an uninterrupted check.
     """
     warn_of_threads(threads)
-    climbed = journal.requested(folder)
-    request = stored_request(folder) if climbed is None else climbed
+    journal_request = journal.requested(folder)
+    request = stored_request(folder) if journal_request is None else journal_request
     words = list(request.get("words", []))
     if not words:
-        raise UsageError(f"the check in {folder} was not started from the command line; go on with it there.")
-    if climbed is None and within:
-        raise UsageError(f"{folder} holds a single check, and --within is for a climb; use --max-seconds.")
+        raise UsageError(
+            f"the check in {folder} was not started from the command line; resume it from Python."
+        )
+    if journal_request is None and within:
+        raise UsageError(
+            f"{folder} holds a single check, and --within is for automatic searches; use --max-seconds."
+        )
     files = {"--diagram": diagram, "--graph": graph, "--report": page, "--as-test": as_test}
     for option, file in files.items():
         if file is None and words != (words := _without(words, option)):
             typer.echo(f"{option} must be given again, or that file is not saved.", err=True)
     if spill is None and request.get("spill"):
         spill = Path(request["spill"])
-        if not spill.is_dir():  # none is made that only the checkpoint names
+        if not spill.is_dir():  # never create a folder that only the checkpoint names
             raise UsageError(
-                f"the states were kept in {spill}, which is gone; name a folder for them by --spill."
+                f"the states were kept in {spill}, which no longer exists; choose a folder with --spill."
             )
     words = _without(words, "--spill")
     values = {
@@ -112,8 +116,8 @@ def resume(
     for option, value in values.items():
         if value is not None:
             words = [*_without(words, option), option, str(value)]
-    if climbed is not None and "--climb" not in words:
-        words.append("--climb")  # so that an option which is only for a single check is refused
+    if journal_request is not None and "--climb" not in words:
+        words.append("--climb")  # so that options for single checks are rejected
     if (folder / POINTER).exists() and words == _without(words, "--search"):
         words.append("--search=bfs")  # in format 1, a check without bounds was a single check too
     switches = {**attrs.asdict(report), "debug": context.params["debug"]}
@@ -127,7 +131,7 @@ def resume(
 
 
 def _without(words: list[str], option: str) -> list[str]:
-    """Return a command's words without an option and its value."""
+    """Return a command's arguments without an option and its value."""
     kept: list[str] = []
     skips = False
     for word in words:

@@ -1,4 +1,4 @@
-"""The command ``everyway simulate``: random walks, for spaces too big to cover."""
+"""The command ``everyway simulate``: random walks, for state spaces that are too large to check."""
 
 from __future__ import annotations
 
@@ -48,8 +48,8 @@ from everyway.reports.check_json import exit_code
         "everyway simulate 3pc --participants 5 --timeouts early --walks 1000000 --max-seconds 60",
     ],
     notes=[
-        "The model, its parameters, faults, timeouts, network and pictures are those of `everyway check`.",
-        "Exit codes: 1 a promise is violated, 2 bad input, 3 none was seen violated, 130 interrupted by Ctrl-C "
+        "The model, its parameters, faults, timeouts, network and pictures are as for `everyway check`.",
+        "Exit codes: 1 a promise is violated, 2 bad input, 3 no violation was found, 130 interrupted by Ctrl-C "
         "or SIGTERM before one was. Never 0: walks cannot show that a promise holds.",
     ],
 )
@@ -59,11 +59,11 @@ def simulate(
     model: ModelOptions,
     property: PropertyOption = [],  # noqa: B006
     environment: EnvironmentOptions,
-    walks: Annotated[int, limit("How many walks (default 10,000).")] = 10_000,
-    steps: Annotated[int, limit("Longest walk, in steps (default 200).")] = 200,
+    walks: Annotated[int, limit("Number of walks (default 10,000).")] = 10_000,
+    steps: Annotated[int, limit("Maximum length of a walk, in steps (default 200).")] = 200,
     seed: Annotated[int, limit("The same seed gives the same walks (default 0).")] = 0,
     fault_rate: Annotated[
-        float, limit("How likely a step is a fault where one could happen (default 0.1).")
+        float, limit("Probability of injecting a fault when one is possible (default 0.1).")
     ] = 0.1,
     max_seconds: MaxSecondsOption = None,
     engine: EngineOption = "auto",
@@ -73,10 +73,10 @@ def simulate(
     pictures: PictureOptions,
     report: ReportOptions,
 ) -> int:
-    """Walk through a protocol at random, to find broken promises where there are too many states to visit them all.
+    """Run random walks, to find violations in a protocol with too many states to check.
 
-    Where faults can happen, one does at the given rate, of each kind alike; else all steps are alike likely. What is
-    found violated is violated; nothing is found to hold.
+    When a fault is possible, one is injected with probability --fault-rate, each kind equally likely. Otherwise a step
+    is chosen uniformly. Every reported violation is real, but walks cannot show that a promise holds.
     """
     validate_picture_paths(pictures)
     options: Any = {**environment_of(environment), "engine": engine_of(engine)}
@@ -84,7 +84,7 @@ def simulate(
     subject = subject_of(context, model)
     options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
     with interruptible() as stop_on_signal:
-        with progress(is_wanted=not report.quiet) as shower:
+        with progress(is_wanted=not report.quiet) as show_progress:
             found = run(
                 subject,
                 property or None,
@@ -93,28 +93,29 @@ def simulate(
                 seed=seed,
                 fault_rate=fault_rate,
                 max_seconds=max_seconds,
-                on_progress=stop_on_signal(shower),
+                on_progress=stop_on_signal(show_progress),
                 **options,
             )
         print_report(
-            found, report, words_of(context, model), {"walked": _walked(found), "covered": _coverage(found)}
+            found,
+            report,
+            words_of(context, model),
+            {"walked": _describe_walks(found), "covered": _coverage(found)},
         )
         save_pictures(found, pictures, silent=report.json or report.quiet)
     return exit_code(found)
 
 
-def _walked(report: Simulation) -> Iterator[str]:
-    """Yield how much was walked, and what it took."""
+def _describe_walks(report: Simulation) -> Iterator[str]:
+    """Yield lines about the number, length and speed of the walks."""
     statistics = report.statistics
     unfinished = f" and {report.unfinished:,} unfinished" if report.unfinished else ""
     taken = counted(report.steps_taken, "step")
     yield f"{counted(report.walks, 'walk')}{unfinished}, {taken}, the longest {statistics.depth:,}"
-    cut = (
-        f", {statistics.cut:,} given up at {report.check.limits.max_depth:,} steps" if statistics.cut else ""
-    )
-    yield f"{statistics.ends:,} reached an end{cut}"
+    cut = f", {statistics.cut:,} cut off at {report.check.limits.max_depth:,} steps" if statistics.cut else ""
+    yield f"{statistics.ends:,} ran to completion{cut}"
     rate = f", {report.steps_taken / statistics.seconds:,.0f} steps/s" if statistics.seconds > 0.5 else ""
-    yield f"{_states(report)} from {counted(statistics.starts, 'start')}, in {statistics.seconds:.2f} s{rate}"
+    yield f"{_states(report)} from {counted(statistics.starts, 'initial state')}, in {statistics.seconds:.2f} s{rate}"
 
 
 def _states(report: Simulation) -> str:
@@ -123,13 +124,13 @@ def _states(report: Simulation) -> str:
 
 
 def _coverage(report: Simulation) -> Iterator[str]:
-    """Yield what the verdicts cover, and which bounds were touched how often."""
+    """Yield lines about what the verdicts cover, and how often each fault budget was used up."""
     yield f"not the whole space: {report.stopped}"
     if any(verdict.path is not None and verdict.length for verdict in report.verdicts):
-        yield "of these walks the shortest is shown; a shorter schedule may exist: `everyway check` finds it"
+        yield "the shortest walk is shown; a shorter schedule may exist, and `everyway check` would find it"
     if isinstance(report.system, System):
-        counted = "the first " if report.distinct is None else ""
+        first = "the first " if report.distinct is None else ""
         for kind, budget in report.system.faults:
             if budget:
                 spent = report.statistics.spent[kind]
-                yield f"{kind} ≤ {budget}: used up in {spent:,} of {counted}{report.statistics.states:,} states"
+                yield f"{kind} ≤ {budget}: used up in {spent:,} of {first}{report.statistics.states:,} states"
