@@ -151,8 +151,10 @@ def findings(
     is_complete: bool = True,
 ) -> tuple[Finding, ...]:
     """Return the findings of a search that found ``states`` states, and confirm that the model is pure."""
+    # Confirm first: it may record assumptions on the nodes, which vacuity() collects.
+    is_confirmed = time_limit.completes(partial(purity.confirm, check.limits, states))
     found = vacuity(check.system, statistics, check.properties, is_complete=is_complete) + purity.findings()
-    if not time_limit.completes(partial(purity.confirm, check.limits, states)):
+    if not is_confirmed:
         found += (UNCONFIRMED,)
     statistics.peak = peak()
     return found
