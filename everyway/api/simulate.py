@@ -97,7 +97,7 @@ def simulate(
     >>> simulate(TwoPhaseCommit(), walks=100)["commit is possible"]
     <commit is possible holds in 7 steps>
     """
-    from everyway.explorer.simulation.walks import walk
+    from everyway.explorer.simulation.engine import walk
 
     on_progress = progress_callback(on_progress, watcher, threads)
     walks, steps = parse_count(walks, "walks"), parse_count(steps, "steps")

@@ -22,11 +22,10 @@ from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import EverywayError, UsageError
+from everyway.language.errors import EverywayError
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
 from everyway.language.naming import counted
-from everyway.language.system import System
 
 from .rng import choose_step, key_stream, random_index, step_kind
 from .run_ends import MonitoredProperty, end_conditions, per_state_properties
@@ -285,30 +284,3 @@ class ReferenceWalks(Walks):
         for prop in self._by_kind[PropertyKind.POSSIBLE]:
             if prop.judge(state) is None:
                 self._note(prop.name, here)
-
-
-def walk(
-    system: Any,
-    properties: Sequence[Property] = (),
-    *,
-    engine: str = "auto",
-    **options: Any,
-) -> Walks:
-    """Run random walks on the given engine. The options are those of ``Walks``.
-
-    Raises:
-        UsageError: if ``walks``, ``steps``, ``seed`` or ``fault_rate`` is out of range.
-        ModelError: if the model breaks a rule of the language.
-    """
-    for name, least in (("walks", 1), ("steps", 1), ("seed", 0)):
-        number = options.get(name, least)
-        if not isinstance(number, int) or isinstance(number, bool) or number < least:
-            raise UsageError(f"{name} must be a whole number, {least} or more, not {number}.")
-    rate = options["fault_rate"]
-    if not isinstance(rate, (int, float)) or isinstance(rate, bool) or not 0 <= rate <= 1:
-        raise UsageError(f"fault_rate must be a number from 0 to 1, not {rate}.")
-    if not isinstance(system, System) or engine == "reference":
-        return ReferenceWalks(system, properties, **options).run()
-    from everyway.explorer.tables.walks import TableWalks
-
-    return TableWalks(system, properties, **options).run()

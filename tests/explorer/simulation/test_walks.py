@@ -30,6 +30,7 @@ from everyway import (
 from everyway.api.simulate import simulate
 from everyway.explorer.check import promised
 from everyway.explorer.simulation import walks as walks_module
+from everyway.explorer.simulation.engine import walk
 from everyway.explorer.simulation.rng import (
     KINDS,
     choose_step,
@@ -38,7 +39,6 @@ from everyway.explorer.simulation.rng import (
     random_index,
     random_indices,
 )
-from everyway.explorer.simulation.walks import walk
 from everyway.explorer.tables import walks as table_walks
 from everyway.invariants.refinement import implements
 from everyway.models.gray_lamport import TwoPhase
