@@ -41,6 +41,21 @@ class OutdatedError(Exception):
     """A stored search is intact, but this version cannot continue it. The message says why."""
 
 
+class FolderInUseError(UsageError):
+    """The folder for a new checkpoint is already in use.
+
+    Args:
+        folder: the folder.
+        problem: completes the sentence that starts with the folder, e.g. "is not empty".
+        command: the command that resumes the stored search. Only the command line knows how to name the model.
+    """
+
+    def __init__(self, folder: Path, problem: str, command: str = "") -> None:
+        how = f"run:\n{command}" if command else "pass resumes=True."
+        super().__init__(f"{folder} {problem}. Choose another folder, or to resume the check in it, {how}")
+        self.folder, self.problem = folder, problem
+
+
 @define
 class Provenance:
     """What a search depends on; the mappings hold digests."""

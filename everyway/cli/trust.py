@@ -9,6 +9,8 @@ from __future__ import annotations
 import os
 import shlex
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import typer
@@ -68,6 +70,20 @@ def _is_file(model: str) -> bool:
 def resume_command(folder: Path, model: str) -> str:
     """Return the command that resumes a check. It names the model unless that is a library model."""
     return shlex.join(["everyway", "resume", str(folder), *([] if model.lower() in PLACES else [model])])
+
+
+@contextmanager
+def suggesting_resume(command: str) -> Iterator[None]:
+    """Add the resume command to the error for a checkpoint folder that is already in use."""
+    if not command:
+        yield
+        return
+    from everyway.explorer.provenance import FolderInUseError
+
+    try:
+        yield
+    except FolderInUseError as error:
+        raise FolderInUseError(error.folder, error.problem, command) from None
 
 
 def is_interactive() -> bool:

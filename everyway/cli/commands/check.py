@@ -64,7 +64,7 @@ from everyway.cli.ranks import MPI_PREFIX, is_started_by_mpi, ranks_of_search, r
 from everyway.cli.summary import print_report
 from everyway.cli.terminal import results
 from everyway.cli.time_bounds import timing_of
-from everyway.cli.trust import resume_command
+from everyway.cli.trust import resume_command, suggesting_resume
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.deadline import AbortedError, overtime, run_until
 from everyway.explorer.searching import RESUMABLE_REASONS
@@ -172,7 +172,8 @@ def check(
             raise UsageError("an MPI search needs explicit bounds, such as --crashes 1.")
         options["properties"] = property or None
         options["deadlock"] = False if property and deadlock is None else deadlock
-        return run_automatic_search(context, subject, model, options, climbing, checkpoint, page, report)
+        with suggesting_resume(resume_hint):
+            return run_automatic_search(context, subject, model, options, climbing, checkpoint, page, report)
     if max_states is None and not (spill or ranks or on):  # these options are for larger searches
         max_states = DEFAULT_MAX_STATES
     options |= {
@@ -191,7 +192,11 @@ def check(
         request["words"] = [*request["words"], "--on", f"{MPI_PREFIX}1"]
     with interruptible() as stop_on_signal:
         reserved = drawing_seconds(max_seconds) if pictures.diagram or pictures.graph or page else 0
-        with progress(is_wanted=not report.quiet) as show_progress, reserving(reserved):
+        with (
+            progress(is_wanted=not report.quiet) as show_progress,
+            reserving(reserved),
+            suggesting_resume(resume_hint),
+        ):
             found = run(
                 asked,
                 on_progress=stop_on_signal(show_progress),
