@@ -13,7 +13,7 @@ from everyway.language.naming import shown
 from everyway.language.printable import printable
 
 from .check_json import exit_code
-from .wording import describe_verdict, subject, violations
+from .wording import describe_verdict, fairness_arguments, subject, violations
 
 if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace, TraceStep
@@ -101,12 +101,13 @@ def _explanation(report: Report, verdict: Any, number: int) -> dict[str, Any]:
 
 def _next_steps(report: Report, model: Sequence[str]) -> Iterator[str]:
     """Yield suggestions for what to run next."""
+    fairness = fairness_arguments(report.system)
     if report.outcome is Outcome.UNKNOWN and report.check.search == "walks":
-        yield shlex.join(["everyway", "check", *model, "--brief"])
+        yield shlex.join(["everyway", "check", *model, *fairness, "--brief"])
     elif report.outcome is Outcome.UNKNOWN:
         yield "make the model smaller, or raise the limit that stopped the search"
     elif report.outcome is Outcome.HOLDS and model:
-        yield shlex.join(["everyway", "check", *model, "--brief"])
+        yield shlex.join(["everyway", "check", *model, *fairness, "--brief"])
         yield shlex.join(["everyway", "strength", *model, "--brief"])
 
 

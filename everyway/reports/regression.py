@@ -26,8 +26,10 @@ from everyway.api.report import Report
 from everyway.api.schedules import spell
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Verdict
-from everyway.language import Fairness, Model, System, UsageError
+from everyway.language import Model, System, UsageError
 from everyway.language.printable import printable
+
+from .wording import format_fairness
 
 
 def as_test(report: Report, verdict: Verdict, trace: Trace, *, folder: Path | None = None) -> str:
@@ -184,19 +186,7 @@ def _system_options(system: Any) -> Iterator[str]:
         if getattr(system, name) is not getattr(defaults, name):
             yield f'{name}="{getattr(system, name).value}"'
     if system.fairness != defaults.fairness:
-        yield f"fairness={_string_literal(_fairness_text(system.fairness))}"
-
-
-def _fairness_text(fairness: Fairness) -> str:
-    """Return fairness as ``Fairness.parsed`` reads it."""
-    words = [fairness.choices.value]
-    base = Fairness.parsed(words[0])
-    for name, value in attrs.asdict(fairness, recurse=False).items():
-        if name == "exempt":
-            words += [f"exempt={handler}" for handler in sorted(value)]
-        elif value != getattr(base, name):
-            words.append(f"{name}={getattr(value, 'value', value)}")
-    return ",".join(words)
+        yield f"fairness={_string_literal(format_fairness(system.fairness))}"
 
 
 def _search_options(check: Check) -> Iterator[str]:

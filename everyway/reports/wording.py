@@ -7,13 +7,15 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import attrs
+
 from everyway.api.report import Report
 from everyway.explorer import CountedAction, Outcome, Path, Verdict
 from everyway.explorer.memory import format_size
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import PropertyKind
-from everyway.language import Kind, System
+from everyway.language import Fairness, Kind, System
 from everyway.language.naming import counted, hyphenated, spaced
 from everyway.models.catalogue import PLACES, model
 
@@ -176,6 +178,25 @@ def describe_action(action: CountedAction) -> str:
     if action.is_false:
         words += " (wrongly)"
     return f"{words} (crashes on the way)" if action.crashed else words
+
+
+def format_fairness(fairness: Fairness) -> str:
+    """Return fairness as ``Fairness.parsed`` reads it."""
+    words = [fairness.choices.value]
+    base = Fairness.parsed(words[0])
+    for name, value in attrs.asdict(fairness, recurse=False).items():
+        if name == "exempt":
+            words += [f"exempt={handler}" for handler in sorted(value)]
+        elif value != getattr(base, name):
+            words.append(f"{name}={getattr(value, 'value', value)}")
+    return ",".join(words)
+
+
+def fairness_arguments(system: Any) -> list[str]:
+    """Return ``--fairness`` for a suggested command, if the system's fairness is not its protocol's default."""
+    if not isinstance(system, System) or system.fairness == System(system.protocol).fairness:
+        return []
+    return ["--fairness", format_fairness(system.fairness)]
 
 
 def docstring(kind: type) -> str:

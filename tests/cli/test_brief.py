@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import json
+import shlex
 
 import pytest
+
+from everyway import Fairness
 
 
 @pytest.mark.parametrize(
@@ -40,3 +43,10 @@ def test_a_climb_says_what_each_promise_survives(everyway):
     told = json.loads(everyway("check", "2pc", "--within", "2s", "--brief").stdout)
     assert "not meant to survive 1 crash (2 steps)" in told["promises"]["non-blocking"]
     assert any(command.startswith("everyway check 2pc --crashes 1") for command in told["next"])
+
+
+def test_the_suggested_check_repeats_the_fairness(everyway):
+    words = ["2pc", "-p", "agreement", "--crashes", "0", "--fairness", "strong,restarts=none", "--brief"]
+    suggested = shlex.split(json.loads(everyway("check", *words).stdout)["next"][0])
+    fairness = suggested[suggested.index("--fairness") + 1]
+    assert Fairness.parsed(fairness) == Fairness.parsed("strong,restarts=none")
