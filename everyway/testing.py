@@ -18,7 +18,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Unpack
 
-from everyway import conforms as conforms
+from everyway import conforms
 from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
@@ -41,6 +41,20 @@ if TYPE_CHECKING:
     from everyway.explorer.frontier.frontier import Frontier
     from everyway.proofs.induction.prover import Proof
     from everyway.proofs.language import Theory
+
+__all__ = [
+    "AssumptionWarning",
+    "CounterexampleFound",
+    "NoticeWarning",
+    "assert_explained",
+    "assert_holds",
+    "assert_kept",
+    "assert_proved",
+    "assert_survives",
+    "assert_violated",
+    "conforms",
+    "load_module",
+]
 
 
 class CounterexampleFound(AssertionError):
@@ -139,7 +153,7 @@ def assert_violated(
             why = f" ({verdict.why})" if verdict.why else f" in all {report.statistics.states:,} states"
             text = f"{verdict.property.name} was expected to be violated, but {outcome}{why}"
             text += "".join(f"; {one!r}" for one in report.verdicts if is_implicit(one.property))
-            raise AssertionError(printable_lines(f"{text}: {report.system}; {report.check.bounds}"))
+            raise AssertionError(printable_lines(f"{text}: {report.system}; {report.check.conditions}"))
         if length is not None and verdict.length != length:
             raise CounterexampleFound(
                 f"{verdict.property.name} is violated in {verdict.length} steps, not in {length}: {report.system}",
@@ -391,14 +405,14 @@ def _describe(report: Report, verdict: Verdict) -> str:
     """Return the failure in one line."""
     name = verdict.property.name
     if verdict.outcome is Outcome.UNKNOWN:
-        return f"{name} is unknown: {verdict.why}: {report.system}; {report.check.bounds}"
+        return f"{name} is unknown: {verdict.why}: {report.system}; {report.check.conditions}"
     reason = f": {verdict.broken.reason}" if verdict.broken is not None and verdict.broken.reason else ""
     steps = ""
     if verdict.length is not None:
         steps = f" in {counted(verdict.length, 'step')}"
     if verdict.property.kind is PropertyKind.POSSIBLE:
-        return f"{name} is not possible{reason}: {report.system}; {report.check.bounds}"
-    return f"{name} violated{steps}{reason} ({report.system}; {report.check.bounds})"
+        return f"{name} is not possible{reason}: {report.system}; {report.check.conditions}"
+    return f"{name} violated{steps}{reason} ({report.system}; {report.check.conditions})"
 
 
 def _trace(report: Report, verdict: Verdict) -> Trace | None:

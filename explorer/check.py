@@ -188,6 +188,12 @@ class Check:
         )
 
     @property
+    def conditions(self) -> str:
+        """The same as ``bounds``, but with the meaning of the timeout mode and the network spelled out."""
+        parts = [self.system.conditions] if isinstance(self.system, System) else []
+        return "; ".join([*parts, *(str(part) for part in (self.timing, self.fairness, self.limits) if part)])
+
+    @property
     def fairness(self) -> str:
         """The fairness assumption as text, or "" if no liveness property is checked."""
         is_over_time = any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties)

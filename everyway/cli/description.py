@@ -77,7 +77,7 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
     console.print()
     say(
         console,
-        f"Unless told otherwise: {system.timeouts.value} timeouts, {system.network_description}.",
+        f"By default, {system.timeouts.description}; {system.network_conditions}.",
         "dim",
     )
     say(console, f"Check it: everyway check {word}{how} --crashes 1", "dim")

@@ -9,6 +9,8 @@ from everyway.language import UsageError, did_you_mean
 
 LESSONS = ("programs", "models", "calls", "shared-variables")
 """The pages that ``everyway learn`` prints by default."""
+MOVED = {"frontiers": "library", "state-counts": "library"}
+"""The current name of each page that had another name in a release."""
 _LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)]*)\)")
 _TAG = re.compile(r"</?(?:details|summary|iframe)\b[^>]*>")
 """HTML tags of the interactive runs, which only the website can show."""
@@ -28,6 +30,7 @@ def page(name: str = "") -> str:
     """
     if not name:
         return "\n".join(map(page, LESSONS))
+    name = MOVED.get(name, name)
     if name not in pages():
         raise UsageError(
             f"there is no page '{name}'.{did_you_mean(name, pages())} Pages: {', '.join(pages())}."

@@ -77,7 +77,7 @@ def describe_conditions(report: Report, room: int) -> str:
     """
     if not isinstance(report.system, System):
         return ""
-    conditions, _, _ = report.system.bounds.rpartition(", ")  # the network is no bound
+    conditions = report.system.fault_bounds
     if report.check.timing:
         conditions = f"{conditions}, {report.check.timing}"
     held = [
@@ -97,23 +97,27 @@ def describe_statistics(report: Report) -> Iterator[str]:
     )
     states = counted(statistics.states, "state")
     if report.check.timing:
-        states = f"{counted(statistics.states, 'zone')} of {counted(statistics.worlds, 'world')}"
+        states = f"{counted(statistics.states, 'zone')} of {counted(statistics.worlds, 'state')}"
     yield f"{states}, {counted(statistics.transitions, 'transition')}, {depth}"
-    ends = f"{counted(statistics.starts, 'start')}, {counted(statistics.ends, 'end')}"
-    what = "zones" if report.check.timing else "states"
-    rate = f", {statistics.states / statistics.seconds:,.0f} {what}/s" if statistics.seconds > 0.5 else ""
+    unit = "zone" if report.check.timing else "state"
+    ends = (
+        f"{counted(statistics.starts, f'initial {unit}')}, {counted(statistics.ends, unit)} where a run ends"
+    )
+    rate = f", {statistics.states / statistics.seconds:,.0f} {unit}s/s" if statistics.seconds > 0.5 else ""
     seconds = max(statistics.seconds, time.monotonic() - report.began)  # with verdicts and explanations
     yield f"{ends}, in {seconds:.2f} s{rate}"
+    if report.check.timing:
+        yield "a zone is a state together with a range of clock values"
     if statistics.memory and statistics.states > MIN_STATES_FOR_MEMORY_LINE:
         held = format_size(statistics.memory)
         each = f"{statistics.memory / statistics.states:,.1f} bytes each"
         kept = "the states on disk" if report.check.spill else f"{held} for the states, {each}"
-        where = f"the first of {statistics.processes} processes" if statistics.processes > 1 else "all"
-        yield f"{kept}; {format_size(statistics.peak)} at most in {where}"
+        where = f" in the first of {statistics.processes} processes" if statistics.processes > 1 else ""
+        yield f"{kept}; peak memory {format_size(statistics.peak)}{where}"
     if statistics.alike:
         yield f"states that differ only in the names of {statistics.alike} count as one"
     elif statistics.asymmetry:
-        yield f"nodes were not interchanged: {statistics.asymmetry}"
+        yield f"symmetry reduction was not used: {statistics.asymmetry}"
     if statistics.checkpoint_error:
         yield statistics.checkpoint_error
 
@@ -124,7 +128,7 @@ def describe_coverage(report: Report) -> Iterator[str]:
     if report.is_complete:
         boundary = ", within the model's boundary" if report.statistics.pruned else ""
         yield f"the whole space under these bounds{boundary}" + (
-            ", at all real times: zones decide it exactly" if report.check.timing else ""
+            ", for every timing that they allow" if report.check.timing else ""
         )
     else:
         yield f"not the whole space: {report.stopped}"
@@ -138,7 +142,7 @@ def describe_coverage(report: Report) -> Iterator[str]:
             StopReason.MAX_MEMORY: "--memory",
         }
         if report.stopped_by == StopReason.MAX_DISK:
-            yield "make room there, or name another disk by --spill, to see more"
+            yield "free some disk space, or choose another disk with --spill, to see more"
         elif (
             report.stopped_by == StopReason.MAX_MEMORY
             and report.check.search == "bfs"

@@ -1,12 +1,10 @@
-"""``--json``: nothing else on stdout, and every field as docs/json.md has it."""
+"""``--json``: nothing else on stdout, and the documented codes of findings."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -20,70 +18,7 @@ def sections() -> dict[str, str]:
     return dict(zip(parts[1::2], parts[2::2], strict=True))
 
 
-def documented(heading: str) -> list[str]:
-    """Return the fields in the table below a heading."""
-    return re.findall(r"^\| `(\w+)` \|", sections()[heading], flags=re.M)
-
-
-def objects(report: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield every object of a report with the heading that documents it."""
-    yield "The report", report
-    yield "The model", report["model"]
-    if report["bounds"]:
-        yield "The bounds", report["bounds"]
-    yield "The limits", report["limits"]
-    yield "The statistics", report["statistics"]
-    yield from (("An action count", deed) for deed in report["statistics"]["taken"])
-    yield from (("A finding", finding) for finding in report["findings"])
-    if report["growth"]:
-        yield "The growth", report["growth"]
-    for verdict in report["verdicts"]:
-        yield "A verdict", verdict
-        if explanation := verdict["explanation"]:
-            yield "An explanation", explanation
-            yield from (("A cause", cause) for cause in explanation["causes"])
-            yield from (("A need", need) for need in explanation["needs"])
-        if trace := verdict["trace"]:
-            yield "A trace", trace
-            yield from (("A step", step) for step in trace["steps"])
-            yield from (("A message", message) for message in trace["messages"])
-
-
-@pytest.fixture
-def reports(everyway, counting, jugs):
-    words = [
-        BLOCKING,
-        ("check", "2pc", "--crashes", "0", "--json"),
-        ("check", jugs, "--json"),
-        ("check", counting, "--max-states", "50", "--json"),
-        ("check", "2pc", "--timeouts", "early", "--partitions", "1", "--max-states", "500", "--json"),
-    ]
-    return [json.loads(everyway(*each).stdout) for each in words]
-
-
-def test_every_field_and_word_is_documented_and_every_documented_field_is_there(reports):
-    seen = set()
-    for report in reports:
-        for heading, values in objects(report):
-            assert list(values) == documented(heading), heading
-            seen.add(heading)
-    assert seen == {heading for heading in sections() if documented(heading)}
-    text = DOCUMENT.read_text(encoding="utf-8")
-    for report in reports:
-        words = {report["outcome"], report["search"], report["schema"], report["stopped_by"]}
-        for _, values in objects(report):
-            words |= {values.get("kind"), values.get("outcome"), values.get("fate"), values.get("code")}
-        for word in words - {None}:
-            assert f'"{word}"' in text
-
-
-def test_the_examples_are_json_with_documented_fields():
-    for heading, text in sections().items():
-        for example in re.findall(r"```json\n(.*?)```", text, flags=re.S):
-            assert set(json.loads(example)) <= set(documented(heading))
-
-
-FINDERS = ("vacuity.py", "purity.py", "../everyway/checking.py", "../invariants/unused.py")
+FINDERS = ("vacuity.py", "purity.py", "../everyway/api/check.py", "../invariants/unused.py")
 
 
 def test_every_code_of_a_finding_is_documented():

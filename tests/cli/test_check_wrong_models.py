@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs" / "programs.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).resolve().parents[2] / "docs" / "json.md").read_text(encoding="utf-8")
 
 MODEL = '''
 from attrs import frozen
@@ -114,7 +114,7 @@ def test_the_same_as_json_for_programs(everyway, tmp_path, name):
     assert result.exit_code == told["exit_code"] == 2
     assert (told["code"], told["file"], told["line"]) == (code, "ping_pong.py", line)
     assert told["message"]
-    assert f"`{told['code']}`" in PAGE
+    assert f'`"{told["code"]}"`' in PAGE
 
 
 @pytest.mark.slow

@@ -36,3 +36,9 @@ def test_the_examples_of_a_command_can_be_typed_as_they_are(everyway, name):
                 build(find_target(model, context.params["variant"]), context.args, [], options_of(command))
             elif model and name not in ("bridge", "compare"):
                 find_target(model)
+
+
+@pytest.mark.parametrize("old_name", ["frontiers", "state-counts"])
+def test_learn_accepts_the_page_names_of_earlier_releases(everyway, old_name):
+    result = everyway("learn", old_name)
+    assert (result.exit_code, result.stdout) == (0, everyway("learn", "library").stdout)

@@ -98,7 +98,7 @@ def test_a_model_is_shown_with_everything_that_can_be_asked_of_it(everyway):
         "    timeout      stop waiting\n",
         "  inquire  A prepared participant asks what was decided.\n",
         "  --participants  how many participants vote (whole number; default 2)\n",
-        "  agreement           No two nodes decide differently (AC1). (always)\n",
+        "  agreement           No two nodes decide differently. (always)\n",
         "Variants  --variant NAME\n",
         "  no-retry              The decision is sent once",
         "Check it: everyway check 2pc --crashes 1\n",

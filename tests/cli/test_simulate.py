@@ -19,7 +19,8 @@ def test_what_is_told_of_walks(everyway):
     assert (result.exit_code, result.stderr) == (1, "")
     assert re.sub(r"in \d+\.\d\d s.*", "in 0.05 s", result.stdout) == (
         "2pc, 2 participants\n"
-        "crashes ≤ 1, late timeouts, bag network\n"
+        "crashes ≤ 1; timeouts fire only when nothing else can happen; messages may be\n"
+        "reordered\n"
         "\n"
         " ? agreement           unknown: not violated in 500 random walks of at most 200\n"
         "                       steps\n"
@@ -31,8 +32,8 @@ def test_what_is_told_of_walks(everyway):
         " ✓ commit is possible  possible: reached in 7 steps\n"
         "\n"
         "walked    500 walks, 3,175 steps, the longest 8\n"
-        "          500 reached an end\n"
-        "          287 distinct states from 1 start, in 0.05 s\n"
+        "          500 ran to completion\n"
+        "          287 distinct states from 1 initial state, in 0.05 s\n"
         "covered   not the whole space: 500 random walks of at most 200 steps, seed 0,\n"
         "          fault rate 0.1\n"
         "          of these walks the shortest is shown; a shorter schedule may exist:\n"
@@ -113,7 +114,7 @@ def test_other_options_are_those_of_a_check(everyway, counting):
     assert result.exit_code == 1
     assert "commit validity" not in result.stdout
     text = everyway("simulate", counting, "--steps", "30", "--walks", "5", "--verbose", "--ascii").stdout
-    assert "0 reached an end, 5 given up at 30 steps" in text
+    assert "0 ran to completion, 5 cut off at 30 steps" in text
     assert "how often each kind of step was taken" in text
     assert text.isascii()
 

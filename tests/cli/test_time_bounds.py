@@ -29,7 +29,7 @@ def test_where_it_holds_the_report_says_that_zones_decided_it(everyway) -> None:
     assert result.exit_code == 0
     assert "agreement  holds in all 820 zones" in result.stdout
     assert "820 zones of 231 worlds" in result.stdout
-    assert "at all real times: zones decide it" in result.stdout
+    assert "a zone is a state together with a range of clock values" in result.stdout
 
 
 def test_promises_that_zones_do_not_decide_stay_unknown(everyway) -> None:
