@@ -1,4 +1,4 @@
-"""Children: whatever is measured runs in a process of its own, ``run.py --child '["search", {...}]'``."""
+"""Runs each measurement in a child process: ``run.py --child '["search", {...}]'``."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ HERE = Path(__file__).resolve().parent
 
 
 def search(*, model: str, size: Sequence[int], has_property: bool = True, symmetry: bool = False) -> Run:
-    """Let everyway search a model, after the smallest instance of it has loaded all that it needs.
+    """Measure everyway's search of a model, after a warm-up on its smallest instance.
 
     Args:
         model: "gray-lamport" or "paxos".
-        size: the number of managers; or those of acceptors and of proposers.
-        has_property: whether consistency, for Paxos agreement, is checked on the way.
-        symmetry: whether states that differ only in the names of interchangeable nodes count as one.
+        size: the number of managers, or the numbers of acceptors and proposers.
+        has_property: whether to check consistency (for Paxos, agreement) during the search.
+        symmetry: whether to use symmetry reduction.
     """
-    _explored(model, [1] * len(size), has_property, symmetry)
+    _explore(model, [1] * len(size), has_property, symmetry)
     before = _resident_bytes()
-    explored = _explored(model, size, has_property, symmetry)
+    explored = _explore(model, size, has_property, symmetry)
     outcomes = [verdict.outcome.value for verdict in explored.verdicts()]
     if not explored.is_complete or outcomes != ["holds"] * has_property:
         raise BenchmarkFailed(f"the search of {model} {size} is not complete, or found {outcomes}.")
@@ -43,7 +43,7 @@ def search(*, model: str, size: Sequence[int], has_property: bool = True, symmet
     )
 
 
-def _explored(model: str, size: Sequence[int], has_property: bool, symmetry: bool) -> Any:
+def _explore(model: str, size: Sequence[int], has_property: bool, symmetry: bool) -> Any:
     from everyway import Limits, System
     from everyway.explorer import Check, explore
 
@@ -60,16 +60,16 @@ def _explored(model: str, size: Sequence[int], has_property: bool, symmetry: boo
 
 
 def _peak_bytes() -> int:
-    """Return the most memory that this process used.
+    """Return the peak memory use of this process, in bytes.
 
-    A process starts with its parent's peak as its own; so the parent must stay small, and this one does.
+    A process inherits its parent's peak, so the parent must stay small.
     """
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     return peak if sys.platform == "darwin" else peak * 1024
 
 
 def _resident_bytes() -> int:
-    """Return the memory that this process uses now; 0 where it cannot be known."""
+    """Return the current memory use of this process in bytes, or 0 if the platform does not report it."""
     description = Path("/proc/self/statm")
     return int(description.read_text().split()[1]) * resource.getpagesize() if description.exists() else 0
 
@@ -81,8 +81,8 @@ def in_child(task: str, *, time_limit: float | None = None, **arguments: Any) ->
     """Run one of ``CHILDREN`` in a fresh process.
 
     Raises:
-        BenchmarkFailed: if it does not end well.
-        OutOfTime: if it does not end within so many seconds of patience.
+        BenchmarkFailed: if the process fails.
+        OutOfTime: if it runs for longer than ``time_limit`` seconds.
     """
     begin = time.perf_counter()
     try:

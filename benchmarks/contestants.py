@@ -1,4 +1,4 @@
-"""Contestants: what takes part in a race."""
+"""The tools and configurations that the benchmarks compare."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ SPIN, RUMUR = "SPIN", "rumur"
 
 @frozen
 class Contestant:
-    """Something that is measured."""
+    """A tool or configuration, with a function that measures one run of it."""
 
     name: str
     run: Callable[[], Run]

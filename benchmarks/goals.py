@@ -1,4 +1,4 @@
-"""Goals: the figures that are aimed at, and whether they are reached."""
+"""Performance targets, and whether the measurements reach them."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from measured import Run
 
 @frozen
 class Goal:
-    """A figure, and what it should be."""
+    """A measured figure with its target."""
 
     of: str
-    """The part, or the model."""
+    """The benchmark or model to which the figure belongs."""
     what: str
     text: str
     target: str = ""
     is_reached: bool | None = None
-    """None if this run cannot tell."""
+    """None if this run cannot decide it."""
 
     @property
     def verdict(self) -> str:
-        """Whether it is reached, in words."""
+        """Whether the target is reached, as text."""
         if not self.target:
             return ""
         return {True: "reached", False: "not reached", None: "not judged"}[self.is_reached]
@@ -30,19 +30,19 @@ class Goal:
 
 @define
 class Goals:
-    """The ratios of a race: of medians, and in brackets the least and the greatest within one round.
+    """The figures of one comparison. Ratios are of medians, with the range over single rounds in brackets.
 
-    What has not run is left out.
+    Contestants that did not run are omitted.
     """
 
     title: str
     runs: dict[str, list[Run]]
     is_judged: bool
-    """Whether the models are as large as the targets mean."""
+    """Whether the models have the sizes for which the targets are defined."""
     all: list[Goal] = field(factory=list)
 
     def faster(self, one: str, other: str, at_least: float | None = None) -> None:
-        """Tell how many times as fast one contestant is as another."""
+        """Add the speedup of one contestant over another."""
         if one not in self.runs or other not in self.runs:
             return
         numerators, denominators = ([run.seconds for run in self.runs[name]] for name in (other, one))
@@ -53,10 +53,10 @@ class Goals:
         self.all.append(Goal(self.title, f"{one}: times as fast as {other}", text, target, reached))
 
     def small(self, name: str, at_most: float | None = None) -> None:
-        """Tell how many bytes a contestant holds for a state."""
+        """Add a contestant's memory use per state."""
         if name not in self.runs:
             return
         value = median(run.bytes_per_state or 0 for run in self.runs[name])
         target = f"≤ {at_most:g}" if at_most else ""
         reached = value <= at_most if at_most and self.is_judged else None
-        self.all.append(Goal(self.title, f"{name}: bytes a state", f"{value:.1f}", target, reached))
+        self.all.append(Goal(self.title, f"{name}: bytes per state", f"{value:.1f}", target, reached))

@@ -26,7 +26,7 @@
 #define ABORTED 2
 
 /* The transaction manager. It sends Commit and Abort to all in the step that decides, and messages stay in the
-   network for ever: so Commit is there to be received exactly when tm is COMMITTED, and Abort when it is ABORTED. */
+   network for ever: so Commit can be received exactly when tm is COMMITTED, and Abort when it is ABORTED. */
 unsigned tm : 2;
 unsigned heard : N; /* from whom the transaction manager has received Prepared */
 
@@ -34,7 +34,7 @@ unsigned heard : N; /* from whom the transaction manager has received Prepared *
 unsigned willing : N;
 unsigned ended : N;
 
-/* The network: who has sent Prepared. Not the same as willing, for whoever prepared may have aborted since. */
+/* The network: who has sent Prepared. Not the same as willing, because a prepared manager may have aborted since. */
 unsigned prepared : N;
 
 #define WORKING(i) (!((willing | ended) & BIT(i)))
@@ -48,7 +48,7 @@ unsigned prepared : N;
 
 active proctype two_phase_commit()
 {
-end: /* that nothing can happen any more is no error */
+end: /* a terminal state is not an error */
     do
     :: d_step { tm == INIT && heard == ALL -> tm = COMMITTED }
     :: d_step { tm == INIT -> tm = ABORTED }

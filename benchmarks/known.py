@@ -1,4 +1,4 @@
-"""What is known: how many states and transitions there are."""
+"""The known numbers of states and transitions of the benchmark models."""
 
 from __future__ import annotations
 
@@ -25,15 +25,16 @@ PAXOS = {
 
 
 def orbits(managers: int) -> int:
-    """Return how many states Gray & Lamport's two-phase commit has up to renaming of its managers.
+    """Return the number of states of Gray & Lamport's two-phase commit under symmetry reduction.
 
-    While the transaction manager waits, a manager is in one of four conditions: working, aborted, prepared, or heard
-    to be prepared. Once it commits, in one of two; once it aborts, of six, for who prepared may have aborted since.
-    So there are 4^n + 2^n + 6^n states; up to renaming, what counts is how many managers are in each condition.
+    While the transaction manager waits, each resource manager has four possible conditions: working, aborted,
+    prepared, or known to be prepared. After a commit it has two. After an abort it has six, because a
+    prepared manager may have aborted since. That gives 4^n + 2^n + 6^n states. Under symmetry, only the
+    number of managers in each condition matters.
     """
 
     def spread(conditions: int) -> int:
-        """In how many ways so many managers, all alike, are spread over conditions."""
+        """Return the number of ways to distribute identical managers over the conditions."""
         ways = 1
         for number in range(1, conditions):
             ways = ways * (managers + number) // number

@@ -19,8 +19,8 @@ from attrs import frozen
 from rich.console import Console
 from rich.table import Table
 
-LEAST_MEMORY = 160 << 20
-"""Bytes that a process is allowed in any case, as Python, MPI and the model's answers take most of these."""
+MIN_MEMORY_BYTES = 160 << 20
+"""Minimum memory limit per process, in bytes. Python, MPI and the transition tables use most of it."""
 
 
 @frozen
@@ -29,16 +29,16 @@ class Run:
 
     seconds: float
     cpu: float
-    """Seconds, of all processes."""
+    """CPU seconds of all processes."""
     peak: int
-    """The most memory that one process took, in bytes."""
+    """Peak memory of the largest process, in bytes."""
     counts: tuple[int, ...]
     """States, transitions and depth."""
 
 
-def searched(words: Sequence[str]) -> Run:
-    """Run ``everyway check`` with some words. Raises ``SystemExit`` if it does not decide everything."""
-    command = [sys.executable, "-m", "everyway", "check", *words, "--max-states", "2000000000", "--json"]
+def run_search(arguments: Sequence[str]) -> Run:
+    """Run ``everyway check`` with these arguments. Raises ``SystemExit`` if it leaves a promise undecided."""
+    command = [sys.executable, "-m", "everyway", "check", *arguments, "--max-states", "2000000000", "--json"]
     begun = time.monotonic()
     with tempfile.TemporaryFile() as out:
         process = subprocess.Popen(command, stdout=out)
@@ -47,38 +47,38 @@ def searched(words: Sequence[str]) -> Run:
         out.seek(0)
         report = json.load(out)
     if process.returncode not in (0, 1):
-        sys.exit(f"{' '.join(words)}: {report['outcome']}")
+        sys.exit(f"{' '.join(arguments)}: {report['outcome']}")
     counts = tuple(report["statistics"][name] for name in ("states", "transitions", "depth"))
     scale = 1 if sys.platform == "darwin" else 1024
     return Run(time.monotonic() - begun, usage.ru_utime + usage.ru_stime, usage.ru_maxrss * scale, counts)
 
 
-def one_round(words: Sequence[str]) -> dict[str, Run]:
-    """Search once in each way."""
-    runs = {"in memory": searched(words)}
+def one_round(arguments: Sequence[str]) -> dict[str, Run]:
+    """Run the search once in each configuration."""
+    runs = {"in memory": run_search(arguments)}
     for ranks in (2, 4):
-        runs[f"{ranks} processes"] = searched([*words, "--on", f"mpi:{ranks}"])
-    with tempfile.TemporaryDirectory(
-        dir="."
-    ) as folder:  # the system's folder for such files may be in memory
+        runs[f"{ranks} processes"] = run_search([*arguments, "--on", f"mpi:{ranks}"])
+    with tempfile.TemporaryDirectory(dir=".") as folder:  # the system's temporary folder may be in memory
         for name, ranks in (("on disk", 1), ("2 on disk", 2)):
-            memory = max(runs["in memory"].peak // 4 // ranks, LEAST_MEMORY)
-            runs[name] = searched(
-                [*words, "--spill", folder, "--memory", str(memory), "--on", f"mpi:{ranks}"]
+            memory = max(runs["in memory"].peak // 4 // ranks, MIN_MEMORY_BYTES)
+            runs[name] = run_search(
+                [*arguments, "--spill", folder, "--memory", str(memory), "--on", f"mpi:{ranks}"]
             )
     return runs
 
 
 def main() -> None:
-    """Search in each way, see that all count the same, and print the medians of what it took."""
+    """Run every configuration, check that the counts agree, and print the median time and memory."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0], allow_abbrev=False)
-    parser.add_argument("--rounds", type=int, default=1, help="how often; other words are for everyway check")
-    options, words = parser.parse_known_args()
-    words = words or ["gray-lamport", "--managers", "9", "--no-symmetry"]
-    rounds = [one_round(words) for _ in range(options.rounds)]
+    parser.add_argument(
+        "--rounds", type=int, default=1, help="number of rounds; other arguments go to everyway check"
+    )
+    options, arguments = parser.parse_known_args()
+    arguments = arguments or ["gray-lamport", "--managers", "9", "--no-symmetry"]
+    rounds = [one_round(arguments) for _ in range(options.rounds)]
     counts = {run.counts: name for runs in rounds for name, run in runs.items()}
     if len(counts) > 1:
-        sys.exit(f"they count differently: {counts}")
+        sys.exit(f"the configurations disagree on the counts: {counts}")
     [(states, transitions, depth)] = counts
     title = f"{states:,} states, {transitions:,} transitions, depth {depth}"
     table = Table("", "seconds", "ratio", "CPU s", "largest, MiB", "ratio", title=title, box=None)

@@ -1,4 +1,4 @@
-"""What was measured of one run, and what keeps one from being measured."""
+"""The measurements of one run, and the errors that prevent a measurement."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from rivals import Measurement
 
 
 class BenchmarkFailed(Exception):
-    """A contestant did not do what is to be measured; so there is nothing to compare."""
+    """A contestant failed or gave a wrong result, so its figures cannot be compared."""
 
 
 class OutOfTime(BenchmarkFailed):
-    """A run took so long that what is aimed at is out of reach."""
+    """A run exceeded its time limit, and so cannot reach its target."""
 
 
 @frozen
@@ -20,22 +20,22 @@ class Run:
 
     states: int
     transitions: int | None
-    """None if the tool does not say."""
+    """None if the tool does not report it."""
     seconds: float
-    """The search alone."""
+    """Time of the search alone."""
     bytes_per_state: float | None
-    """In the tool's own words: ``Measurement`` says what of the rivals, ``Statistics.memory`` what of everyway."""
+    """As the tool reports it: see ``Measurement`` for other tools, and ``Statistics.memory`` for everyway."""
     note: str = ""
     wall: float | None = None
-    """The whole process, in seconds."""
+    """Wall time of the whole process, in seconds."""
     peak: int | None = None
-    """The most memory that the process used, in bytes."""
+    """Peak memory of the process, in bytes."""
     grown: float | None = None
-    """By how many bytes a state the process grew, at the most, from the beginning of the search."""
+    """Peak growth of the process during the search, in bytes per state."""
 
     @classmethod
     def of(cls, measured: Measurement) -> Run:
-        """Return what a rival said as a run."""
+        """Convert another tool's measurement to a run."""
         return cls(
             measured.states, measured.transitions, measured.seconds, measured.bytes_per_state, measured.note
         )

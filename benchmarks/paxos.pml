@@ -1,4 +1,4 @@
-/* Single-decree Paxos over a network that forgets nothing, for SPIN: paxos.py state by state and step by step.
+/* Single-decree Paxos on a set network, for SPIN: paxos.py state by state and step by step.
 
    Lamport, "Paxos made simple", ACM SIGACT News 32 (2001), section 2.
 
@@ -17,7 +17,7 @@
 #define A 3 /* acceptors, at most 3: see MAJORITY */
 #endif
 #ifndef P
-#define P 3 /* proposers, at most 3, for numbers have two bits; proposer p, counted from 0, has the number p + 1 */
+#define P 3 /* proposers, at most 3, as numbers have two bits; proposer p, counted from 0, has the number p + 1 */
 #endif
 
 /* A proposal is 2 * number + value, and 0 is none; so the greater of two is the one with the higher number. */
@@ -41,7 +41,7 @@
 #endif
 
 /* The proposers. Prepare requests are in the network from the step on that leaves IDLE, accept requests from the one
-   that proposes, and messages stay there for ever: so the phase tells which there are. */
+   that proposes, and messages stay there for ever: so the phase determines which exist. */
 #define IDLE 0
 #define PREPARING 1
 #define PROPOSED 2 /* plus the value */
@@ -66,7 +66,7 @@ unsigned phase : 6;    /* proposers */
 #define PROPOSER(p) \
     :: d_step { PHASE(p) == IDLE -> PUT(phase, 2, p, PREPARING) }
 
-/* Phase 2 (a), twice, for a d_step may not choose: with a majority's promises, propose the value of the highest
+/* Phase 2 (a), twice, because a d_step may not choose: with a majority's promises, propose the value of the highest
    accepted proposal, or any. */
 #define PROPOSE(a, p, value) \
     :: d_step { RECEIVES_PROMISE(a, p) && MAJORITY(HEARD(a, p)) \
@@ -99,7 +99,7 @@ unsigned phase : 6;    /* proposers */
 
 active proctype paxos()
 {
-end: /* that nothing can happen any more is no error */
+end: /* a terminal state is not an error */
     do
     PROPOSER(0)
     ACCEPTORS(0)

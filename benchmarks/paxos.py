@@ -1,12 +1,12 @@
-"""Single-decree Paxos over a network that forgets nothing: every proposer has one number and uses it once.
+"""Single-decree Paxos on a set network, with one proposal number per proposer.
 
 A proposer asks all acceptors to promise that they accept nothing under a lower number; once a majority has, it
 proposes the value of the highest-numbered proposal that one of them had accepted, or any value if there is none.
 A proposal is chosen when a majority has accepted it; the learner finds that out. Nothing fails, yet every message
-may arrive late, again or never, which covers losses and repetitions, and crashes of nodes that remember.
+may arrive late, again or never, which covers losses, duplicates, and crashes of nodes with durable state.
 
-Lamport, "Paxos made simple", ACM SIGACT News 32 (2001), section 2. Not one of everyway's models: it is here to be
-measured, and ``paxos.pml`` is the same for SPIN, state by state. With three acceptors and two values it has
+Lamport, "Paxos made simple", ACM SIGACT News 32 (2001), section 2. This model exists for the benchmarks;
+``paxos.pml`` has the same state space for SPIN. With three acceptors and two values it has
 
 ===========  ===========  =============
 proposers         states    transitions
@@ -50,7 +50,7 @@ from everyway import (
 
 @frozen
 class Proposal:
-    """A value under a number; different proposals have different numbers."""
+    """A proposal number with a value. Different proposals have different numbers."""
 
     number: int
     value: str
@@ -58,14 +58,14 @@ class Proposal:
 
 @frozen
 class Prepare(Message):
-    """Promise to accept nothing under a lower number, and say what you have accepted."""
+    """Asks for a promise to accept no lower-numbered proposal."""
 
     number: int
 
 
 @frozen
 class Promise(Message):
-    """I promise, and this is the highest-numbered proposal that I have accepted, if any."""
+    """The promise, with the highest-numbered proposal that the acceptor has accepted, if any."""
 
     accepted: Proposal | None
 
@@ -79,13 +79,13 @@ class Accept(Message):
 
 @frozen
 class Accepted(Message):
-    """I have accepted this proposal."""
+    """The acceptor has accepted a proposal."""
 
     proposal: Proposal
 
 
 class Phase(Enum):
-    """How far a proposer has come."""
+    """The phase of a proposer."""
 
     IDLE = "idle"
     PREPARING = "preparing"
@@ -102,9 +102,9 @@ class Proposer(Node):
     majority: int
     phase: Phase = durable(Phase.IDLE)
     promised: frozenset[NodeId] = durable(frozenset())
-    """Who has promised; forgotten once the value is proposed."""
+    """The acceptors that have promised. Cleared once the value is proposed."""
     highest: Proposal | None = durable(None)
-    """The highest-numbered proposal that one of them had accepted; forgotten likewise."""
+    """The highest-numbered proposal that they reported. Cleared once the value is proposed."""
     proposed: str | None = durable(None)
 
     @choice
@@ -165,7 +165,7 @@ class Acceptor(Node):
 
 @frozen
 class Learner(Node):
-    """Hears from acceptors what they have accepted, and so learns what is chosen (section 2.3)."""
+    """Learns the chosen value from the acceptors' messages (section 2.3)."""
 
     majority: int
     votes: frozenset[tuple[Proposal, NodeId]] = durable(frozenset())
@@ -211,13 +211,13 @@ def a_value_is_learned(world: World) -> bool:
 
 @frozen
 class Paxos(Protocol):
-    """Single-decree Paxos over a network that forgets nothing."""
+    """Single-decree Paxos on a network that may lose, repeat and reorder messages."""
 
     network: ClassVar[Network] = Network.SET
     tones: ClassVar[dict[str, str]] = {"PREPARING": "wait", "PROPOSED": "near"}
 
-    acceptors: int = parameter(3, help="how many acceptors there are", at_least=1)
-    proposers: int = parameter(3, help="how many proposers there are, each with a number", at_least=1)
+    acceptors: int = parameter(3, help="number of acceptors", at_least=1)
+    proposers: int = parameter(3, help="number of proposers, each with a number", at_least=1)
     values: int = parameter(2, help="how many values may be proposed", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -239,9 +239,9 @@ class Paxos(Protocol):
         return [f"A{number}" for number in range(1, self.acceptors + 1)]
 
     def interchangeable(self) -> Iterable[Iterable[NodeId]]:
-        """Return the acceptors: no message or state tells them apart but by name."""
+        """Return the acceptors, which differ only in their names."""
         return [self.acceptor_names]
 
     def promises(self) -> Iterable[Property]:
-        """Return what Paxos promises, and that it can get anywhere."""
+        """Return the safety properties, and a check that a value can be learned."""
         return [agreement, validity, a_value_is_learned]

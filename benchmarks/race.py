@@ -1,4 +1,4 @@
-"""The race: contestants run in turns, and their counts are compared with what is known."""
+"""Runs the contestants in alternation, and compares their counts with the known ones."""
 
 from __future__ import annotations
 
@@ -14,23 +14,24 @@ from rivals import RivalMissing
 
 @frozen
 class Settings:
-    """What holds for every part of the benchmarks."""
+    """Settings shared by all benchmarks."""
 
     rounds: int
     is_quick: bool
     folder: Path
-    """For what is built and for what must run elsewhere than here."""
+    """A scratch folder for builds, and for commands that must run outside the repository."""
     progress: Console
 
 
 def race(
     title: str, contestants: Sequence[Contestant], states: int, transitions: int | None, settings: Settings
 ) -> tuple[dict[str, list[Run]], list[str]]:
-    """Let the contestants run in turns; return the runs of each, and remarks on those that could not.
+    """Run the contestants in alternation. Return the runs of each, and remarks on those that are not installed.
 
     Raises:
-        BenchmarkFailed: if one counts other states or transitions than these; None means that they are not known.
-        RivalFailed: if a rival does not work.
+        BenchmarkFailed: if a count differs from ``states`` or ``transitions``; None skips the latter
+            comparison.
+        RivalFailed: if SPIN or rumur fails.
     """
     runs: dict[str, list[Run]] = {}
     missing: dict[str, str] = {}
@@ -54,7 +55,7 @@ def race(
 
 
 def check_counts(name: str, run: Run, states: int, transitions: int | None) -> None:
-    """Raise ``BenchmarkFailed`` unless a run has counted what is known."""
+    """Raise ``BenchmarkFailed`` unless a run's counts equal the known ones."""
     if run.states != states:
         raise BenchmarkFailed(f"{name} counted {run.states:,} states, but there are {states:,}.")
     if None not in (run.transitions, transitions) and run.transitions != transitions:

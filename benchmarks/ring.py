@@ -1,8 +1,8 @@
-"""A token ring: who holds the token may be critical; meanwhile everybody goes about his own business.
+"""A token ring: only the station that holds the token may enter its critical section.
 
-Stations are not interchangeable, for each knows its neighbour, so symmetry helps nobody. Each has few states of its
-own, which come together in every way: there are more than ``n * 3 ** n`` global states. It is here to be measured by
-``symbolic.py``: going through states against asking a solver.
+Each station knows its neighbour, so symmetry reduction does not apply. Stations have few local states, but all
+combinations are reachable: there are more than ``n * 3 ** n`` global states. ``symbolic.py`` uses the model to
+compare explicit-state search with a solver.
 
     everyway symbolic benchmarks/ring.py:Ring --stations 16
     everyway check benchmarks/ring.py:Ring --stations 8
@@ -20,11 +20,11 @@ from everyway.invariants.quantified import every_pair
 
 
 class Token(Message):
-    """The right to be critical."""
+    """The right to enter the critical section."""
 
 
 class Task(Enum):
-    """What a station is at."""
+    """A station's current activity."""
 
     IDLE = "idle"
     READING = "reading"
@@ -52,17 +52,17 @@ class Station(Node):
 
     @choice
     def want(self) -> Steps:
-        """Ask to be critical."""
+        """Request the critical section."""
         return self.become(task=Task.WAITING) if self.task is Task.READING else None
 
     @choice
     def enter(self) -> Steps:
-        """Become critical, with the token."""
+        """Enter the critical section, which requires the token."""
         return self.become(task=Task.CRITICAL) if self.task is Task.WAITING and self.has_token else None
 
     @choice
     def leave(self) -> Steps:
-        """Be critical no longer."""
+        """Leave the critical section."""
         return self.become(task=Task.IDLE) if self.task is Task.CRITICAL else None
 
     @choice
@@ -80,16 +80,16 @@ class Station(Node):
 
 @every_pair(Station)
 def mutual_exclusion(one: Station, other: Station) -> bool:
-    """No two stations are critical at once."""
+    """At most one station is in its critical section."""
     return not (one.task is Task.CRITICAL and other.task is Task.CRITICAL)
 
 
 @frozen
 class Ring(Protocol):
-    """Mutual exclusion by a token that goes round."""
+    """Mutual exclusion with a circulating token."""
 
-    stations: int = parameter(4, help="how many stations there are", at_least=2)
-    tokens: int = parameter(1, help="how many tokens there are; with more than one it is broken", at_least=1)
+    stations: int = parameter(4, help="number of stations", at_least=2)
+    tokens: int = parameter(1, help="number of tokens; more than one violates mutual exclusion", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
         """Return the stations, the first of which have the tokens."""

@@ -1,7 +1,7 @@
-"""The rivals: SPIN and rumur, built, run and read.
+"""Builds and runs SPIN and rumur, and parses their output.
 
-Each builds a checker of its own for a model; that is not counted. What is measured is one run of that checker, in the
-tool's own words as far as it says it: states, transitions, time and memory.
+Each tool compiles a checker for the model, which is not timed. One run of that checker is measured. States,
+transitions, time and memory are taken from the tool's output where it reports them.
 """
 
 from __future__ import annotations
@@ -18,6 +18,8 @@ from pathlib import Path
 
 from attrs import frozen
 
+from everyway.language.naming import counted
+
 SPIN_FLAGS = ("-O2", "-DSAFETY", "-DNOREDUCE")
 """Safety only, and no partial-order reduction: all states are to be counted."""
 
@@ -28,22 +30,22 @@ RUMUR_OPTIONS = (
     *("--output-format", "machine-readable"),
 )
 RUMUR_FLAGS = ("-std=c11", "-O3", "-march=native", "-mcx16")
-"""Those that rumur's manual recommends."""
+"""The compiler flags that rumur's manual recommends."""
 
 
 @frozen
 class Measurement:
-    """What one run found, how long it took and what it needed."""
+    """The counts, time and memory of one run."""
 
     name: str
-    """Of the tool, with what matters of its settings."""
+    """The tool's name."""
     states: int
     transitions: int | None
-    """Steps taken, those that change nothing too; None if the tool does not say."""
+    """Number of steps taken, including self-loops. None if the tool does not report it."""
     seconds: float
-    """The search alone: no building, no compiling."""
+    """Time of the search alone, without compilation."""
     bytes_per_state: float | None
-    """Everything that the search had allocated at its peak, the hash table and its free slots too."""
+    """Peak memory of the search per state, including the hash table and its free slots."""
     note: str = ""
 
 
@@ -52,20 +54,20 @@ class RivalMissing(Exception):
 
 
 class RivalFailed(Exception):
-    """A rival did not build, or did not search everything, or found an error in a model that has none."""
+    """A tool failed to build, stopped early, or reported an error in a correct model."""
 
 
 def run_spin(
     model: Path, defines: Mapping[str, int], *, hash_bits: int, folder: Path, depth: int = 10_000
 ) -> Measurement:
-    """Run SPIN, depth-first on one thread, and return what it says of itself.
+    """Run SPIN depth-first on one thread, and return the figures that it reports.
 
     Args:
         model: the Promela model.
         defines: its macros, e.g. ``{"N": 9}``.
-        hash_bits: the hash table gets 2 to the power of so many slots; best the power of two above the states.
-        folder: keeps what is built, so that it is built once.
-        depth: the longest path that the search has room for.
+        hash_bits: the base-2 logarithm of the hash table's size, ideally just above that of the state count.
+        folder: a cache for the compiled checker.
+        depth: the maximum search depth.
 
     Raises:
         RivalMissing: if SPIN or a C compiler is not installed.
@@ -74,47 +76,47 @@ def run_spin(
     spin, compiler = _program("spin", "spin"), _program("gcc", "gcc")
     macros = [f"-D{name}={value}" for name, value in defines.items()]
 
-    def build(place: Path) -> None:
-        source = place / model.name
+    def build(directory: Path) -> None:
+        source = directory / model.name
         shutil.copyfile(model, source)
-        _run([spin, "-a", *macros, source.name], place)
-        checker = place / "pan.c"
-        # SPIN counts exactly and prints eight digits; with more the counts can be compared to the last one.
+        _run([spin, "-a", *macros, source.name], directory)
+        checker = directory / "pan.c"
+        # SPIN prints only eight digits. Print more, so that the counts can be compared exactly.
         checker.write_text(checker.read_text().replace('printf("%9.8g', 'printf("%.15g'))
-        _run([compiler, *SPIN_FLAGS, "-o", "pan", "pan.c"], place)
+        _run([compiler, *SPIN_FLAGS, "-o", "pan", "pan.c"], directory)
 
-    place = _built(folder, model, [_version(spin, "-V"), *macros, *SPIN_FLAGS], build)
-    said = _run(["./pan", f"-m{depth}", f"-w{hash_bits}"], place)
+    directory = _build_cached(folder, model, [_version(spin, "-V"), *macros, *SPIN_FLAGS], build)
+    output = _run(["./pan", f"-m{depth}", f"-w{hash_bits}"], directory)
     if (
-        "Search not completed" in said
-        or "max search depth too small" in said
-        or _found(r"errors: (\d+)", said) != "0"
+        "Search not completed" in output
+        or "max search depth too small" in output
+        or _extract(r"errors: (\d+)", output) != "0"
     ):
-        raise RivalFailed(f"SPIN did not get through {model.name} without an error:\n{said}")
-    states = int(_found(r"(\d+) states, stored", said))
-    mebibytes = float(_found(r"([\d.]+)\s+total actual memory usage", said))
+        raise RivalFailed(f"SPIN did not complete {model.name} without an error:\n{output}")
+    states = int(_extract(r"(\d+) states, stored", output))
+    mebibytes = float(_extract(r"([\d.]+)\s+total actual memory usage", output))
     return Measurement(
         name="SPIN",
         states=states,
         # SPIN counts the arrival in the initial state as a transition.
-        transitions=int(_found(r"(\d+) transitions \(= stored\+matched\)", said)) - 1,
-        seconds=float(_found(r"pan: elapsed time ([\d.e+-]+) seconds", said)),
+        transitions=int(_extract(r"(\d+) transitions \(= stored\+matched\)", output)) - 1,
+        seconds=float(_extract(r"pan: elapsed time ([\d.e+-]+) seconds", output)),
         bytes_per_state=mebibytes * 2**20 / states,
-        note=f"{_found(r'Spin Version ([0-9.]+)', said)}, depth-first, -w{hash_bits}, 1 thread",
+        note=f"{_extract(r'Spin Version ([0-9.]+)', output)}, depth-first, -w{hash_bits}, 1 thread",
     )
 
 
 def run_rumur(model: Path, constants: Mapping[str, int], *, folder: Path, threads: int = 1) -> Measurement:
-    """Run rumur, breadth-first, and return what it says of itself.
+    """Run rumur breadth-first, and return its figures.
 
-    rumur tells time in whole seconds and memory not at all; so the time is that of the whole run, and the memory the
-    most that its process had in use.
+    rumur reports only whole seconds and no memory, so time and peak memory are measured for its whole
+    process.
 
     Args:
         model: the Murphi model.
-        constants: the constants to write into it, e.g. ``{"N": 9}``.
-        folder: keeps what is built, so that it is built once.
-        threads: how many threads search.
+        constants: the constants to substitute in it, e.g. ``{"N": 9}``.
+        folder: a cache for the compiled checker.
+        threads: the number of search threads.
 
     Raises:
         RivalMissing: if rumur or a C compiler is not installed.
@@ -125,24 +127,24 @@ def run_rumur(model: Path, constants: Mapping[str, int], *, folder: Path, thread
     options = [*RUMUR_OPTIONS, "--threads", str(threads)]
     version = _version(rumur, "--version")
 
-    def build(place: Path) -> None:
-        source = place / model.name
+    def build(directory: Path) -> None:
+        source = directory / model.name
         source.write_text(_with_constants(model, constants))
-        _run([rumur, *options, "--output", "checker.c", source.name], place)
-        _run([compiler, *RUMUR_FLAGS, "-o", "checker", "checker.c", "-lpthread"], place)
+        _run([rumur, *options, "--output", "checker.c", source.name], directory)
+        _run([compiler, *RUMUR_FLAGS, "-o", "checker", "checker.c", "-lpthread"], directory)
 
-    place = _built(folder, model, [version, *settings, *options, *RUMUR_FLAGS], build)
-    said, seconds, peak = _measured(["./checker"], place)
-    if _found(r'<summary [^>]*errors="(\d+)"', said) != "0":
-        raise RivalFailed(f"rumur did not get through {model.name} without an error:\n{said[-4000:]}")
-    states = int(_found(r'<summary states="(\d+)"', said))
+    directory = _build_cached(folder, model, [version, *settings, *options, *RUMUR_FLAGS], build)
+    output, seconds, peak = _run_measured(["./checker"], directory)
+    if _extract(r'<summary [^>]*errors="(\d+)"', output) != "0":
+        raise RivalFailed(f"rumur did not complete {model.name} without an error:\n{output[-4000:]}")
+    states = int(_extract(r'<summary states="(\d+)"', output))
     return Measurement(
         name="rumur",
         states=states,
-        transitions=int(_found(r'<summary [^>]*rules_fired="(\d+)"', said)),
+        transitions=int(_extract(r'<summary [^>]*rules_fired="(\d+)"', output)),
         seconds=seconds,
         bytes_per_state=peak / states,
-        note=f"{_found(r'v?(20[0-9.]+)', version)}, breadth-first, {threads} thread{'s' if threads > 1 else ''}",
+        note=f"{_extract(r'v?(20[0-9.]+)', version)}, breadth-first, {counted(threads, 'thread')}",
     )
 
 
@@ -166,25 +168,25 @@ def _version(program: str, option: str) -> str:
     return subprocess.run([program, option], capture_output=True, text=True, check=False).stdout.strip()
 
 
-def _built(folder: Path, model: Path, settings: Sequence[str], build: Callable[[Path], None]) -> Path:
-    """Return the folder in which a model's checker lies, built there unless it was built before.
+def _build_cached(folder: Path, model: Path, settings: Sequence[str], build: Callable[[Path], None]) -> Path:
+    """Return the folder with a model's compiled checker, building it unless it is cached.
 
-    Whatever the checker depends on is in the folder's name; so a changed model is built anew.
+    The folder's name is a digest of the model and the settings, so any change causes a rebuild.
     """
     digest = hashlib.sha256(model.read_bytes() + "\0".join(settings).encode()).hexdigest()[:16]
-    place = folder / f"{model.name}-{digest}"
-    if not place.exists():
+    directory = folder / f"{model.name}-{digest}"
+    if not directory.exists():
         folder.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=folder) as scratch:
             unfinished = Path(scratch) / "build"
             unfinished.mkdir()
             build(unfinished)
-            unfinished.rename(place)  # only now: a build that fails or is interrupted leaves nothing behind
-    return place
+            unfinished.rename(directory)  # last, so that a failed or interrupted build leaves nothing behind
+    return directory
 
 
-def _run(command: Sequence[str], place: Path) -> str:
-    done = subprocess.run(command, cwd=place, capture_output=True, text=True, check=False)
+def _run(command: Sequence[str], directory: Path) -> str:
+    done = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False)
     if done.returncode:
         raise RivalFailed(f"{' '.join(command)} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
     return done.stdout
@@ -198,17 +200,18 @@ _, status, usage = os.wait4(child, 0)
 seconds = time.perf_counter() - begin
 print(json.dumps([os.waitstatus_to_exitcode(status), seconds, usage.ru_maxrss]), file=sys.stderr)
 """
-"""Runs a command and tells its exit code, its seconds and the most memory that it used, in KiB.
+"""A script that runs a command and prints its exit code, seconds and peak memory in KiB.
 
-In a process of its own because a child starts with its parent's peak as its own, and the benchmark's is large.
+It runs in a small process of its own because a child inherits its parent's peak, and the benchmark's is
+large.
 """
 
 
-def _measured(command: Sequence[str], place: Path) -> tuple[str, float, int]:
-    """Return what a command printed, the seconds that it ran, and the most bytes of memory that it used."""
+def _run_measured(command: Sequence[str], directory: Path) -> tuple[str, float, int]:
+    """Run a command, and return its output, its running time in seconds, and its peak memory in bytes."""
     done = subprocess.run(
         [sys.executable, "-I", "-S", "-c", _STOPWATCH, *command],
-        cwd=place,
+        cwd=directory,
         capture_output=True,
         text=True,
         check=True,
@@ -219,7 +222,7 @@ def _measured(command: Sequence[str], place: Path) -> tuple[str, float, int]:
     return done.stdout, float(seconds), int(kibibytes) * 1024
 
 
-def _found(pattern: str, text: str) -> str:
+def _extract(pattern: str, text: str) -> str:
     match = re.search(pattern, text)
     if not match:
         raise RivalFailed(f"expected something like '{pattern}' in what the tool printed:\n{text[-4000:]}")

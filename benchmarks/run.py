@@ -1,12 +1,12 @@
 """The benchmarks: everyway, SPIN and rumur, side by side in one run.
 
     python benchmarks/run.py                     everything, five rounds; writes benchmarks/results.md
-    python benchmarks/run.py --quick             small models, one round: does it all still work?
+    python benchmarks/run.py --quick             small models, one round: a smoke test
     python benchmarks/run.py --only paxos        one part of it
 
-The contestants take turns, round by round, so that a slow minute of the machine hits all of them alike; each runs in a
-process of its own. Their counts are compared with what is known: a wrong one ends the run. ``README.md`` tells what is
-measured and why it is fair.
+The contestants take turns, round by round, so that changes in machine load affect all alike. Each runs in its own
+process. A count that differs from the known one ends the run. ``README.md`` explains what is measured and why the
+comparison is fair.
 """
 
 from __future__ import annotations
@@ -45,12 +45,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(description="Measure everyway beside SPIN and rumur.")
     parser.add_argument("--repeat", type=int, help="how many rounds; by default 5, with --quick 1")
     parser.add_argument("--only", nargs="+", choices=list(PARTS), help="only these parts")
-    parser.add_argument("--quick", action="store_true", help="small models, to see that all works")
+    parser.add_argument("--quick", action="store_true", help="a smoke test on small models")
     parser.add_argument(
         "--output",
         type=Path,
-        help="where to write the results, as Markdown; by default benchmarks/results.md if everything is measured, "
-        "else nowhere",
+        help="the Markdown file for the results; by default benchmarks/results.md for a full run, and none "
+        "otherwise",
     )
     parser.add_argument("--child", help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)

@@ -1,6 +1,6 @@
-"""Going through states against asking a solver, side by side: ``python benchmarks/symbolic.py``.
+"""Compares explicit-state search with a solver: ``python benchmarks/symbolic.py``.
 
-Writes ``symbolic.md`` beside this file. Each side may take a quarter of a minute.
+Writes ``symbolic.md`` next to this file. Each check is limited to 15 seconds.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ SECONDS = 15
 def main() -> None:
     """Measure, and write the table."""
     lines = [
-        "# Exploring and asking a solver",
+        "# Explicit-state search and a solver",
         "",
         "| token ring | exploring | s | solver | s | times as fast |",
         "|---|---|---:|---|---:|---:|",
     ]
-    check(Ring(7))  # loads all that it needs
+    check(Ring(7))  # warm-up
     for stations, tokens in ((6, 1), (10, 1), (14, 1), (10, 2), (14, 2)):
         model = Ring(stations, tokens)
         prop = model.promises()[0]

@@ -1,1 +1,1 @@
-"""The exercises, one file each: a story and a model with a gap, and at the end what only the judge needs."""
+"""The exercises, one per file: a problem statement, a model with a bug to fix, and the grader's settings."""

@@ -1,11 +1,11 @@
 """Lease: a client that was paused wakes up.
 
-Only the holder of a lease may write to a file. The lease runs out when its holder is slow, and
-then another client gets one. The first may not have noticed: it was paused, or its message is
-still on the way. Each lease has a number, one more than the last, and clients send it with
-whatever they write.
+Only the holder of a lease may write to a file. The lease expires if its holder is slow, and
+another client then gets it. The first may not have noticed: it was paused, or its message is
+still in flight. Leases are numbered in increasing order, and clients send the number with
+every write.
 
-Your turn: what does the file server accept?
+Your turn: which writes does the file server accept?
 """
 
 from attrs import frozen
@@ -54,13 +54,13 @@ class File(Node):
 
 @always
 def old_clients_change_nothing(world):
-    """Nothing is written with an older lease than what stands there."""
+    """No write is applied after one with a newer lease."""
     return list(world["file"].log) == sorted(world["file"].log)
 
 
 @possible
 def everything_is_written(world):
-    """If nobody is slow, both clients can write all that they want."""
+    """If no client is slow, all writes of both clients succeed."""
     return world["file"].log == (1, 1, 2, 2)
 
 
@@ -85,6 +85,6 @@ HINTS = {
     "everything is written": "A holder may write more than once.",
 }
 LESSON = (
-    "The number is called a fencing token. Without it no lease protects anything: no client can know that "
-    "it was not paused just now."
+    "The number is called a fencing token. A lease alone protects nothing, because a client cannot know "
+    "whether it has just been paused."
 )

@@ -1,9 +1,9 @@
-"""Lock order: everybody holds one lock and waits for the next.
+"""Lock order: every transfer holds one lock and waits for the next.
 
 Three transfers run at the same time: from ann to bob, from bob to cid, and from cid to ann.
 Each locks both accounts, one after the other, moves the money, and unlocks them.
 
-Your turn: in which order must a transfer lock its accounts, so that all of them get done?
+Your turn: in which order must a transfer lock its accounts, so that all of them finish?
 """
 
 from everyway import Shared, action, always, each
@@ -53,7 +53,7 @@ class LockOrder(Shared):
                 now.lock[account] = None
 
     def is_final(self, now):
-        """Where it may end; anywhere else it is a deadlock."""
+        """The states in which a run may end. Stopping anywhere else is a deadlock."""
         return all(doing == "done" for doing in now.doing.values())
 
     def promises(self):
@@ -64,12 +64,12 @@ class LockOrder(Shared):
 FAULTS = {}
 HINTS = {
     "no deadlock": (
-        "In the picture each transfer waits for the next one, round in a circle. An order that is the same "
-        "for everybody has no circle."
+        "In the diagram each transfer waits for the next one, in a cycle. If all transfers use the same "
+        "order, there is no cycle."
     ),
     "accounts are locked": "A transfer needs both accounts.",
 }
 LESSON = (
-    "Lock in one global order, and nobody waits in a circle. Databases find the circle instead, and end a "
+    "Acquiring locks in one global order prevents deadlocks. Databases instead detect the cycle and abort a "
     "transaction."
 )

@@ -3,7 +3,7 @@
 Two workers count visits. Each reads the number from the database, and writes the next one
 later. In between the other one may have written.
 
-Your turn: write only if that is still right, and read again otherwise.
+Your turn: write only if the number has not changed, and read again otherwise.
 """
 
 from everyway import Shared, action, always, each, eventually
@@ -13,13 +13,13 @@ WORKERS = ("ann", "bob")
 
 @always
 def no_visit_is_lost(now):
-    """The counter has every visit that was written."""
+    """The counter includes every visit that was written."""
     return now.visits == sum(now.counted.values())
 
 
 @eventually
 def every_visit_is_counted(now):
-    """Both workers get through."""
+    """Both workers eventually count their visit."""
     return all(now.counted.values())
 
 
@@ -50,7 +50,7 @@ HINTS = {
         "that is UPDATE ... SET visits = 1 WHERE visits = 0."
     ),
     "every visit is counted": (
-        "A worker that must not write has to read again: what lets the action read happen?"
+        "A worker that may not write has to read again. What enables the read action?"
     ),
 }
-LESSON = "This is optimistic locking, or compare-and-set: whoever comes second notices, and tries again."
+LESSON = "This is optimistic locking, or compare-and-set: the second writer detects the conflict and retries."

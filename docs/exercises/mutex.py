@@ -3,7 +3,8 @@
 Each puts a note on the door, "I want to go in", and then writes on the board that it is the
 other one's turn. When may one enter?
 
-Your turn: never both, and nobody waits for ever. The other one may never want to go in.
+Your turn: they must never both be inside, and neither may wait forever, even if the other
+never wants to go in.
 """
 
 from everyway import Fairness, Shared, action, always, each, leads_to
@@ -13,7 +14,7 @@ OTHER = {"ann": "bob", "bob": "ann"}
 
 @always
 def never_both(now):
-    """At most one is in the room."""
+    """At most one person is in the room."""
     return list(now.place.values()).count("inside") <= 1
 
 
@@ -26,7 +27,7 @@ def is_inside(who):
 
 
 class Mutex(Shared):
-    fairness = Fairness(exempt="want")  # nobody has to want to go in
+    fairness = Fairness(exempt="want")  # neither is obliged to want to go in
 
     def variables(self):
         return {"place": each(OTHER, "outside"), "note": each(OTHER, False), "turn": "ann"}
@@ -60,10 +61,10 @@ class Mutex(Shared):
 # For the judge.
 FAULTS = {}
 HINTS = {
-    "never both": "The notes alone, or the board alone, must keep you out in some cases. Which ones?",
-    "ann gets in": "Two polite people wait for each other for ever. What does the board say then?",
-    "bob gets in": "Two polite people wait for each other for ever. What does the board say then?",
+    "never both": "Neither the door notes nor the board is enough alone. In which cases must each keep you out?",
+    "ann gets in": "Two polite people wait for each other forever. What does the board say then?",
+    "bob gets in": "Two polite people wait for each other forever. What does the board say then?",
 }
 LESSON = (
-    "This is Peterson's algorithm (1981). What you wait for is a fact that the other one cannot take back."
+    "This is Peterson's algorithm (1981). Each waits for a condition that the other cannot make false again."
 )

@@ -1,7 +1,7 @@
 """Outbox: the order is saved, and the process dies.
 
-A shop saves an order together with a note, "the warehouse must hear of it". A relay reads the
-notes and sends messages. The shop may crash and come up again between any two steps, and the
+A shop saves an order together with a note, "the warehouse must be notified". A relay reads the
+notes and sends messages. The shop may crash and restart between any two steps, and the
 network may lose one message.
 
 Your turn: what does the relay do when there is a note? The warehouse confirms each message, see
@@ -18,7 +18,7 @@ class Ship(Message):
 
 
 class Shipped(Message):
-    """I have your message, and keep it."""
+    """Confirms that the warehouse has stored the message."""
 
 
 @frozen
@@ -52,13 +52,13 @@ class Warehouse(Node):
 
 @recoverable
 def every_order_is_shipped(world):
-    """Whatever happened, an order can still reach the warehouse."""
+    """From every state, an order can still reach the warehouse."""
     return world["warehouse"].shipped or not world["shop"].ordered
 
 
 @recoverable
 def notes_are_tidied_up(world):
-    """Whatever happened, the relay can still get done."""
+    """From every state, the relay can still finish."""
     return not world["shop"].note
 
 
@@ -79,11 +79,11 @@ class Outbox(Protocol):
 # For the judge.
 FAULTS = {"losses": 1, "crashes": "1:shop", "restarts": 1}
 HINTS = {
-    "every order is shipped": "Once the note is gone, nobody remembers. When is it safe to throw it away?",
-    "notes are tidied up": "A note is gone when the warehouse has confirmed the message.",
-    "something is shipped": "Somebody has to send the message.",
+    "every order is shipped": "Once the note is deleted, nothing records the order. When is it safe to delete it?",
+    "notes are tidied up": "Delete the note when the warehouse has confirmed the message.",
+    "something is shipped": "The relay has to send the message.",
 }
 LESSON = (
-    "Keep the note until the other side has confirmed. So a message may arrive twice: at least once is what"
-    " an outbox gives, and the warehouse must not mind."
+    "Keep the note until the receiver has confirmed. A message may then arrive twice: an outbox gives "
+    "at-least-once delivery, so the warehouse must be idempotent."
 )

@@ -1,8 +1,8 @@
 """Paxos: which value may a proposer propose?
 
-Three acceptors choose one value: what two of them accept in the same ballot is chosen, for
-ever. Each ballot has a proposer with a wish of its own. It first asks two acceptors. They
-promise to accept nothing from older ballots any more, and tell what they accepted last. Then it
+Three acceptors choose one value: a value that two of them accept in the same ballot is chosen
+forever. Each ballot has a proposer with a preferred value, its wish. It first asks two acceptors.
+They promise to ignore older ballots, and report what they accepted last. Then it
 proposes a value, and each acceptor may accept it.
 
 Your turn: the proposer of a later ballot may not know whether a value is chosen already. What
@@ -17,10 +17,10 @@ WISHES = {1: "red", 2: "green", 3: "blue"}
 
 
 def value_for(wish, accepted):
-    """Return what to propose.
+    """Return the value to propose.
 
-    `accepted` has what the asked acceptors accepted last, as pairs of ballot and value: [(1, "red")]. Those that have
-    accepted nothing are left out.
+    `accepted` lists the last acceptance of each acceptor that was asked, as pairs of ballot and value: [(1,
+    "red")]. Acceptors that have accepted nothing are left out.
     """
     return wish  # your turn
 
@@ -82,13 +82,13 @@ class Paxos(Shared):
 FAULTS = {}
 HINTS = {
     "one value": (
-        "If a value was chosen, one of the two acceptors has accepted it, and said so. If they name two "
-        "values, only one can have been chosen: which?"
+        "If a value was chosen, one of the two acceptors has accepted and reported it. If they report two "
+        "values, only one can have been chosen. Which?"
     ),
-    "a wish comes true": "If nobody has accepted anything, the proposer is free.",
+    "a wish comes true": "If no acceptor reports a value, the proposer may use its own.",
     "later ballots can end": "The function must return a value in every case.",
 }
 LESSON = (
-    "The value of the highest ballot among the answers: that rule is all of Paxos. `everyway check paxos` "
-    "has the rest."
+    "Propose the value of the highest ballot among the replies: this is the core of Paxos. `everyway check "
+    "paxos` checks the full protocol."
 )

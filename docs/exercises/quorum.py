@@ -1,6 +1,6 @@
-"""Quorum: read what was written, though a copy is down.
+"""Quorum: read what was written, although a replica is down.
 
-A register has three replicas. One of them may crash for good. The client writes version 1, goes
+A register has three replicas. One of them may crash permanently. The client writes version 1, goes
 on as soon as two replicas have it, and reads the register again. Messages may take any time, so
 the third replica may still have version 0.
 
@@ -75,7 +75,7 @@ def reads_what_was_written(world):
 
 @recoverable
 def gets_an_answer(world):
-    """The read can always still end, whichever replica is down."""
+    """The read can always still finish, whichever replica is down."""
     return world["client"].result is not None
 
 
@@ -94,12 +94,12 @@ class Quorum(Protocol):
 FAULTS = {"crashes": "1:replica"}
 HINTS = {
     "reads what was written": (
-        "Two replicas have version 1. If you ask any two, at least one of them is among those; the other "
-        "may be older."
+        "Two replicas have version 1. Any two that you ask include at least one of them, but the other may "
+        "have an older version."
     ),
     "gets an answer": "One replica may be down, so three answers may never come.",
 }
 LESSON = (
-    "Any two majorities share a replica: that is what quorums are for. And a majority of votes is not what "
-    "counts, but the newest version in it."
+    "Quorums work because any two majorities share a replica. The read must take the newest version among "
+    "the replies, not the most frequent one."
 )

@@ -2,10 +2,10 @@
 
 Each server has a log; an entry is written as the term in which its leader got it. The leader
 copies its log to the others. A new leader needs the votes of two servers whose logs are not
-newer than its own: a higher term in the last entry, or the same term and a longer log. What is
-committed has been answered to clients, and must never change.
+newer than its own: a higher term in the last entry, or the same term and a longer log. Committed
+entries have been acknowledged to clients, and must never change.
 
-Your turn: when may the leader commit its log? That two servers have the same is not enough.
+Your turn: when may the leader commit its log? Having it on two servers is not enough.
 """
 
 from everyway import Shared, action, each, every_step, possible
@@ -24,7 +24,7 @@ def may_commit(log, term, copies):
 
 @every_step
 def committed_entries_stay(before, step, after):
-    """What is committed never changes."""
+    """Committed entries never change."""
     return after.committed[: len(before.committed)] == before.committed
 
 
@@ -77,15 +77,15 @@ class RaftCommit(Shared):
 FAULTS = {}
 HINTS = {
     "committed entries stay": (
-        "In the picture an old entry is on two servers, and a newer one, which only the third has, wins the"
-        " next election. Which entry on two servers would have kept the third from winning?"
+        "In the diagram an old entry is on two servers, but the third has a newer one and wins the next "
+        "election. Which entry on two servers would have prevented that?"
     ),
     "one server may be slow": "Two of three are a majority, and enough.",
     "old entries are committed too": (
-        "Old entries get committed together with a new one that stands behind them."
+        "Old entries are committed together with a new entry that follows them."
     ),
 }
 LESSON = (
-    "A leader counts copies only for entries of its own term; older ones come along. This is figure 8 of "
-    "the Raft paper, and the rule that most implementations of students miss."
+    "A leader counts copies only for entries of its own term; older entries are committed with them. This "
+    "is figure 8 of the Raft paper, and an easy rule to miss."
 )

@@ -1,10 +1,10 @@
 """Raft vote: at most one leader in each term.
 
-Three servers elect a leader. S1 and S2 may stand: a candidate begins a new term, votes for
+Three servers elect a leader. S1 and S2 may run: a candidate begins a new term, votes for
 itself and asks the others. With two votes it leads. Messages may be late, so a request may be
 older than what the server knows by now.
 
-Your turn: whom does a server vote for? What it must remember is there already.
+Your turn: whom does a server vote for? The fields that it needs already exist.
 """
 
 from attrs import frozen
@@ -75,10 +75,10 @@ class RaftVote(Protocol):
 FAULTS = {}
 HINTS = {
     "one leader in each term": (
-        "One vote in each term, and none in a term that is over. Write down both the term and whom you "
-        "voted for, in the same step in which you send the vote."
+        "Vote at most once per term, and never in an outdated term. Record both the term and the candidate "
+        "in the same step in which you send the vote."
     ),
-    "a new term is a new vote": "In a new term a server is free again, whomever the server voted for before.",
+    "a new term is a new vote": "In a new term a server may vote again, whatever its earlier vote.",
 }
 LESSON = (
     "Two majorities share a server, and that server votes once. It must remember its vote on disk: everyway"

@@ -56,13 +56,13 @@ class Bank(Node):
 
 @always
 def nothing_is_charged_twice(world):
-    """Each order stands on the bill at most once."""
+    """Each order appears on the bill at most once."""
     return len(set(world["bank"].bill)) == len(world["bank"].bill)
 
 
 @eventually
 def everything_is_paid(world):
-    """The client learns at last that both orders were charged, and they were."""
+    """Both orders are eventually charged, and the client learns of it."""
     return not world["client"].left and set(world["bank"].bill) == set(ORDERS)
 
 
@@ -78,11 +78,9 @@ class Retry(Protocol):
 FAULTS = {"losses": 1, "duplicates": 1}
 HINTS = {
     "nothing is charged twice": "The order is in the request. The bill says whether it was charged before.",
-    "everything is paid": (
-        "Whoever asks again still needs an answer, and each order must be charged at some time."
-    ),
+    "everything is paid": ("A repeated request still needs a reply, and each order must be charged once."),
 }
 LESSON = (
-    "A retry is safe only if the receiver recognises it. In an HTTP API the order is called an idempotency "
-    "key, and the answer must be the same again."
+    "A retry is safe only if the receiver recognises it. In an HTTP API the order's identifier is called an "
+    "idempotency key, and a retry must get the same response."
 )

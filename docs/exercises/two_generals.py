@@ -3,7 +3,7 @@
 Two armies can take the city only together. General A decides on the hour, and sends messengers
 through the valley to tell B. The enemy catches at most one of them.
 
-Your turn: see to it that nobody ever attacks alone.
+Your turn: make sure that neither army ever attacks alone.
 """
 
 from attrs import frozen
@@ -60,9 +60,10 @@ HINTS = {
         "How many messengers must leave so that one arrives, whichever is caught? A step can send several "
         "messages: self.send(...).send(...)."
     ),
-    "the city falls": "To stay at home is safe, but it takes no city.",
+    "the city falls": "Staying at home is safe, but the city must fall.",
 }
 LESSON = (
     "Now let the enemy catch two: everyway check two_generals.py --losses 2. However many messengers you "
-    "send, one more loss beats you. No protocol makes both sure over a link that may lose any message."
+    "send, one more loss defeats you. No protocol guarantees agreement over a link that may lose every "
+    "message."
 )

@@ -1,7 +1,7 @@
 """Two-phase commit: all of them, or none.
 
-A coordinator asks three databases whether they can commit a transaction. Whoever says yes is
-bound by it, and waits for the decision; whoever says no has aborted. The network may deliver
+A coordinator asks three databases whether they can commit a transaction. A database that votes
+yes must wait for the decision; one that votes no has aborted. The network may deliver
 one message twice.
 
 Your turn: what does the coordinator do with each vote?
@@ -101,13 +101,13 @@ class TwoPhaseCommit(Protocol):
 FAULTS = {"duplicates": 1}
 HINTS = {
     "all or none": (
-        "Commit needs a yes of each database: remember whose you have, as self.become(yes=self.yes | "
-        "{sender}). How many messages came says little, as one may come twice."
+        "Commit needs a yes from every database. Record the voters, as in self.become(yes=self.yes | "
+        "{sender}). Counting messages is not enough, because one may arrive twice."
     ),
     "everybody learns it": "One no is enough to decide. Tell the others at once: self.decide(Abort()).",
     "committed": "When all have said yes, commit.",
 }
 LESSON = (
-    "Now let the coordinator crash: everyway check 2pc --crashes 1. Whoever said yes waits for it, and "
-    "nobody else may decide. That is the price of two-phase commit."
+    "Now let the coordinator crash: everyway check 2pc --crashes 1. Every participant that voted yes is "
+    "blocked, because only the coordinator may decide. That is the price of two-phase commit."
 )

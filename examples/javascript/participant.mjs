@@ -7,7 +7,7 @@ class Participant {
     Object.assign(this, { coordinator, disk, canCommit: true });
   }
 
-  tell(type) {
+  sendToCoordinator(type) {
     return [{ to: this.coordinator, message: { type } }];
   }
 
@@ -15,7 +15,7 @@ class Participant {
     const isDecided = ["COMMITTED", "ABORTED"].includes(this.disk.phase);
     if (type === "Prepare" && this.disk.phase === "INITIAL") {
       this.disk.phase = this.canCommit ? "PREPARED" : "ABORTED";
-      return this.tell(this.canCommit ? "Yes" : "No");
+      return this.sendToCoordinator(this.canCommit ? "Yes" : "No");
     }
     if (type === "Commit" && !isDecided) this.disk.phase = "COMMITTED";
     if (type === "Abort" && !isDecided) this.disk.phase = "ABORTED";
@@ -28,7 +28,7 @@ class Participant {
   }
 
   recover() {
-    return this.disk.phase === "PREPARED" ? this.tell("Inquire") : [];
+    return this.disk.phase === "PREPARED" ? this.sendToCoordinator("Inquire") : [];
   }
 }
 

@@ -1,4 +1,4 @@
-"""A participant in JavaScript passes the tests that the model gives; one that forgets its vote does not."""
+"""A JavaScript participant passes the tests generated from the model, and fails them if it forgets its vote."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def test_the_participant_conforms(tests: Path, tmp_path: Path) -> None:
     assert "# pass 22" in result.stdout
 
 
-def test_a_participant_that_forgets_its_vote_does_not(tests: Path, tmp_path: Path) -> None:
+def test_a_participant_that_forgets_its_vote_fails(tests: Path, tmp_path: Path) -> None:
     source = (HERE / "participant.mjs").read_text()
     result = run(source.replace("restart() {", "restart() {\n      disk.phase = 'INITIAL';"), tests, tmp_path)
     assert result.returncode == 1

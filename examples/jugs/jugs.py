@@ -31,7 +31,7 @@ def four_litres(jugs: Jugs) -> bool:
 
 
 class Pouring:
-    """Fill a jug, empty it, or pour it into the other one until that is full or it is empty itself."""
+    """Fill a jug, empty it, or pour it into the other until one is empty or the other is full."""
 
     def initial(self) -> Iterable[Jugs]:
         return [Jugs()]

@@ -73,7 +73,7 @@ class Leader(Node):
 
 @frozen
 class Follower(Node):
-    """Takes over after a while, counted from its promise."""
+    """Takes over after a timeout that starts with its promise."""
 
     has_promised: bool = volatile(False)
     leads: bool = volatile(False)
@@ -108,7 +108,7 @@ def the_follower_takes_over(world: World) -> bool:
 
 @frozen
 class LeaderLease(Protocol):
-    """One lease of one leader."""
+    """A leader with a single lease from one follower."""
 
     name: ClassVar[str] = "leader-lease"
     timeouts: ClassVar[Timeouts] = Timeouts.EARLY

@@ -21,5 +21,5 @@ def test_the_lease_must_end_before_the_followers_timeout(lease, drift, expected)
     assert report["the follower takes over"].outcome is Outcome.HOLDS
 
 
-def test_without_bounds_nothing_keeps_two_from_leading():
+def test_without_time_bounds_both_can_lead():
     assert check(LeaderLease(), one_leader)["one leader"].length == 4

@@ -34,11 +34,11 @@ class Acquire(Message):
 
 
 class Grant(Message):
-    """You hold it now."""
+    """The server grants the lock."""
 
 
 class Release(Message):
-    """I am done with it."""
+    """A client releases the lock."""
 
 
 class Client(Enum):

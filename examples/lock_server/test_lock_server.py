@@ -6,12 +6,12 @@ from everyway import at_most
 from everyway.testing import assert_holds, assert_violated
 
 
-def test_one_at_a_time_while_nothing_fails() -> None:
+def test_mutual_exclusion_holds_without_faults() -> None:
     report = assert_holds(LockService(clients=3), deadlock=False)
     assert report.is_complete
 
 
-def test_a_restarted_server_gives_the_lock_away_twice() -> None:
+def test_a_restarted_server_grants_the_lock_twice() -> None:
     assert_violated(LockService(), "mutual exclusion", crashes=at_most(1, "server"), restarts=1, length=8)
 
 

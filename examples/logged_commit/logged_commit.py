@@ -1,7 +1,7 @@
-"""Two-phase commit over TCP, in which every node logs what it does: a real system to hold against its model.
+"""Two-phase commit over TCP, in which every node logs what it does: a real system to check against its model.
 
 ``python logged_commit.py FOLDER`` runs some transactions and leaves the logs of each in a folder of its own. Then
-``everyway explain 2pc FOLDER/1/*.jsonl`` tells whether the model allows what happened.
+``everyway explain 2pc FOLDER/1/*.jsonl`` reports whether the model allows what happened.
 """
 
 from __future__ import annotations
@@ -40,14 +40,14 @@ class Node:
         """Handle a message."""
 
     async def send(self, to: str, message: str) -> None:
-        """Send a message, which takes a moment."""
+        """Send a message after a short random delay."""
         await asyncio.sleep(random.random() / 100)
         _, writer = await asyncio.open_connection("127.0.0.1", self.ports[to])
         writer.write(json.dumps({"type": message, "from": self.name}).encode() + b"\n")
         await writer.drain()
         writer.close()
 
-    def tell(self, event: str, **more: Any) -> None:
+    def log_event(self, event: str, **more: Any) -> None:
         """Log a step, with the node's state after it."""
         line = {"time": time.time(), "event": event, **more, "state": {"phase": self.phase}}
         print(json.dumps(line), file=self.log, flush=True)
@@ -65,8 +65,8 @@ class Coordinator(Node):
     async def begin(self) -> None:
         """Ask all participants for their votes."""
         self.phase = "waiting"
-        self.tell("ask for votes")
-        await self.tell_all("prepare")
+        self.log_event("ask for votes")
+        await self.broadcast("prepare")
 
     async def receive(self, message: str, sender: str) -> None:
         """Count a vote."""
@@ -74,13 +74,13 @@ class Coordinator(Node):
             self.missing.discard(sender)
             if message == "no" or not self.missing:
                 self.phase = "aborted" if message == "no" else "committed"
-        self.tell("receive", message=message, **{"from": sender})
+        self.log_event("receive", message=message, **{"from": sender})
         if self.phase != "waiting" and not self.done.is_set():
             self.done.set()
-            await self.tell_all("commit" if self.phase == "committed" else "abort")
+            await self.broadcast("commit" if self.phase == "committed" else "abort")
 
-    async def tell_all(self, message: str) -> None:
-        """Send the same to all participants."""
+    async def broadcast(self, message: str) -> None:
+        """Send a message to all participants."""
         await asyncio.gather(*(self.send(name, message) for name in self.participants))
 
 
@@ -90,20 +90,20 @@ class Participant(Node):
     votes = ("yes", "yes", "yes", "no")
 
     async def receive(self, message: str, sender: str) -> None:
-        """Vote, or take over the decision."""
+        """Vote, or apply the decision."""
         answer = None
         if message == "prepare" and self.phase == "initial":
             answer = random.choice(self.votes)
             self.phase = "prepared" if answer == "yes" else "aborted"
         elif message != "prepare" and self.phase in ("initial", "prepared"):
             self.phase = {"commit": "committed", "abort": "aborted"}[message]
-        self.tell("receive", message=message, **{"from": sender})
+        self.log_event("receive", message=message, **{"from": sender})
         if answer:
             await self.send(sender, answer)
 
 
 async def transact(folder: Path, participant: type[Participant] = Participant) -> None:
-    """Run one transaction; leave the log of each node in a folder."""
+    """Run one transaction, and write each node's log to a folder."""
     folder.mkdir(parents=True, exist_ok=True)
     names = ["P1", "P2", "P3"]
     coordinator = Coordinator("C", folder / "C.jsonl", names)

@@ -1,4 +1,4 @@
-"""What the system really did is held against the model."""
+"""Checks the real system's logs against the model."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ class Hasty(Participant):
         await super().receive(message, sender)
         if self.phase == "prepared":
             self.phase = "committed"
-            self.tell("stop waiting")
+            self.log_event("stop waiting")
 
 
-def test_a_participant_that_does_not_wait_is_found_out(tmp_path: Path) -> None:
+def test_a_participant_that_does_not_wait_is_detected(tmp_path: Path) -> None:
     asyncio.run(transact(tmp_path, Hasty))
     with pytest.raises(CounterexampleFound, match=r"Nothing explains .*P\d.jsonl, line 2"):
         assert_explained(TwoPhaseCommit(), *tmp_path.glob("*.jsonl"))

@@ -1,4 +1,4 @@
-"""Every cell of the notebook runs, and what it ends with shows itself."""
+"""Every cell of the notebook runs, and its result can be displayed."""
 
 import ast
 import json

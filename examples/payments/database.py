@@ -4,13 +4,13 @@ SCHEMA = "CREATE TABLE payments (customer_order TEXT PRIMARY KEY, status TEXT NO
 
 
 class Payments:
-    """One row an order; once its status is final, it stays."""
+    """Stores one row per order. A final status never changes."""
 
     def __init__(self, connection):
         self.connection = connection
 
     async def begin(self, order):
-        """Note that an order is being paid, unless it is known, and return its status."""
+        """Record an order as pending unless it already exists, and return its status."""
         with self.connection:
             self.connection.execute(
                 "INSERT INTO payments VALUES (?, 'pending') ON CONFLICT DO NOTHING", (order,)
@@ -18,7 +18,7 @@ class Payments:
             return self._status(order)
 
     async def finish(self, order, status):
-        """Give an order its final status, unless it has one, and return that."""
+        """Give an order a final status unless it has one, and return its status."""
         with self.connection:
             self.connection.execute(
                 "INSERT INTO payments VALUES (:order, :status) "

@@ -1,4 +1,4 @@
-"""The payment provider, as far as the service depends on it: for unit tests, for local runs and for the model."""
+"""A fake payment provider for unit tests, local runs and the model."""
 
 from collections import Counter
 
@@ -6,7 +6,7 @@ from everyway.code import pick
 
 
 class Stripe:
-    """Charges a card; with the same key only once, however often it is asked."""
+    """Charges a card at most once per idempotency key."""
 
     def __init__(self):
         self._answers = {}
@@ -26,10 +26,10 @@ class Stripe:
         return answer
 
     async def refund(self, order):
-        """Give back what was charged for an order."""
+        """Refund all charges for an order."""
         self.kept[order] = 0
 
     async def void(self, order):
-        """Give back what was charged for an order, and refuse what still comes with its key."""
+        """Refund an order, and decline all later charges with its key."""
         await self.refund(order)
         self._answers[order] = "declined"

@@ -1,4 +1,4 @@
-"""The service between a customer, its database and the payment provider, whatever crashes or gets lost.
+"""A model of the payment service with its customer, its database and the payment provider.
 
 everyway check examples/payments/payment_model.py
 everyway check examples/payments/payment_model.py --variant refund
@@ -16,7 +16,7 @@ from everyway.code import client, process, service, sqlite
 
 
 async def buy(api):
-    """The customer pays, and tries once more if nothing is heard."""
+    """The customer pays, and retries once after a timeout."""
     for _ in range(2):
         try:
             async with asyncio.timeout(30):
@@ -38,23 +38,23 @@ def charged_once(world):
 
 @always
 def honest(world):
-    """Whoever hears that the order is paid has paid for it."""
+    """A customer who is told that the order is paid has been charged for it."""
     return "paid" not in world["customer"].results.values() or world["stripe"].kept["book"] == 1
 
 
 @always
 def answered(world):
-    """Whoever cancels hears what has become of the order."""
+    """A cancellation returns the order's status."""
     return world["customer"].results["change_mind"] is not None
 
 
 def refused(world):
-    """The customer has heard that the order is not paid."""
+    """The customer was told that the order is not paid."""
     return not {"declined", "cancelled"}.isdisjoint(world["customer"].results.values())
 
 
 def no_money_kept(world):
-    """All that was charged is given back."""
+    """Every charge has been refunded."""
     return not world["stripe"].kept["book"]
 
 
@@ -66,7 +66,7 @@ def paid(world):
 
 @frozen
 class Payment(Protocol):
-    """A payment."""
+    """One customer pays for an order and may cancel it."""
 
     functions = (payments.pay, payments.cancel)
     adapter = Payments
@@ -83,11 +83,11 @@ class Payment(Protocol):
         return [charged_once, honest, answered, leads_to(refused, no_money_kept), paid]
 
 
-# What it was like before these tests.
+# Variants with bugs.
 
 
 class WithoutKey(Payment):
-    """The provider cannot tell a second try from a second order."""
+    """Without an idempotency key, the provider charges a retry as a second order."""
 
     variant = "no-key"
 
@@ -102,7 +102,7 @@ class WithoutKey(Payment):
 
 
 class Refund(Payment):
-    """A refund is no use before the charge, which may still be on its way from a process that has died."""
+    """A refund has no effect if it overtakes the charge, which may still be in flight from a crashed process."""
 
     variant = "refund"
 
@@ -116,7 +116,7 @@ class Refund(Payment):
 
 
 class Update(Payment):
-    """An order that is cancelled before it is paid has no row yet, and the UPDATE finds none."""
+    """An order that is cancelled before it is paid has no row yet, so the UPDATE changes nothing."""
 
     variant = "update"
 

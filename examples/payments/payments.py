@@ -1,11 +1,11 @@
-"""The service: it takes payments, and cancels them. It knows nothing of everyway.
+"""A service that takes and cancels payments. It does not depend on everyway.
 
 ``db`` is the adapter of ``database.py``, and ``stripe`` the client of the payment provider.
 """
 
 
 async def pay(order, db, stripe):
-    """Charge the card for an order; may be called again if no answer came."""
+    """Charge the card for an order. It is safe to retry."""
     status = await db.begin(order)
     if status == "pending":
         answer = await stripe.charge(order, key=order)
@@ -19,7 +19,7 @@ async def cancel(order, db, stripe):
 
 
 async def settled(order, status, stripe):
-    """Nobody hears "cancelled" before the provider has given back, and will refuse, every charge."""
+    """Return an order's status. If it is cancelled, first have the provider refund and block all its charges."""
     if status == "cancelled":
         await stripe.void(order)
     return status

@@ -1,4 +1,4 @@
-"""Run the service for real: customers pay and cancel at the same time, and everybody's log is written as JSON lines.
+"""Run the service for real: customers pay and cancel concurrently, and each component logs JSON lines.
 
 python examples/payments/run.py logs        # writes logs/customer.jsonl, logs/api.jsonl, ...
 """
@@ -18,7 +18,7 @@ from fakes import Stripe
 
 
 class Connection:
-    """How one program calls another: it takes a moment, and both log what they receive."""
+    """A proxy for calls between two components. It adds random delays and logs what each side receives."""
 
     def __init__(self, caller, callee, target, folder):
         self.caller, self.callee, self.target, self.folder = caller, callee, target, folder
@@ -27,7 +27,7 @@ class Connection:
         return partial(self._call, method)
 
     async def _call(self, method, *args, **named):
-        if self.caller == "customer":  # who acts of their own accord; the others answer somebody
+        if self.caller == "customer":  # only the customer starts calls on its own
             self._log(self.caller, {"event": "choice"})
         await asyncio.sleep(random.uniform(0, 0.01))
         request = {"type": "Request", "method": method, "args": args}
@@ -44,7 +44,7 @@ class Connection:
 
 
 class Api:
-    """The service with all that it needs."""
+    """The service, bound to its dependencies."""
 
     def __init__(self, db, stripe):
         self.pay = partial(payments.pay, db=db, stripe=stripe)
@@ -52,7 +52,7 @@ class Api:
 
 
 async def main(folder, orders=("book",)):
-    """Let a customer pay and cancel each order, and return what they hear."""
+    """Let a customer pay and cancel each order concurrently, and return the responses."""
     folder.mkdir(parents=True, exist_ok=True)
     database = sqlite3.connect(folder / "payments.db")
     database.execute(SCHEMA)

@@ -10,7 +10,7 @@ from everyway import at_most
 from everyway.testing import assert_explained, assert_holds, assert_violated
 
 
-def test_nobody_pays_twice_or_for_nothing():
+def test_all_promises_hold_without_faults():
     assert_holds(Payment())
 
 
@@ -21,18 +21,18 @@ def test_neither_a_crash_nor_a_lost_answer_costs_money():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("mistake", "promise", "faults", "length"),
+    ("variant", "promise", "faults", "length"),
     [
         (WithoutKey(), "charged once", {"crashes": 1, "restarts": 1}, 11),
         (Refund(), "refused leads to no money kept", {"crashes": 1}, 15),
         (Update(), "answered", {}, 5),
     ],
 )
-def test_earlier_mistakes_are_found(mistake, promise, faults, length):
-    assert_violated(mistake, promise, length=length, **faults)
+def test_the_bugs_of_the_variants_are_found(variant, promise, faults, length):
+    assert_violated(variant, promise, length=length, **faults)
 
 
-def test_what_happens_for_real_is_what_the_model_allows(tmp_path):
+def test_the_model_explains_a_real_run(tmp_path):
     ((paid, cancelled),) = asyncio.run(run.main(tmp_path))
     assert {paid, cancelled} <= {"paid", "declined", "cancelled"}
     assert_explained(Payment, *tmp_path.glob("*.jsonl"))

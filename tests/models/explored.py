@@ -1,4 +1,4 @@
-"""What the claims are read from: every state of a system, the steps between them, and runs by hand."""
+"""Helpers for model tests: all reachable states, terminal states, and runs given step by step."""
 
 from everyway import Faults, Outcome, System, World, check
 from everyway.explorer import Exploration
@@ -12,10 +12,10 @@ def states(protocol, *, timeouts=None, **budgets) -> list[World]:
 
 
 def ends(protocol, *, timeouts=None, **budgets) -> list[World]:
-    """Return the states in which nothing can happen any more that is not a fault; assert that every run gets to one.
+    """Return the states in which only faults are possible, and assert that every run reaches one.
 
-    From an end nothing leads away, and no run goes in circles: so a goal that is kept once it is reached is
-    reached by *every* run if, and only if, it is reached at all ends. That decides "leads to" without fairness.
+    If no run has a cycle, a stable goal is reached by every run exactly when it holds in all these states.
+    That decides "leads to" without fairness.
     """
     explored = system(protocol, timeouts=timeouts, **budgets)
     every = states(protocol, timeouts=timeouts, **budgets)
@@ -35,7 +35,7 @@ def ends(protocol, *, timeouts=None, **budgets) -> list[World]:
             left[state] -= 1
             if not left[state]:
                 waiting.append(state)
-    assert not any(left.values()), "some run goes in circles"
+    assert not any(left.values()), "some run has a cycle"
     return found
 
 
@@ -48,23 +48,23 @@ def outcome(protocol, prop, **bounds) -> Outcome:
 
 
 def verdict(protocol, prop, *, timeouts=None, **budgets):
-    """Return the verdict on one property, from the whole space."""
+    """Return the verdict on one property, from a complete search."""
     return check(system(protocol, timeouts=timeouts, **budgets), prop).verdicts[0]
 
 
 def shortest(protocol, prop, *, timeouts=None, **budgets) -> list[str]:
-    """Return the shortest schedule that shows the verdict on a property, in words; no more is searched than needed."""
+    """Return the step descriptions of a property's shortest counterexample or witness."""
     report = check(
         system(protocol, timeouts=timeouts, **budgets), prop, stop_when_decided=True, symmetry=False
     )
     return [str(visit.action) for visit in report.verdicts[0].path[1:]]
 
 
-def after(a_system: System, *action_counts: str) -> World:
-    """Return the world after the steps that are called this, one after the other."""
+def after(a_system: System, *descriptions: str) -> World:
+    """Return the world after the steps with these descriptions."""
     (world,) = a_system.initial()
-    for deed in action_counts:
+    for description in descriptions:
         offered = {str(action): then for action, then in a_system.steps(world)}
-        assert deed in offered, f"'{deed}' is not offered, but {list(offered)}"
-        world = offered[deed]
+        assert description in offered, f"'{description}' is not offered, but {list(offered)}"
+        world = offered[description]
     return world

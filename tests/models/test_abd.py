@@ -1,4 +1,4 @@
-"""What Attiya, Bar-Noy & Dolev say of their register, and what goes wrong without each of its parts."""
+"""The ABD register is atomic, and each variant shows why one of its rules is needed."""
 
 import pytest
 
@@ -18,7 +18,7 @@ def length(model, prop=None, **faults):
     return verdict.length if verdict.outcome is Outcome.VIOLATED else None
 
 
-def test_the_register_is_atomic_and_nobody_waits_for_ever():
+def test_the_register_is_atomic_and_operations_can_finish():
     report = check(Abd(reads=1))
     assert report.outcome is Outcome.HOLDS
     assert report.statistics.states == 1_233
@@ -38,7 +38,7 @@ def test_it_tolerates_the_crash_of_a_minority_and_of_clients(faults):
     assert check(Abd(reads=1), faults=Faults(**faults)).outcome is Outcome.HOLDS
 
 
-def test_without_a_majority_it_is_still_atomic_but_nothing_ends():
+def test_without_a_majority_it_is_atomic_but_blocks():
     assert length(Abd(servers=2, reads=1), crashes=at_most(1, "server")) is None
     assert length(Abd(servers=2, reads=1), operations_can_end, crashes=at_most(1, "server")) == 1
 
@@ -56,16 +56,16 @@ def test_one_lost_message_is_no_worse_than_a_crash():
         ("own-count", {"servers": 3}, 19),
     ],
 )
-def test_these_mistakes_are_not_atomic(variant, shown_at, steps):
+def test_these_variants_are_not_atomic(variant, shown_at, steps):
     assert length(VARIANTS[variant](**shown_at)) == steps
 
 
-def test_without_write_back_one_read_shows_nothing():
+def test_the_missing_write_back_needs_two_reads_to_show():
     assert length(VARIANTS["no-write-back"](reads=1)) is None
 
 
 @pytest.mark.slow
-def test_a_server_that_stores_whatever_comes_goes_back_to_an_old_value():
+def test_a_server_without_the_tag_check_returns_to_an_old_version():
     assert length(VARIANTS["no-tag-check"](reads=1), versions_only_grow) == 8
     assert length(VARIANTS["no-tag-check"](reads=1)) is None
 

@@ -1,4 +1,4 @@
-"""Atomic is not isolated: what two-phase commit lets a reader see, and what locks cost."""
+"""Two-phase commit gives atomicity, but isolation needs locks."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def test_with_locks_all_promises_hold_even_if_readers_crash():
     assert_holds(Acid(), crashes=at_most(1, "reader"), restarts=1)
 
 
-def test_what_is_atomic_isolated_and_durable_stays_so_in_a_crash():
+def test_atomicity_isolation_and_durability_survive_a_crash():
     assert_holds(Acid(), ["agreement", "no fractured read", "durability"], **CRASH)
 
 
@@ -35,5 +35,5 @@ def test_a_variant_fails(variant, prop, length, faults):
     assert_violated(Acid.variants()[variant](), prop, length=length, **faults)
 
 
-def test_one_server_cannot_be_read_half():
+def test_a_single_server_has_no_fractured_reads():
     assert_holds(acid.AsNoted(servers=1), acid.no_fractured_read)

@@ -40,14 +40,14 @@ def test_a_variant_fails(variant, prop, length, faults):
 @pytest.mark.parametrize(
     "variant", ["no-bit", "no-bit-in-acknowledgements", "reordering", "no-retransmission"]
 )
-def test_without_faults_no_mistake_shows(variant):
+def test_the_variants_hold_without_faults(variant):
     assert_holds(AlternatingBit.variants()[variant]())
 
 
-def test_one_lost_packet_alone_shows_no_mistake_in_acknowledgements():
+def test_one_loss_does_not_expose_unnumbered_acknowledgements():
     assert_holds(abp.NoBitInAcknowledgements(), losses=1)
 
 
-def test_two_items_are_too_few_for_an_old_packet_to_look_new():
+def test_reordering_needs_two_items_to_show():
     assert_holds(abp.Reordering(items=1), abp.in_order_and_once, duplicates=1)
     assert_violated(abp.Reordering(items=2), abp.in_order_and_once, duplicates=1, length=7)

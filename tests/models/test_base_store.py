@@ -1,4 +1,4 @@
-"""Section 6 of the catalogue of claims: BASE, its merge policies, and what a session may rely on."""
+"""The BASE store: merge policies, convergence and session guarantees."""
 
 import itertools
 
@@ -18,14 +18,14 @@ from everyway.models.base_store import (
 from everyway.testing import assert_holds, assert_violated
 
 VARIANTS = BaseStore.variants()
-ARRIVAL, CRDT, SKEWED, ENDLESS, UNCOMPARED = (
+ARRIVAL, CRDT, SKEWED, ENDLESS, NO_ANTI_ENTROPY = (
     VARIANTS[name] for name in ("arrival", "crdt", "lww-skewed", "endless", "no-anti-entropy")
 )
 SESSIONS = SessionStore.variants()
 
 
-@pytest.mark.parametrize(("model", "states"), [(BaseStore, 1_080), (CRDT, 1_080), (UNCOMPARED, 605)])
-def test_stamps_and_sets_keep_all_promises(model, states):
+@pytest.mark.parametrize(("model", "states"), [(BaseStore, 1_080), (CRDT, 1_080), (NO_ANTI_ENTROPY, 605)])
+def test_last_writer_wins_and_set_union_keep_all_promises(model, states):
     assert assert_holds(model()).statistics.states == states
 
 
@@ -53,12 +53,12 @@ def test_base_eventual_is_broken_if_what_arrives_last_wins():
     [{"losses": 2}, {"crashes": 1}, {"crashes": 1, "restarts": 1}, {"partitions": 1}],
     ids=lambda faults: " ".join(faults),
 )
-def test_replicas_that_compare_what_they_have_seen_converge_whatever_fails(replicas, faults):
+def test_anti_entropy_converges_under_any_fault(replicas, faults):
     assert_holds(BaseStore(replicas=replicas), **faults)
 
 
-def test_what_was_repeated_in_vain_does_not_pass_for_never_converging():
-    # An update to R2 is lost, and so is what each tells the other afterwards.
+def test_lost_anti_entropy_messages_are_not_reported_as_divergence():
+    # An update to R2 is lost, and so are both anti-entropy messages that follow.
     assert_holds(BaseStore(replicas=2), base_store.eventual, losses=3)
 
 
@@ -69,19 +69,19 @@ def test_what_was_repeated_in_vain_does_not_pass_for_never_converging():
         (2, {"losses": 1}, 4),
         (3, {"losses": 1}, 9),
         (2, {"crashes": 1, "restarts": 1}, 4),
-        (3, {"crashes": 1}, 6),  # a crash in the middle of telling the others
+        (3, {"crashes": 1}, 6),  # a crash during the broadcast
     ],
     ids=str,
 )
-def test_without_comparing_one_fault_keeps_replicas_apart(replicas, faults, length):
-    assert_violated(UNCOMPARED(replicas=replicas), base_store.eventual, length=length, **faults)
+def test_without_anti_entropy_one_fault_prevents_convergence(replicas, faults, length):
+    assert_violated(NO_ANTI_ENTROPY(replicas=replicas), base_store.eventual, length=length, **faults)
 
 
-def test_a_partition_that_heals_keeps_nobody_apart():
+def test_replicas_converge_after_a_partition_heals():
     always_heals = {"partitions": 1, "fairness": "weak,heals=weak"}
     agree = eventually_always(base_store.all_equal)
     assert_holds(BaseStore(replicas=2), agree, **always_heals)
-    assert_violated(BaseStore(replicas=2), agree, partitions=1)  # it may last
+    assert_violated(BaseStore(replicas=2), agree, partitions=1)  # the partition may never heal
 
 
 @pytest.mark.slow
@@ -111,7 +111,7 @@ def test_base_crdt_laws():
 
 @pytest.mark.slow
 def test_base_convergence_needs_merge():
-    # The "suitable way" of the notes is all that matters: one of the policies does not converge.
+    # Convergence depends on the merge policy: one of them does not converge.
     for model in (BaseStore, CRDT, SKEWED):
         assert_holds(model(), "eventual")
     assert_violated(ARRIVAL(), "eventual")
@@ -130,7 +130,7 @@ def test_base_lww_lost_update():
     assert_holds(CRDT(), base_store.no_lost_update)
 
 
-def test_base_lww_lost_update_of_concurrent_writes_one_is_lost_all_the_same():
+def test_last_writer_wins_loses_one_of_two_concurrent_writes():
     assert_holds(BaseStore(replicas=2), base_store.a_concurrent_write_is_lost)
     assert_violated(CRDT(replicas=2), base_store.a_concurrent_write_is_lost)
 
@@ -149,17 +149,17 @@ def test_base_read_your_writes():
     [{"losses": 2}, {"duplicates": 1}, {"crashes": 1, "restarts": 1}, {"partitions": 1}],
     ids=lambda faults: " ".join(faults),
 )
-def test_sessions_keep_their_promises_whatever_fails(kind, faults):
+def test_session_guarantees_hold_under_any_fault(kind, faults):
     assert_holds(kind(readers=0), **faults)
 
 
 @pytest.mark.slow
-def test_a_write_whose_fate_is_unknown_is_older_than_the_next():
+def test_a_write_with_an_unknown_outcome_is_ordered_before_the_next():
     assert_holds(SessionStore(readers=0, writes=2, reads=1), crashes=at_most(1, "client"), restarts=1)
 
 
 @pytest.mark.slow
-def test_what_a_session_carries_costs_availability_if_only_a_replica_that_is_down_has_it():
+def test_a_session_blocks_if_only_a_crashed_replica_has_its_version():
     assert_violated(SessionStore(readers=0), base_store.every_read_is_answered, crashes=1, length=4)
     assert_holds(SESSIONS["sticky"](readers=0), base_store.every_read_is_answered, crashes=1)
 

@@ -1,4 +1,4 @@
-"""The bully algorithm: who takes the post, and what that rests on."""
+"""The bully algorithm and its assumptions."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from everyway.testing import assert_holds, assert_violated
 
 
 @pytest.mark.parametrize("crashes", [0, 1, 2])
-def test_the_greatest_that_is_up_leads_whoever_crashes(crashes):
+def test_the_highest_live_process_leads_despite_crashes(crashes):
     assert_holds(Bully(), crashes=crashes)
 
 
@@ -18,11 +18,11 @@ def test_a_wrong_suspicion_changes_nothing():
     assert_holds(Bully(), suspicions=1)
 
 
-def test_without_a_bound_on_time_two_take_office():
+def test_early_timeouts_give_two_coordinators():
     assert_violated(Bully(), bully.one_coordinator, timeouts="early", length=3)
 
 
-def test_who_comes_back_may_meet_the_news_of_its_successor():
+def test_a_restart_races_with_the_previous_announcement():
     assert_violated(Bully(), bully.one_coordinator, crashes=1, restarts=1, length=7)
     assert_violated(Bully(), bully.the_greatest_leads, crashes=1, restarts=1, length=10)
 

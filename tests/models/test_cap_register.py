@@ -1,4 +1,4 @@
-"""What the study notes say of CAP, by the ids of the catalogue of claims; and the classic mistakes."""
+"""The CAP register: tests named after claim ids, and the classic bugs."""
 
 import pytest
 from explored import shortest
@@ -27,12 +27,12 @@ def length(model, prop, faults=None, **options):
     return verdict.length if verdict.outcome is Outcome.VIOLATED else None
 
 
-# The family.
+# The family of policies.
 
 
 def test_cap_partial_synchrony():
-    # With clocks and a bound on delays, who waits long enough knows that messages are lost; that does not bring them
-    # back. Late timeouts wait for whatever clients still ask, so they must ask at last.
+    # With bounded delays a timeout reveals lost messages, but does not recover them. Late timeouts wait for
+    # pending client requests, so clients must be fair.
     answering = VARIANTS["answer-anyway"](replicas=2)
     assert length(answering, linearizable) == 4
     whole = {"timeouts": "late", "fairness": "weak"}
@@ -42,7 +42,7 @@ def test_cap_partial_synchrony():
     assert length(answering, linearizable, PARTITION, **whole) == 7
 
 
-# The corners.
+# The extreme policies.
 
 
 def test_cap_cp_loses_minority():
@@ -65,7 +65,7 @@ def test_cap_ap_always_answers():
 
 
 def test_cap_ap_stale():
-    # Also while the network is whole.
+    # Reads are stale even without a partition.
     assert length(AP(), linearizable) == 2
     assert shortest(AP(), stale_read) == ["N1: write 1", "N2: read 0"]
 
@@ -77,23 +77,23 @@ def test_a_single_primary_is_consistent_and_available_until_a_partition_comes():
 
 
 def test_a_majority_survives_a_crash_but_not_a_partition():
-    # Who crashes need not answer any more; who is cut off must.
+    # A crashed replica need not answer, but an isolated one must.
     assert length(Cap(reads=1), available, Faults(crashes=1)) is None
     assert length(Cap(reads=1), linearizable, Faults(crashes=1)) is None
     assert length(Cap(reads=1), available, PARTITION) == 2
     assert length(CA(reads=1), available, Faults(crashes=1)) == 2
 
 
-def test_who_refuses_need_not_while_the_network_is_whole():
+def test_cp_refuses_without_a_partition_only_on_early_timeouts():
     assert length(CP(reads=1), available, timeouts="late") is None
     assert length(CP(reads=1), available) is not None
 
 
-# The notes' own definitions.
+# The commonly taught definitions.
 
 
 def test_cap_literal_a():
-    # An error is an answer too: then consistency, availability and partitions go together.
+    # If an error counts as a response, all three properties hold together.
     model = CP(reads=1)
     assert length(model, linearizable, PARTITION) is None
     assert length(model, returns, PARTITION) is None
@@ -113,12 +113,12 @@ def deliveries(model, prop):
     [(Cap(), 2, 4), (AP(), 0, 0), (CA(), 0, 2), (VARIANTS["no-write-back"](), 2, 2)],
 )
 def test_cap_pacelc(model, write, read):
-    # Two messages are a round trip. Consistency is paid for in them while the network is whole.
+    # Two messages are one round trip. Without a partition, consistency costs latency.
     assert deliveries(model, cap_register.a_write_is_acknowledged) == write
     assert deliveries(model, cap_register.a_read_is_answered) == read
 
 
-# The mistakes.
+# The bugs.
 
 
 @pytest.mark.slow
@@ -132,12 +132,12 @@ def test_cap_pacelc(model, write, read):
         ("write-back-overwrites", 11),
     ],
 )
-def test_these_are_not_linearizable_although_the_network_is_whole(variant, steps):
+def test_these_variants_are_not_linearizable_even_without_a_partition(variant, steps):
     assert length(VARIANTS[variant](), linearizable, stop_when_decided=True) == steps
 
 
 @pytest.mark.parametrize("variant", ["no-write-back", "write-all-read-local"])
-def test_one_reader_does_not_see_new_followed_by_old(variant):
+def test_one_reader_cannot_observe_a_new_old_inversion(variant):
     assert length(VARIANTS[variant](replicas=2), linearizable) is None
 
 

@@ -4,7 +4,7 @@ from everyway.models.catalogue import SUMMARIES, model
 from everyway.reports.wording import summaries
 
 
-def test_the_summaries_are_those_of_the_models():
+def test_the_stored_summaries_are_up_to_date():
     assert SUMMARIES.read_text(encoding="utf-8") == summaries(), "run: python docs/generate.py summaries"
 
 

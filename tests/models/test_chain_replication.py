@@ -1,4 +1,4 @@
-"""Chain replication keeps its promises while servers fail by stopping; the mistakes show once they do."""
+"""Chain replication tolerates fail-stop crashes, which expose the bugs of its variants."""
 
 import pytest
 
@@ -33,13 +33,13 @@ def test_all_servers_but_one_may_crash():
     assert_holds(ChainReplication(reads=1), crashes=crashes(2))
 
 
-def test_a_client_that_comes_back_asks_again():
+def test_a_restarted_client_retries():
     assert_holds(
         ChainReplication(servers=2), [linearizable, available], crashes=at_most(1, "Client"), restarts=1
     )
 
 
-def test_when_no_server_is_left_nobody_is_answered_but_nobody_was_told_anything_wrong():
+def test_losing_all_servers_costs_availability_but_not_safety():
     model = ChainReplication(servers=2, reads=1)
     assert_violated(model, available, crashes=crashes(2))
     assert_holds(model, [linearizable, update_propagation], crashes=crashes(2))
@@ -47,14 +47,14 @@ def test_when_no_server_is_left_nobody_is_answered_but_nobody_was_told_anything_
 
 @pytest.mark.slow
 @pytest.mark.parametrize("servers", [2, 3])
-def test_a_server_must_not_be_taken_out_while_it_is_up(servers):
+def test_removing_a_live_server_violates_safety(servers):
     model = ChainReplication(servers=servers, reads=1)
     assert_violated(model, linearizable, length=6 + servers, suspicions=1)
     assert_violated(model, update_propagation, length=5, suspicions=1)
 
 
 @pytest.mark.slow
-def test_a_master_that_fails_cannot_mend_the_chain():
+def test_a_crashed_master_cannot_repair_the_chain():
     model = ChainReplication(servers=2, reads=1)
     assert_holds(model, crashes=at_most(1, "M"))
     both = at_most(2, "M", "server")
@@ -64,7 +64,7 @@ def test_a_master_that_fails_cannot_mend_the_chain():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("servers", [1, 2, 3, 4])
-def test_a_write_takes_a_message_for_each_server_and_one_more_and_a_read_two(servers):
+def test_a_write_takes_n_plus_one_messages_and_a_read_two(servers):
     model = ChainReplication(servers=servers)
 
     def deliveries(client):
@@ -80,16 +80,16 @@ def test_a_write_takes_a_message_for_each_server_and_one_more_and_a_read_two(ser
     assert deliveries(Reader) == 2
 
 
-def test_the_head_knows_of_updates_that_are_lost_with_it():
+def test_reads_at_the_head_see_updates_that_its_crash_loses():
     model = VARIANTS["read-at-head"]
     assert_holds(model())
     assert_violated(model(servers=2), linearizable, length=12, crashes=crashes(1))
-    # One read cannot tell: it takes a second one that sees less.
+    # One read is not enough: a second one must see an older value.
     assert_holds(model(servers=2, reads=1), crashes=crashes(1))
 
 
 @pytest.mark.slow
-def test_what_was_lost_in_the_middle_must_be_sent_again():
+def test_updates_lost_in_the_middle_must_be_resent():
     model = VARIANTS["no-resend"]
     assert_holds(model())
     assert_violated(model(reads=1), available, length=8, crashes=crashes(1))
@@ -97,6 +97,6 @@ def test_what_was_lost_in_the_middle_must_be_sent_again():
     assert_holds(model(servers=2, reads=1), crashes=crashes(1))
 
 
-def test_an_answer_from_the_head_comes_too_early_although_nothing_fails():
+def test_acknowledging_at_the_head_is_wrong_without_any_fault():
     assert_violated(VARIANTS["answer-at-head"](), linearizable, length=6)
     assert_holds(VARIANTS["answer-at-head"](servers=1))

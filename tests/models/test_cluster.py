@@ -1,4 +1,4 @@
-"""Section 3.3 of the catalogue of claims, a cluster against a split service, and the core of section 6."""
+"""Clusters, split services and load shedding."""
 
 from fractions import Fraction
 
@@ -43,7 +43,7 @@ def test_a_client_that_suspects_every_server_calls_them_again(faults):
     assert_holds(Cluster(functions=1), cluster.every_call_is_answered, **faults)
 
 
-def test_what_servers_hold_survives_a_crash():
+def test_stored_values_survive_a_crash():
     report = assert_holds(VARIANTS["stateful"](), cluster.reads_are_fresh, crashes=1, restarts=1)
     assert report.statistics.states == 734
 
@@ -54,7 +54,7 @@ def test_cluster_stale():
 
 
 @pytest.mark.parametrize("copies", [1, 2, 3])
-def test_cluster_stale_not_if_all_servers_have_it_before_it_is_acknowledged(copies):
+def test_synchronous_replication_prevents_stale_reads(copies):
     assert_holds(VARIANTS["stateful"](copies=copies), ["reads are fresh", "a new value is read"])
 
 
@@ -66,13 +66,13 @@ def test_dist_every_part_needed(functions):
     assert_violated(model, cluster.every_call_is_answered, **servers(1))
 
 
-def test_dist_every_part_needed_is_what_copies_change():
+def test_with_replicas_not_every_server_is_needed():
     assert_violated(Cluster(), cluster.every_part_needed, **servers(1), length=1)
 
 
 @pytest.mark.parametrize("copies", [1, 2, 3])
 def test_dist_replication_masks_crashes(copies):
-    # As many crashes as there are copies, and one less.
+    # One crash fewer than the number of copies is masked.
     model = HYBRID(functions=2, copies=copies)
     masked = cluster.replication_masks_crashes
     assert_violated(model, masked, **servers(copies), length=copies)
@@ -87,13 +87,13 @@ def test_dist_replication_masks_crashes_for_the_client_too():
 @pytest.mark.parametrize("up", [Fraction(0), Fraction(1, 2), Fraction(9, 10), Fraction(1)])
 @pytest.mark.parametrize("functions", [1, 2, 3])
 @pytest.mark.parametrize("copies", [1, 2, 3])
-def test_dist_replication_masks_crashes_as_often_as_the_formulas_say(up, functions, copies):
+def test_availability_matches_the_closed_forms(up, functions, copies):
     assert availability(Cluster(functions, copies), up) == 1 - (1 - up) ** copies
     assert availability(SPLIT(functions), up) == up**functions
     assert availability(HYBRID(functions, copies), up) == (1 - (1 - up) ** copies) ** functions
 
 
-def test_a_split_service_is_there_less_often_than_a_single_server():
+def test_a_split_service_is_less_available_than_a_single_server():
     up = Fraction(9, 10)
     assert availability(SPLIT(3), up) < up < availability(HYBRID(3, 2), up)
 
@@ -110,7 +110,7 @@ def test_base_core_available():
 
 
 @pytest.mark.slow
-def test_what_was_refused_is_served_once_a_worker_is_back():
+def test_a_refused_job_is_served_after_a_worker_restarts():
     assert_holds(LoadShedding(), cluster.core_available, restarts=1, **workers(1))
     assert_holds(LoadShedding(workers=2, core=2, extra=0), cluster.core_available, restarts=1, **workers(1))
 
@@ -119,12 +119,12 @@ def test_the_core_is_served_again_once_the_gateway_is_back():
     assert_holds(LoadShedding(), cluster.core_available, crashes=1, restarts=1)
 
 
-def test_base_core_available_not_if_any_job_may_be_refused():
+def test_impartial_shedding_can_refuse_core_jobs():
     assert_violated(IMPARTIAL(), cluster.core_available, length=5)
     assert_holds(IMPARTIAL(workers=3), cluster.core_available)
 
 
-def test_base_core_available_not_if_workers_hear_what_they_are_told_out_of_order():
+def test_reordered_assignments_can_starve_core_jobs():
     assert_violated(LoadShedding(), cluster.core_available, network="bag", **workers(1))
 
 

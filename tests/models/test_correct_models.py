@@ -30,7 +30,7 @@ SMALL = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in CORRECT_MODELS if issubclass(model(name), Protocol)])
-def test_the_first_checks_of_the_automatic_search_find_no_mistake(name):
+def test_the_first_checks_of_the_automatic_search_find_no_violation(name):
     subject = model(name)(**SMALL.get(name, {}))
     found = climb(subject, workers=1, within=math.inf, on_progress=stop_after(checks=5, states=2_000))
     assert [(one.verdict.property.name, str(one.combination)) for one in found.mistakes] == []
@@ -56,7 +56,7 @@ def test_without_faults_every_promise_holds_and_there_is_no_notice(name):
     ],
     ids=str,
 )
-def test_what_a_protocol_cannot_survive_is_among_its_assumptions(name, parameters, promise, faults):
+def test_faults_that_break_a_protocol_are_outside_its_assumptions(name, parameters, promise, faults):
     subject, budget = model(name)(**parameters), Faults(**faults)
     assert check(subject, promise, faults=budget, stop_when_decided=True).outcome is Outcome.VIOLATED
     assert not all(one.allows(promise, budget) for one in subject.assumes)
@@ -71,7 +71,7 @@ def test_the_script_prints_a_line_for_each_model_and_fails_if_one_does(capsys):
     assert total == "0 of 1 passed; failed: nothing"
 
 
-def test_the_script_names_mistakes_and_undecided_promises():
+def test_the_script_names_violations_and_undecided_promises():
     breaks = [
         {"faults": {"crashes": 1}, "parameters": {"terms": 3}, "is_mistake": True},
         {"faults": {"losses": 1}, "parameters": {}, "is_mistake": False},

@@ -1,4 +1,4 @@
-"""Replicated data types: replicas that have seen the same show the same, and what breaks that."""
+"""CRDTs converge, and their variants do not."""
 
 from __future__ import annotations
 
@@ -23,19 +23,19 @@ from everyway.testing import assert_holds, assert_violated
 
 
 @pytest.mark.parametrize("kind", [PnCounter, OrSet, LwwMap])
-def test_replicas_that_have_seen_the_same_show_the_same_and_do_at_last(kind):
+def test_crdts_converge_with_one_update_each(kind):
     assert_holds(kind(updates=1), [strong_convergence, nothing_is_made_up, convergence, everything_is_seen])
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("kind", "states"), [(OrSet, 11_573), (LwwMap, 11_125)])
-def test_so_it_is_with_two_updates_each(kind, states):
+def test_crdts_converge_with_two_updates_each(kind, states):
     report = assert_holds(kind(), [strong_convergence, nothing_is_made_up, convergence])
     assert report.statistics.states == states
 
 
-def test_losses_repetitions_and_a_crash_change_nothing_but_when():
-    """On a set network everything that was sent may be lost, late or come again; what is told stays."""
+def test_losses_duplicates_and_a_crash_do_not_affect_safety():
+    """A set network already covers lost, late and duplicated messages."""
     assert_holds(OrSet(updates=1), [strong_convergence, nothing_is_made_up], crashes=1, restarts=1)
 
 
@@ -67,12 +67,12 @@ def test_a_variant_fails(kind, variant, updates, prop, length):
         (LwwMap, "no-tie-break", 1, nothing_is_made_up),
     ],
 )
-def test_what_a_variant_keeps_or_hides(kind, variant, updates, prop):
+def test_variants_keep_their_other_properties(kind, variant, updates, prop):
     assert_holds(kind.variants()[variant](updates=updates), prop)
 
 
 def runs(start, replica, length):
-    """Yield what a replica on its own may come to hold, update by update."""
+    """Yield every sequence of states that a single replica's updates can produce."""
     if length == 0:
         yield [start]
         return
@@ -83,7 +83,7 @@ def runs(start, replica, length):
 
 @pytest.mark.parametrize("start", [Counts(), Tagged(), Entries()], ids=["counter", "set", "map"])
 def test_merging_is_a_least_upper_bound(start):
-    """Commutative, associative, idempotent; and who merges goes up: merging the same again changes nothing."""
+    """Merging is commutative, associative and idempotent, and repeating a merge changes nothing."""
     for ours, theirs in itertools.product(runs(start, "A", 2), runs(start, "B", 2)):
         for one, other, third in itertools.product({*ours, *theirs}, repeat=3):
             assert one.merge(one) == one
@@ -92,5 +92,5 @@ def test_merging_is_a_least_upper_bound(start):
             assert one.merge(other).merge(third) == one.merge(other.merge(third))
 
 
-def test_an_update_reads_like_one():
+def test_an_update_prints_its_operation_and_name():
     assert str(Update("R1", 2, "add x")) == "add x (R1.2)"

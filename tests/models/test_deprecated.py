@@ -1,4 +1,4 @@
-"""What the library offered at release 0c5600c works, and warns with the name of its replacement."""
+"""Names from release 0c5600c still work, and warn with their replacement."""
 
 import abc
 import inspect

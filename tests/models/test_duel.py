@@ -1,11 +1,11 @@
-"""Promises over time as unit tests."""
+"""Liveness of dueling proposers."""
 
 from everyway import always_eventually
 from everyway.models.duel import Duel
 from everyway.testing import assert_holds, assert_violated
 
 
-def test_two_proposers_may_outbid_each_other_for_ever() -> None:
+def test_two_proposers_may_preempt_each_other_forever() -> None:
     report = assert_violated(Duel(), ["something is accepted", "who begins gets somewhere"])
     verdict = report["something is accepted"]
     assert verdict.loop is not None
@@ -26,7 +26,7 @@ def test_what_was_accepted_stays_accepted() -> None:
     assert_holds(Duel(), "accepted")
 
 
-def test_nobody_is_promised_to_again_and_again_once_all_is_done() -> None:
+def test_the_acceptor_does_not_return_to_one_proposer_infinitely_often() -> None:
     @always_eventually
     def changes_its_mind(world):
         return world["A"].promised == "P1"

@@ -1,4 +1,4 @@
-"""In-sync replicas: what is acknowledged stays, and the versions in which it did not."""
+"""Kafka's in-sync replicas keep acknowledged records, and the variants lose them."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_a_variant_loses_an_acknowledged_record(variant, length, faults):
 
 
 @pytest.mark.parametrize("variant", ["high-watermark-truncation", "unclean-election", "pending-not-counted"])
-def test_with_one_crash_and_no_restart_it_does_not_show(variant):
+def test_one_crash_without_a_restart_does_not_expose_these_variants(variant):
     assert_holds(KafkaIsr.variants()[variant](), LOST, crashes=at_most(1, "broker"))
 
 

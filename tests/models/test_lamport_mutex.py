@@ -10,7 +10,7 @@ from everyway.models.lamport_mutex import LamportMutex
 from everyway.testing import assert_holds, assert_violated
 
 
-def test_one_after_the_other_in_the_order_of_time_stamps():
+def test_requests_are_granted_in_timestamp_order():
     report = assert_holds(LamportMutex())
     assert report.statistics.states == 1_805
 
@@ -29,7 +29,7 @@ def test_a_variant_fails(variant, prop, length):
     assert_violated(LamportMutex.variants()[variant](), prop, length=length)
 
 
-def test_one_process_needs_nobody():
+def test_a_single_process_gets_the_lock():
     @possible
     def waits(world):
         """Somebody waits."""

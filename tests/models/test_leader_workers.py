@@ -1,4 +1,4 @@
-"""Section 3.1 of the catalogue of claims: a leader and its workers."""
+"""A leader and its workers, with and without backups."""
 
 import pytest
 
@@ -52,7 +52,7 @@ def test_lw_exactly_once_is_broken_by_a_wrong_suspicion_alone():
 
 
 @pytest.mark.slow
-def test_lw_exactly_once_holds_of_the_effect_where_the_store_knows_tasks_by_number():
+def test_an_idempotent_store_gives_exactly_once_effects():
     idempotent = VARIANTS["idempotent"]()
     assert_holds(idempotent, ["exactly once", "at least once"], crashes=at_most(1, "worker"))
     assert_holds(idempotent, "exactly once", suspicions=1)
@@ -66,8 +66,8 @@ def test_lw_leader_spof_not_everything_gets_done():
     assert_violated(LeaderWorkers(), leader_workers.at_least_once, crashes=A_LEADER, length=1)
 
 
-def test_lw_leader_spof_but_the_work_in_hand_is_finished():
-    # The notes say that the whole cluster is dead; its workers are not.
+def test_lw_leader_spof_workers_finish_their_current_tasks():
+    # The claim is that the whole cluster stops, but the workers continue.
     assert_violated(LeaderWorkers(), leader_workers.no_leader_no_effect, crashes=A_LEADER, length=4)
 
 
@@ -80,33 +80,33 @@ def test_lw_backup_restores_progress():
 
 
 @pytest.mark.slow
-def test_lw_backup_restores_progress_and_does_nothing_twice_if_it_knows_what_was_assigned():
+def test_a_backup_with_the_assignments_repeats_no_task():
     assert_holds(BACKUP(tasks=1), ["exactly once", "at least once"], crashes=A_LEADER)
     assert_holds(VARIANTS["state-lost"](tasks=1), "at least once", crashes=A_LEADER)
     assert_violated(VARIANTS["state-lost"](tasks=1), "exactly once", crashes=A_LEADER, length=10)
 
 
 @pytest.mark.slow
-def test_the_next_backup_knows_what_the_last_leader_gave_to_whom():
-    # Two leaders crash one after the other; the third has heard of every task that anybody carries out.
+def test_assignments_survive_two_leader_crashes():
+    # Two leaders crash in turn, and the third knows of every running task.
     two_leaders = at_most(2, "leader")
     assert assert_holds(BACKUP(tasks=1, leaders=3), crashes=two_leaders).statistics.states == 7_057
-    for mistake, length in (("no-state-transfer", 11), ("notes-without-epochs", 13)):
-        model = VARIANTS[mistake](tasks=1, leaders=3)
+    for variant, length in (("no-state-transfer", 11), ("notes-without-epochs", 13)):
+        model = VARIANTS[variant](tasks=1, leaders=3)
         assert_violated(model, "exactly once", crashes=two_leaders, length=length)
 
 
-def test_with_a_backup_one_crash_of_anybody_stops_nothing():
+def test_a_backup_tolerates_any_single_crash():
     promised = ["single active", "at least once"]
     assert_holds(BACKUP(tasks=1), promised, crashes=1)
     assert_holds(BACKUP(tasks=1), promised, crashes=1, restarts=1)
 
 
-def test_a_worker_that_comes_up_again_before_anybody_noticed_does_not_keep_its_task():
+def test_the_task_of_an_undetected_restarted_worker_is_reassigned():
     assert_holds(LeaderWorkers(tasks=1), "at least once", crashes=at_most(1, "worker"), restarts=1)
 
 
-def test_a_leader_that_comes_up_again_leads_no_more():
+def test_a_restarted_leader_stops_leading():
     assert_violated(LeaderWorkers(tasks=1), "at least once", crashes=A_LEADER, restarts=1)
     assert_holds(LeaderWorkers(tasks=1), "exactly once", crashes=A_LEADER, restarts=1)
 
@@ -133,7 +133,7 @@ def test_lw_stale_leader_harmless():
 
 @pytest.mark.slow
 def test_lw_stale_leader_harmless_needs_fencing_even_if_no_suspicion_is_wrong():
-    # What a leader that is dead by now had assigned may still be carried out.
+    # A task that a crashed leader had assigned may still be executed.
     harmless = leader_workers.stale_leader_is_harmless
     assert_holds(BACKUP(tasks=1), harmless, crashes=A_LEADER)
     assert_violated(BACKUP(), harmless, crashes=A_LEADER, length=10)

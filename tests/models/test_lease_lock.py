@@ -1,4 +1,4 @@
-"""What fencing tokens are for: leases run out while their holders pause."""
+"""Fencing tokens protect the storage when a lease expires while its holder is paused."""
 
 import pytest
 
@@ -18,7 +18,7 @@ def length(model, prop=no_stale_write, timeouts=None, **faults):
 
 
 @pytest.mark.parametrize(("clients", "states"), [(1, 13), (2, 200), (3, 4_484)])
-def test_tokens_keep_old_holders_out(clients, states):
+def test_fencing_prevents_stale_writes(clients, states):
     report = check(LeaseLock(clients=clients), symmetry=False)
     assert report.outcome is Outcome.HOLDS
     assert report.statistics.states == states
@@ -26,12 +26,12 @@ def test_tokens_keep_old_holders_out(clients, states):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("faults", [{"duplicates": 1}, {"losses": 1}, {"partitions": 1}, THE_SERVICE_CRASHES])
-def test_tokens_keep_old_holders_out_whatever_fails(faults):
+def test_fencing_prevents_stale_writes_under_any_fault(faults):
     assert length(LeaseLock(clients=2), **faults) is None
 
 
 @pytest.mark.slow
-def test_leases_are_for_clients_that_crash():
+def test_leases_recover_the_lock_from_a_crashed_client():
     assert length(LeaseLock(clients=2), everybody_ends, **A_CLIENT_CRASHES) is None
     assert length(VARIANTS["no-lease"](clients=2), everybody_ends, **A_CLIENT_CRASHES) == 4
     assert length(VARIANTS["no-lease"](clients=2), everybody_ends) is None
@@ -47,26 +47,26 @@ def test_without_fencing_a_pause_is_enough(variant, steps):
 
 
 @pytest.mark.slow
-def test_two_clients_may_believe_that_they_have_the_lock_and_tokens_do_not_change_that():
+def test_fencing_does_not_give_mutual_exclusion():
     assert length(LeaseLock(), mutual_exclusion) == 7
     assert length(VARIANTS["check-first"](), mutual_exclusion) == 7
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("faults", [{}, A_CLIENT_CRASHES])
-def test_with_right_clocks_and_no_pauses_leases_are_enough(faults):
+def test_with_accurate_clocks_and_no_pauses_leases_are_enough(faults):
     assert check(VARIANTS["synchronous"](), faults=Faults(**faults)).outcome is Outcome.HOLDS
     assert length(VARIANTS["synchronous"](), timeouts=Timeouts.EARLY) == 11
 
 
 @pytest.mark.slow
-def test_a_token_that_is_not_on_disk_is_given_out_twice():
+def test_a_token_that_is_not_on_disk_is_issued_twice():
     assert length(VARIANTS["forget-on-crash"](), **THE_SERVICE_CRASHES) == 12
     assert length(VARIANTS["forget-on-crash"]()) is None
 
 
 @pytest.mark.slow
-def test_names_of_clients_do_not_matter():
+def test_symmetry_keeps_the_counterexample_length():
     model = VARIANTS["no-fencing"]()
     (asymmetry,) = check(model, [no_stale_write], symmetry=False).verdicts
     (renamed,) = check(model, [no_stale_write], symmetry=True).verdicts

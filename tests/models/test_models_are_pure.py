@@ -1,4 +1,4 @@
-"""The library's own models answer from nothing but the question; checks by users take that as given."""
+"""The library's models are pure. Users' checks skip the purity test for them, so it runs here."""
 
 import pytest
 
@@ -19,14 +19,14 @@ MACHINERY = tuple(
         "invariants.temporal",
     )
 )
-"""What is no model's code."""
+"""Modules that are not model code."""
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in PLACES if issubclass(model(name), Protocol)])
-def test_a_model_and_its_variants_depend_on_nothing_but_the_question(name, monkeypatch):
+def test_a_model_and_its_variants_are_pure(name, monkeypatch):
     monkeypatch.setattr(model_code, "TRUSTED", MACHINERY)
     kind = model(name)
     for varied, states in ((kind, 40), *((variant, 8) for variant in kind.variants().values())):
         report = check(varied, faults=Faults(crashes=1, losses=1), limits=Limits(max_states=states))
-        assert report.system.code.functions  # it was looked at
+        assert report.system.code.functions  # the model's code was inspected

@@ -1,4 +1,4 @@
-"""A log from Paxos: one command for each slot, gaps and all."""
+"""Multi-Paxos chooses one command per slot, even with gaps in the log."""
 
 from __future__ import annotations
 
@@ -37,5 +37,5 @@ def test_a_variant_fails(variant, shown_at, prop, length):
 
 
 @pytest.mark.slow
-def test_with_one_leader_there_is_nothing_to_get_wrong():
+def test_skipping_gaps_is_harmless_with_one_slot():
     assert_holds(multi_paxos.SkipGap(slots=1), SAFE)

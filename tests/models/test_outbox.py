@@ -1,4 +1,4 @@
-"""The local message table: what its promises rest on, at the shortest."""
+"""The transactional outbox, and the shortest counterexample of each variant."""
 
 from __future__ import annotations
 
@@ -46,13 +46,13 @@ def test_a_variant_fails(variant, prop, length, faults):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("fault", "length"), [("duplicates", 10), ("losses", 15)])
-def test_as_noted_one_fault_breaks_the_promise_to_do_it_once_and_no_other(fault, length):
+def test_as_noted_violates_only_exactly_once_under_one_fault(fault, length):
     report = check(Outbox.variants()["as-noted"](), faults=Faults(**{fault: 1}))
     broken = [(one.property.name, one.length) for one in report.verdicts if one.outcome is Outcome.VIOLATED]
     assert broken == [("exactly once", length)]
 
 
-def test_what_changes_the_order():
+def test_crashes_relays_and_premature_timeouts_reorder_messages():
     assert_holds(outbox.AsNoted(), outbox.in_order, losses=1)
     assert_violated(outbox.AsNoted(), outbox.in_order, length=20, **CRASH)
     assert_violated(outbox.AsNoted(relays=2), outbox.in_order, length=22)

@@ -1,7 +1,6 @@
-"""What the notes, the textbook and the catalogue of claims say of Paxos, at the smallest bounds that show it.
+"""Paxos keeps its promises at small bounds.
 
-Runs are longer than the catalogue's by the answers: here a proposer hears each promise in a step of its own, and
-proposes in the step in which it hears the last one that it needs.
+A proposer receives each promise in a separate step, and proposes in the step that completes its quorum.
 """
 
 import pytest

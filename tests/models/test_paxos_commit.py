@@ -11,7 +11,7 @@ from everyway.testing import assert_holds, assert_violated
 
 
 @pytest.mark.slow
-def test_it_is_transaction_commit_and_does_not_block():
+def test_it_refines_transaction_commit_and_does_not_block():
     report = assert_holds(PaxosCommit())
     assert report.statistics.states == 61_152
 

@@ -1,4 +1,4 @@
-"""Raft holds the paper's rules one by one: each that is left out breaks a promise, and this is the shortest way."""
+"""Each of Raft's rules is needed: omitting one violates a promise, with a known shortest counterexample."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ ONCE_DOWN = {"crashes": 1, "restarts": 1}
         ("heartbeat-timer", {}, "the leader is kept", 4),
     ],
 )
-def test_a_rule_that_is_left_out_is_missed_at_the_variants_own_bounds(variant, faults, promise, length):
+def test_omitting_a_rule_is_detected_at_the_variants_default_bounds(variant, faults, promise, length):
     kind = Raft.variants()[variant]
     assert_violated(kind(), promise, length=length, **faults)
 
@@ -63,13 +63,13 @@ def test_the_protocol_itself_keeps_its_promises(bounds, states):
     ],
     ids=str,
 )
-def test_a_bound_that_is_used_up_keeps_nobody_from_catching_up(faults, network, bounds):
+def test_an_exhausted_bound_is_not_reported_as_a_failure_to_catch_up(faults, network, bounds):
     report = assert_holds(Raft(**bounds), [everybody_can_catch_up, can_elect], network=network, **faults)
     assert report.statistics.premises["everybody can catch up"] > 20
 
 
 @pytest.mark.slow
-def test_who_stays_cut_off_does_not_catch_up():
+def test_a_permanently_isolated_server_does_not_catch_up():
     assert_violated(Raft(terms=1), everybody_can_catch_up, partitions=1, heals=0, length=5)
 
 
@@ -89,14 +89,14 @@ def follower(log: tuple[Entry, ...] = ()) -> Server:
     ("previous", "entries", "log"),
     [
         (0, (), OLD),  # a heartbeat
-        (0, OLD[:1], OLD),  # one that comes late
+        (0, OLD[:1], OLD),  # a delayed append
         (1, OLD[1:], OLD),
         (1, NEW[:1], (OLD[0], NEW[0])),
         (0, (OLD[0], *NEW), (OLD[0], *NEW)),
         (3, NEW, (*OLD, *NEW)),
     ],
 )
-def test_only_what_conflicts_is_deleted(previous, entries, log):
+def test_only_conflicting_entries_are_deleted(previous, entries, log):
     append = Append(2, previous, 1 if previous else 0, entries, commit=0)
     assert follower(OLD).append(append, "S2").state.log == log
 
@@ -113,14 +113,14 @@ def test_an_entry_is_refused_if_the_one_before_is_missing():
         assert [str(one.message) for one in answer.sends] == [f"refused at {previous}, term 2"]
 
 
-def test_an_idle_heartbeat_is_heard():
-    """It changes nothing and needs no answer; but if it was ignored no timer would start anew."""
+def test_an_idle_heartbeat_is_a_step():
+    """It changes no state and needs no reply, but it must reset the election timer."""
     heartbeat = Append(2, 0, 0, (), commit=0)
     assert follower().append(heartbeat, "S2") == follower().stay()
 
 
-def test_every_command_is_another_one():
-    """So that a log in which one stands for the other is not the same."""
+def test_commands_are_distinct():
+    """Otherwise replacing one command by another would go unnoticed."""
     leader = follower().become(state=State.LEADER).state
     first = leader.take_command().state
     assert first.take_command().state.log == (Entry(2, "S3", 1), Entry(2, "S3", 2))

@@ -1,7 +1,4 @@
-"""What the notes, the paper and the catalogue of claims say of Raft, at the smallest bounds that show it.
-
-Runs are longer than the catalogue's where that counts a call and its answer as one step.
-"""
+"""Raft keeps its promises at small bounds, and its bounds and reductions cause no false violations."""
 
 import pytest
 

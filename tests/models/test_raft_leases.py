@@ -1,4 +1,4 @@
-"""Reads under a lease are fresh if promises outlast it; the mistakes show at the shortest."""
+"""Reads under a lease are fresh if the followers' promises outlast it."""
 
 import pytest
 
@@ -19,16 +19,16 @@ def test_the_textbook_keeps_its_promises():
 @pytest.mark.parametrize(
     ("variant", "length"), [("no-margin", 16), ("from-the-answer", 19), ("no-promise", 13)]
 )
-def test_a_variant_reads_what_is_out_of_date(variant, length):
+def test_a_variant_returns_a_stale_read(variant, length):
     assert_violated(RaftLeases.variants()[variant](), reads_are_fresh, length=length)
 
 
-def test_without_a_later_term_nobody_asks_for_a_lease_as_nobody_could_be_unseated():
+def test_the_leader_of_the_last_term_takes_no_lease():
     report = check(RaftLeases(terms=1))
     assert report["reads are fresh"].outcome.value == "holds"
     assert report["a read is answered"].outcome.value == "violated"
 
 
 @pytest.mark.slow
-def test_the_leader_of_the_first_term_may_read_before_anything_is_committed_and_must_confirm():
+def test_read_index_reads_keep_their_promises():
     assert_holds(RaftReads())

@@ -1,4 +1,4 @@
-"""Changing Raft's members one at a time, and the rule that was forgotten at first."""
+"""Raft's single-server membership changes, and the rule that was added after publication."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ def test_with_the_rule_every_promise_holds():
 
 
 @pytest.mark.slow
-def test_without_it_two_changes_of_one_set_lose_a_committed_entry():
+def test_without_the_rule_competing_changes_lose_a_committed_entry():
     assert_violated(NoEntryOfOwnTerm(), leader_completeness, length=18)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("smaller", [{"servers": 3, "bystanders": 1}, {"terms": 2}])
-def test_which_shows_with_four_servers_and_three_terms_and_not_with_fewer(smaller):
+def test_the_bug_needs_four_servers_and_three_terms(smaller):
     assert_holds(NoEntryOfOwnTerm(**smaller), leader_completeness)

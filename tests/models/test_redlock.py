@@ -1,4 +1,4 @@
-"""What Redlock needs to be true of clocks, pauses and disks, and what happens where it is not."""
+"""Redlock's assumptions about clocks, pauses and disks, and what happens without them."""
 
 import pytest
 
@@ -10,7 +10,7 @@ A_SERVER_RESTARTS = {"crashes": at_most(1, "server"), "restarts": 1}
 
 
 def length(model, prop=mutual_exclusion, timeouts=None, **faults):
-    """Return the length of the shortest way to the verdict; None if there is none to show."""
+    """Return the length of the shortest counterexample or witness, or None if there is none."""
     report = check(
         model, [prop], faults=Faults(**faults), timeouts=timeouts, stop_when_decided=True, symmetry=False
     )
@@ -18,7 +18,7 @@ def length(model, prop=mutual_exclusion, timeouts=None, **faults):
     return report.verdicts[0].length
 
 
-def test_with_right_clocks_and_no_crashes_one_client_at_most_has_the_lock():
+def test_mutual_exclusion_holds_with_accurate_clocks_and_no_crashes():
     report = check(Redlock(), symmetry=False)
     assert report.outcome is Outcome.HOLDS
     assert report.statistics.states == 98_339
@@ -74,22 +74,22 @@ def test_one_server_that_forgets_its_key_gives_two_holders():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", ["persistent", "delayed-restart"])
-def test_keys_on_disk_and_long_silence_both_make_up_for_a_crash(variant):
+def test_persistence_and_delayed_restart_both_tolerate_a_crash(variant):
     assert length(VARIANTS[variant](), **A_SERVER_RESTARTS) is None
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", ["persistent", "delayed-restart"])
-def test_neither_of_them_makes_up_for_a_pause(variant):
+def test_persistence_and_delayed_restart_do_not_tolerate_a_pause(variant):
     assert length(VARIANTS[variant](), timeouts=Timeouts.EARLY, **A_SERVER_RESTARTS) == 11
 
 
 @pytest.mark.parametrize(("servers", "steps"), [(2, 6), (4, 10)])
-def test_two_halves_need_not_meet(servers, steps):
+def test_half_quorums_need_not_intersect(servers, steps):
     assert length(VARIANTS["half-quorum"](servers=servers)) == steps
 
 
-def test_who_deletes_any_key_frees_what_another_holds():
+def test_an_unchecked_delete_frees_another_clients_lock():
     assert length(VARIANTS["delete-any"]()) == 10
     assert length(VARIANTS["delete-any"](clients=2)) is None
 

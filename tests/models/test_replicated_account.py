@@ -1,4 +1,4 @@
-"""Consistency as an invariant of the data goes together with availability and partitions for some invariants."""
+"""Some data invariants are compatible with availability under partitions."""
 
 import pytest
 from explored import shortest
@@ -13,19 +13,21 @@ from everyway.models.replicated_account import (
 from everyway.testing import assert_holds, assert_violated
 
 VARIANTS = ReplicatedAccount.variants()
-FOR_EVER = {"partitions": 1, "heals": 0}
+PERMANENT_PARTITION = {"partitions": 1, "heals": 0}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("replicas", [2, 3])
 def test_cap_literal_c(replicas):
-    # With the notes' consistency, "from one consistent state to another", deposits have all three of CAP.
-    assert_holds(ReplicatedAccount(replicas=replicas), [never_overdrawn, available], **FOR_EVER)
-    # Withdrawals do not: two of the same money are seen when they meet.
-    assert_violated(VARIANTS["withdraw-locally"](replicas=replicas), never_overdrawn, length=3, **FOR_EVER)
+    # With consistency in the sense of ACID, deposits have all three CAP properties.
+    assert_holds(ReplicatedAccount(replicas=replicas), [never_overdrawn, available], **PERMANENT_PARTITION)
+    # Withdrawals do not: two replicas can pay out the same money.
+    assert_violated(
+        VARIANTS["withdraw-locally"](replicas=replicas), never_overdrawn, length=3, **PERMANENT_PARTITION
+    )
 
 
-def test_the_account_is_overdrawn_once_both_withdrawals_are_heard_of():
+def test_the_overdraft_shows_once_a_replica_knows_both_withdrawals():
     assert shortest(VARIANTS["withdraw-locally"](), never_overdrawn) == [
         "N1: withdraw 1",
         "N2: withdraw 1",
@@ -33,7 +35,7 @@ def test_the_account_is_overdrawn_once_both_withdrawals_are_heard_of():
     ]
 
 
-def test_nobody_is_overdrawn_who_has_enough_for_all():
+def test_a_large_enough_balance_is_never_overdrawn():
     assert_holds(VARIANTS["withdraw-locally"](opening=2), never_overdrawn)
 
 
@@ -42,17 +44,17 @@ def test_the_textbook_keeps_its_promises_and_converges_once_a_partition_has_ende
     report = assert_holds(ReplicatedAccount(replicas=replicas), partitions=1)
     assert report.outcome is Outcome.HOLDS
     assert not report.findings
-    assert_violated(ReplicatedAccount(), converges, **FOR_EVER)
+    assert_violated(ReplicatedAccount(), converges, **PERMANENT_PARTITION)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("replicas", [2, 3])
-def test_shares_of_their_own_make_withdrawals_safe_and_available(replicas):
+def test_escrow_makes_withdrawals_safe_and_available(replicas):
     model = VARIANTS["escrow"](replicas=replicas, opening=2)
-    assert_holds(model, [never_overdrawn, available], **FOR_EVER)
+    assert_holds(model, [never_overdrawn, available], **PERMANENT_PARTITION)
 
 
-def test_shares_need_the_order_in_which_a_replica_booked():
+def test_escrow_needs_fifo_links():
     assert_violated(VARIANTS["escrow"](), never_overdrawn, length=4, network="bag")
     assert_holds(VARIANTS["escrow"](deposits=0), never_overdrawn, network="bag")
 
@@ -61,8 +63,8 @@ def test_shares_need_the_order_in_which_a_replica_booked():
 def test_asking_first_is_safe_but_not_available():
     model = VARIANTS["ask-first"]()
     assert_holds(model)
-    assert_holds(model, never_overdrawn, **FOR_EVER)
-    assert_violated(model, available, length=5, **FOR_EVER)
+    assert_holds(model, never_overdrawn, **PERMANENT_PARTITION)
+    assert_violated(model, available, length=5, **PERMANENT_PARTITION)
     assert_holds(model, available, partitions=1)
 
 

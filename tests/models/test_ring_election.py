@@ -15,7 +15,7 @@ from everyway.testing import assert_holds, assert_violated
 
 @pytest.mark.slow
 @pytest.mark.parametrize("arrangement", arrangements(4))
-def test_the_greatest_number_wins_wherever_it_stands(arrangement):
+def test_the_greatest_number_wins_in_every_arrangement(arrangement):
     assert_holds(RingElection(arrangement=arrangement))
 
 
@@ -24,7 +24,7 @@ def test_one_process_elects_itself():
 
 
 def messages_if_all_begin(arrangement):
-    """Return the fewest and the most election messages of a run in which all begin of their own accord."""
+    """Return the minimum and maximum number of election messages over all complete runs."""
     model = RingElection(processes=len(arrangement.split("-")), arrangement=arrangement)
     ends = [world for world in states(model) if all(process.leader for process in world)]
     counts = [world.observer("messages").count for world in ends]
@@ -32,7 +32,7 @@ def messages_if_all_begin(arrangement):
 
 
 def test_the_worst_arrangement_takes_the_published_number_of_messages():
-    """n(n+1)/2 if the numbers fall along the ring, and 2n-1 if they grow and all begin."""
+    """n(n+1)/2 if the numbers decrease along the ring, and 2n-1 if they increase and all processes start."""
     assert messages_if_all_begin("4-3-2-1")[1] == 4 * 5 // 2
     assert messages_if_all_begin("4-1-2-3")[1] == 2 * 4 - 1
     assert messages_if_all_begin("4-1-2-3")[0] == 4
@@ -40,7 +40,7 @@ def test_the_worst_arrangement_takes_the_published_number_of_messages():
 
 @pytest.mark.slow
 def test_on_average_it_takes_n_times_the_harmonic_number():
-    """Over all arrangements, if all begin: each number k goes as far as the next greater one."""
+    """Averaged over all arrangements, when all processes start: each number travels to the next greater one."""
     most = [messages_if_all_begin(arrangement)[1] for arrangement in arrangements(4)]
     assert Fraction(sum(most), len(most)) == 4 * sum(Fraction(1, k) for k in range(1, 5))
 
@@ -59,7 +59,7 @@ def test_a_variant_fails(variant, prop, length):
     assert_violated(RingElection.variants()[variant](), prop, length=length)
 
 
-def test_only_one_can_lead_if_only_one_begins():
+def test_the_smallest_process_never_leads():
     @possible
     def the_smallest_leads(world):
         """The process with the smallest number leads."""
@@ -69,6 +69,6 @@ def test_only_one_can_lead_if_only_one_begins():
 
 
 @pytest.mark.parametrize("arrangement", ["1-2-3", "a-b-c-d", "0-1-2-3"])
-def test_an_arrangement_that_is_none_is_refused(arrangement):
+def test_an_invalid_arrangement_is_refused(arrangement):
     with pytest.raises(UsageError, match="arrangement must have 4 numbers of 1 or more"):
         check(RingElection(arrangement=arrangement))

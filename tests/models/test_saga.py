@@ -1,4 +1,4 @@
-"""A saga: all steps or none at last, seen by everybody in between."""
+"""A saga is eventually atomic, but not isolated."""
 
 from __future__ import annotations
 
@@ -33,5 +33,5 @@ def test_a_variant_fails(variant, prop, length, faults):
     assert_violated(Saga.variants()[variant](), prop, length=length, **faults)
 
 
-def test_with_two_steps_there_is_only_one_order_to_take_back():
+def test_with_two_steps_the_order_of_compensation_cannot_be_wrong():
     assert_holds(saga.ForwardCompensation(steps=2), saga.in_reverse_order)

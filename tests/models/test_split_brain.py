@@ -1,4 +1,4 @@
-"""Section 3.2 of the catalogue of claims: equal nodes, their elections, and a network in pieces."""
+"""Split brain, and elections among peers."""
 
 import itertools
 
@@ -14,20 +14,21 @@ NOT_SMALLER, TIE_BREAK = VARIANTS["as-noted"], VARIANTS["tie-break"]
 NO_RULE, SUICIDE = VARIANTS["no-rule"], VARIANTS["suicide"]
 
 
-def test_a_majority_goes_on_and_nobody_else():
+def test_only_a_majority_keeps_serving():
     report = assert_holds(SplitBrain())
     assert report.statistics.states == 132
 
 
 @pytest.mark.parametrize(("members", "states"), [(3, 33), (4, 225), (5, 1_633)])
-def test_there_are_as_many_states_as_pieces_and_members_that_noticed_allow(members, states):
-    # The network is whole, or in one of (Bell's number - 1) sets of pieces, which each member has noticed or not.
+def test_the_state_count_follows_from_partitions_and_notifications(members, states):
+    # The network is connected or in one of (Bell number - 1) partitions, which each member has detected or
+    # not.
     report = assert_holds(SplitBrain(members=members, heal=False), split_brain.smaller_stops)
     assert report.statistics.states == states
 
 
 def rules(nodes):
-    """Return every rule of nodes without names that have two states."""
+    """Yield every rule for anonymous nodes with two states."""
     asked = [
         (own, others)
         for own in (0, 1)
@@ -66,24 +67,24 @@ def test_a_leader_that_goes_down_is_replaced():
     assert_holds(Election(), another_leads, crashes=1)
 
 
-def test_who_comes_up_again_has_no_vote():
+def test_a_restarted_node_does_not_vote():
     assert assert_holds(Election(voters=2), crashes=2, restarts=2).statistics.states == 296
 
 
 @pytest.mark.slow
-def test_who_comes_up_again_has_no_vote_among_three():
+def test_a_restarted_node_does_not_vote_among_three():
     assert assert_holds(Election(), crashes=1, restarts=1).statistics.states == 16_288
 
 
 @pytest.mark.slow
-def test_who_has_forgotten_its_vote_votes_twice():
+def test_a_node_that_forgets_its_vote_votes_twice():
     assert_violated(
         Election.variants()["forgotten-votes"](), "two are elected", crashes=1, restarts=1, length=11
     )
 
 
 @pytest.mark.slow
-def test_without_terms_an_election_rests_on_suspicions_that_are_right_and_messages_that_arrive():
+def test_an_election_without_terms_needs_accurate_suspicions_and_reliable_messages():
     assert_violated(Election(), "two are elected", suspicions=1, length=9)
     assert_violated(Election(), "election possible", losses=1, length=3)
 
@@ -118,13 +119,13 @@ def test_split_no_leader(members):
     assert_violated(NO_RULE(members=members, heal=False), split_brain.no_leader)
 
 
-def test_split_no_leader_happens_to_a_tie_break_only_without_halves():
+def test_a_tie_break_keeps_a_leader_in_an_even_split():
     assert_violated(TIE_BREAK(members=2), split_brain.no_leader)
     assert_holds(SplitBrain(members=2), split_brain.no_leader)
 
 
 def test_split_lag():
-    # A cut leaves N1 in the smaller piece; the others notice first.
+    # A partition leaves N1 in the minority, and the others detect it first.
     assert_violated(SplitBrain(), split_brain.one_leader_at_every_instant, length=2)
     assert_holds(SplitBrain(), split_brain.two_leaders_for_a_while)
 
@@ -132,12 +133,12 @@ def test_split_lag():
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [SplitBrain, NOT_SMALLER, TIE_BREAK, NO_RULE])
 def test_split_one_committer(model):
-    # Whoever takes itself for the leader, two majorities meet.
+    # Any two majorities intersect, whichever nodes believe that they lead.
     assert_holds(model(members=4, cuts=1), split_brain.one_committer)
     assert_holds(model(members=3, cuts=2), split_brain.one_committer)
 
 
-def test_split_one_committer_not_if_half_of_the_nodes_are_enough():
+def test_half_quorums_let_two_sides_commit():
     half = split_brain.one_committing_piece(lambda count: count // 2, name="half")
     assert_violated(NO_RULE(members=4), half, length=2)
     assert_violated(NOT_SMALLER(members=4), half, length=2)
@@ -145,7 +146,7 @@ def test_split_one_committer_not_if_half_of_the_nodes_are_enough():
 
 
 @pytest.mark.slow
-def test_split_smaller_stops_whoever_crashes_and_the_others_go_on_with_another_leader():
+def test_after_a_crash_the_others_continue_with_one_leader():
     assert assert_holds(SplitBrain(), crashes=1).statistics.states == 1_362
     assert_holds(SplitBrain(), crashes=2)
 
@@ -157,12 +158,12 @@ def test_split_smaller_stops_whoever_crashes_and_the_others_go_on_with_another_l
     assert_holds(SplitBrain(cuts=0), the_second_leads, crashes=1)
 
 
-def test_who_comes_up_again_leads_once_the_others_have_noticed():
+def test_a_restarted_node_leads_again_once_detected():
     assert assert_holds(SplitBrain(cuts=0), crashes=1, restarts=1).statistics.states == 83
 
 
 @pytest.mark.slow
-def test_who_comes_up_again_leads_once_the_others_have_noticed_wherever_the_network_is_cut():
+def test_a_restarted_node_leads_again_under_any_partition():
     assert assert_holds(SplitBrain(), crashes=1, restarts=1).statistics.states == 7_971
 
 
@@ -176,14 +177,14 @@ def test_split_heal_recovers():
     for model in (SplitBrain, NOT_SMALLER, TIE_BREAK):
         assert_holds(model(members=3), split_brain.heal_recovers)
         assert_holds(model(members=4), split_brain.heal_recovers)
-    # Each in a piece of its own, all exit as soon as they notice: one cut is enough.
+    # One partition that isolates every node makes all of them exit.
     assert_violated(SUICIDE(), split_brain.heal_recovers, length=1)
 
 
 def test_split_heal_recovers_from_suicide_where_a_majority_is_left():
     @possible
     def without_one(world):
-        """One node has exited, and the others go on without it in a network that is whole."""
+        """One node has exited, and the others continue after the partition has healed."""
         roles = [member.state for member in world.nodes(split_brain.Member)]
         whole = len(split_brain.wiring(world).pieces) == 1
         return whole and split_brain.Role.EXITED in roles and split_brain.Role.LEADS in roles

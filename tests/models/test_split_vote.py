@@ -1,4 +1,4 @@
-"""How likely a vote is split: the model against exact numbers, found by counting all draws."""
+"""The model's probabilities of a split vote match exact values from counting all draws."""
 
 from fractions import Fraction
 
@@ -18,7 +18,7 @@ TABLE = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("servers", "live"), TABLE)
-def test_a_round_is_split_as_often_as_counting_all_draws_says(servers, live):
+def test_split_probabilities_match_the_exact_values(servers, live):
     for slots, exact in TABLE[servers, live].items():
         found = probability(SplitVote(servers, live, slots), is_split)
         assert found.least == pytest.approx(float(exact), abs=1e-12)
@@ -41,13 +41,13 @@ def test_with_one_slot_nobody_ever_wins():
     assert (found.least, found.most, found.expected_least) == (0, 0, float("inf"))
 
 
-def test_that_it_is_unlikely_is_no_promise():
+def test_an_unlikely_endless_split_still_violates_liveness():
     wins = eventually(somebody_wins.predicate, name="somebody wins")
     verdict = check(SplitVote(), [wins]).verdicts[0]
     assert verdict.outcome.value == "violated"
     assert {visit.action.handler for visit in verdict.path[verdict.loop + 1 :]} == {"draw", "try_again"}
 
 
-def test_more_than_all_cannot_be_up():
+def test_more_live_servers_than_servers_are_refused():
     with pytest.raises(UsageError, match="of 3 servers 4 cannot be up"):
         SplitVote(3, 4)

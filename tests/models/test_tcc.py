@@ -1,4 +1,4 @@
-"""Try, confirm, cancel: reservations are all taken or all released, whatever comes late, twice or never."""
+"""TCC confirms or cancels all reservations, despite late, duplicated or lost messages."""
 
 from __future__ import annotations
 
@@ -33,5 +33,5 @@ def test_a_variant_fails(variant, prop, length):
 
 
 @pytest.mark.parametrize("variant", ["not-idempotent", "expiring"])
-def test_right_time_outs_hide_what_comes_twice_or_too_soon(variant):
+def test_late_timeouts_hide_the_bugs_of_repeats_and_expiry(variant):
     assert_holds(Tcc.variants()[variant](), timeouts="late")

@@ -1,7 +1,7 @@
-"""What is claimed of three-phase commit, claim by claim; each test is named after its claim.
+"""Three-phase commit. Most tests are named after a claim's id.
 
-The coordinator's decision counts as one, and a broadcast is one step unless a crash cuts it short, so that
-counterexamples are a little shorter than where only participants decide and each send is a step.
+The coordinator's decision counts, and a broadcast is one step unless a crash interrupts it. Counterexamples
+are therefore a little shorter than in models where only participants decide and each send is a step.
 """
 
 import pytest
@@ -57,7 +57,7 @@ def phases(world):
 
 @always
 def participants_agree(world):
-    """No two participants decide differently; the coordinator is not asked."""
+    """No two participants decide differently. The coordinator is ignored."""
     return len({node.decision for node in participants(world)} - {None}) <= 1
 
 
@@ -67,13 +67,13 @@ def participants_agree(world):
 @pytest.mark.slow
 @pytest.mark.parametrize(("count", "crashes"), [(1, 2), (2, 3), (3, 1)])
 def test_3pc_nonblocking(count, crashes):
-    """Survivors always finish, and alike, whoever crashes and wherever; a budget includes every smaller one."""
+    """Survivors always reach the same decision, under any crashes. A budget includes every smaller one."""
     assert_holds(ThreePhaseCommit(count), ALL, crashes=crashes)
 
 
 @pytest.mark.slow
 def test_3pc_nonblocking_means_that_the_survivors_took_over():
-    """The termination protocol is really used, and comes to both decisions."""
+    """The termination protocol is used, and can reach both decisions."""
     for decision in Decision:
 
         @possible
@@ -98,7 +98,7 @@ def test_3pc_nonblocking_means_that_the_survivors_took_over():
 
 @always
 def no_commit_while_one_is_uncertain(world):
-    """Bernstein et al. call it the non-blocking rule; those who are down do not count as uncertain."""
+    """The non-blocking rule of Bernstein et al. Crashed participants do not count as uncertain."""
     is_uncertain = any(node.phase is Phase.WAITING for node in world.live(Participant))
     return not (is_uncertain and any(node.decision is Decision.COMMIT for node in world))
 
@@ -112,13 +112,13 @@ def no_abort_while_one_is_ready(world):
 @pytest.mark.slow
 @pytest.mark.parametrize(("count", "crashes"), [(2, 2), (3, 1)])
 def test_3pc_nonblocking_rule(count, crashes):
-    """From how far one survivor has come it knows what nobody can have decided."""
+    """A survivor's own phase rules out one of the two decisions."""
     rules = [no_commit_while_one_is_uncertain, no_abort_while_one_is_ready]
     assert_holds(ThreePhaseCommit(count), rules, crashes=crashes)
 
 
 def test_3pc_survivors_finish_a_broadcast_cut_short():
-    """The case that no timeout alone can solve: P1 is ready, P2 is not, and the coordinator is gone."""
+    """The case that timeouts alone cannot solve: only one participant is precommitted when the coordinator crashes."""
     world = after(
         system(ThreePhaseCommit(2), crashes=1),
         *EVERYBODY_VOTED_YES,
@@ -137,28 +137,28 @@ def test_3pc_survivors_finish_a_broadcast_cut_short():
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", [(1, 1), (2, 1)], ids=str)
 def test_3pc_recovers(bounds):
-    """Who crashed learns the decision after a restart, as long as one participant or the coordinator stayed up."""
+    """A crashed node learns the decision after its restart, provided that some node stayed up."""
     crashes, restarts = bounds
     assert_holds(ThreePhaseCommit(2), [*ALL, recovery], crashes=crashes, restarts=restarts)
 
 
 def test_3pc_total_failure_blocks():
-    """After a failure of all, those who restart may not decide: they do not know what the others did."""
+    """After a total failure, restarted nodes may not decide, because they do not know what the others did."""
     assert_violated(ThreePhaseCommit(1), "non-blocking", crashes=2, restarts=1, length=4)
     assert_violated(ThreePhaseCommit(1), recovery, crashes=2, restarts=2, length=5)
     assert_holds(ThreePhaseCommit(1), SAFE, crashes=2, restarts=2)
 
 
 @pytest.mark.slow
-def test_3pc_that_a_question_is_lost_does_not_pass_for_blocking():
-    """Whoever comes back asks once what was decided, which bounds the search; it would ask again."""
+def test_3pc_a_lost_inquiry_is_not_reported_as_blocking():
+    """A restarted node asks only once, to bound the search. A real node would ask again."""
     assert_holds(ThreePhaseCommit(1), [non_blocking, recovery], crashes=1, restarts=1, losses=1)
     assert_holds(ThreePhaseCommit(2), [non_blocking, recovery], crashes=1, restarts=1, losses=2)
 
 
 @pytest.mark.slow
 def test_3pc_survives_lost_messages_but_not_also_a_crash():
-    """Beyond what it promises, losses alone do no harm here: who did not hear asks somebody who did."""
+    """Losses alone are harmless, although outside the assumptions: a node that missed a message asks its peers."""
     assert_holds(ThreePhaseCommit(2), ALL, losses=2)
     assert_holds(ThreePhaseCommit(2), ALL, losses=1, crashes=1)
     assert decisive(shortest(ThreePhaseCommit(2), agreement, losses=2, crashes=1)) == [
@@ -168,8 +168,8 @@ def test_3pc_survives_lost_messages_but_not_also_a_crash():
     ]
 
 
-def test_3pc_is_wrong_if_timeouts_are():
-    """A timeout that fires although nobody crashed: the coordinator goes on to commit, the survivors abort."""
+def test_3pc_is_unsafe_with_early_timeouts():
+    """A timeout fires although no node crashed: the coordinator commits while the participants abort."""
     schedule = shortest(ThreePhaseCommit(2), agreement, timeouts="early")
     assert len(schedule) == 8
     assert schedule == [
@@ -182,8 +182,8 @@ def test_3pc_is_wrong_if_timeouts_are():
 
 
 def decisive(schedule):
-    """Return the steps of a schedule that a story of it would tell."""
-    return [deed for deed in schedule if "time" in deed or "partition" in deed or "decide" in deed]
+    """Return the timeouts, partitions and decisions of a schedule."""
+    return [step for step in schedule if "time" in step or "partition" in step or "decide" in step]
 
 
 def test_3pc_partition_of_two():
@@ -199,7 +199,7 @@ def test_3pc_partition_of_two():
 
 @pytest.mark.slow
 def test_3pc_partition_breaks_agreement_among_participants_too():
-    """PreCommit reached P1 only, and the split stands between P1 and P2: one takes over on each side."""
+    """PreCommit reaches only P1, and the partition separates P1 from P2, so each side decides on its own."""
     assert_violated(ThreePhaseCommit(2), participants_agree, partitions=1)
     world = after(
         system(ThreePhaseCommit(2), partitions=1),
@@ -219,10 +219,10 @@ def test_3pc_partition_breaks_agreement_among_participants_too():
 
 @pytest.mark.slow
 def test_3pc_nonblocking_as_noted():
-    """Committing by default does not help those who are not ready; aborting by default costs agreement."""
+    """A default commit does not unblock waiting participants, and a default abort violates agreement."""
     as_noted = verdict(AsNoted(2), non_blocking, **COORDINATOR_CRASHES)
     assert as_noted.outcome is VIOLATED
-    assert as_noted.length == 1  # nobody was asked
+    assert as_noted.length == 1  # no vote was requested yet
     world = after(
         system(AsNoted(2), **COORDINATOR_CRASHES),
         "C: ask for votes but crashes before sending can-commit to P2",
@@ -250,7 +250,7 @@ def concurrency_sets(protocol):
 
 @pytest.mark.slow
 def test_3pc_fundamental():
-    """Skeen's condition: no phase is next to both decisions, and none next to COMMITTED before all voted yes."""
+    """Skeen's condition: no concurrency set has both decisions, and only committable phases have COMMITTED in theirs."""
     around = concurrency_sets(ThreePhaseCommit(3))
     assert around[Phase.WAITING] == {Phase.INITIAL, Phase.WAITING, Phase.PRECOMMITTED, Phase.ABORTED}
     assert around[Phase.PRECOMMITTED] == {Phase.WAITING, Phase.PRECOMMITTED, Phase.COMMITTED}

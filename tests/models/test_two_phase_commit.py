@@ -1,7 +1,7 @@
-"""What is claimed of two-phase commit, claim by claim; each test is named after its claim.
+"""Two-phase commit. Most tests are named after a claim's id.
 
-Where a claim is about decisions, the coordinator counts too: it decides before the participants do, so that
-conflicts show earlier than among participants alone.
+The coordinator's decision counts too. It decides first, so conflicts show earlier than among participants
+alone.
 """
 
 import pytest
@@ -73,7 +73,7 @@ def test_2pc_agreement_and_commit_validity_and_stable(bounds):
 
 @always
 def participants_agree(world):
-    """No two participants decide differently; the coordinator is not asked."""
+    """No two participants decide differently. The coordinator is ignored."""
     return len({node.decision for node in participants(world)} - {None}) <= 1
 
 
@@ -107,20 +107,20 @@ def test_2pc_vote_is_final_or_agreement_breaks():
 
 @pytest.mark.slow
 def test_2pc_blocking():
-    """One crash of the coordinator: who waits for the question may still abort, who voted yes is stuck."""
+    """After a coordinator crash, a participant that has not voted may abort, but one that voted yes is blocked."""
     assert shortest(TwoPhaseCommit(2), non_blocking, crashes=at_most(1, "C")) == [
         "C: ask for votes but crashes before sending prepare to P2",
         "P1 receives prepare from C: vote yes",
     ]
     as_noted = verdict(AsNoted(2), non_blocking, crashes=at_most(1, "C"))
     assert as_noted.outcome is VIOLATED
-    assert as_noted.length == 1  # without timeouts not even the one who was never asked may go
+    assert as_noted.length == 1  # without timeouts, even a participant that has not voted is blocked
     assert as_noted.broken.nodes == ("P1", "P2")
     assert_holds(TwoPhaseCommit(2), "non-blocking", crashes=at_most(1, "Participant"))
 
 
 def blocked_after(protocol, **bounds):
-    """Return in how many steps it is blocked, and in how many it is although the crashed nodes may come back."""
+    """Return the counterexample lengths of non-blocking and of recovery, with None where the property holds."""
     found = check(system(protocol, **bounds), [non_blocking, recovery]).verdicts
     return tuple(one.length if one.outcome is VIOLATED else None for one in found)
 
@@ -136,15 +136,15 @@ def blocked_after(protocol, **bounds):
     ],
     ids=str,
 )
-def test_2pc_that_no_question_is_left_does_not_pass_for_blocking(bounds, textbook, cooperative, no_retry):
-    """How often participants may ask bounds the search; that one never asks is a mistake all the same."""
+def test_2pc_retries_recover_from_losses(bounds, textbook, cooperative, no_retry):
+    """Participants that ask again recover from lost messages, and those that never ask stay blocked."""
     assert blocked_after(TwoPhaseCommit(), **bounds) == textbook
     assert blocked_after(Cooperative(), **bounds) == cooperative
     assert blocked_after(NoRetry(), **bounds) == no_retry
 
 
 @pytest.mark.slow
-def test_2pc_who_is_cut_off_waits():
+def test_2pc_an_isolated_participant_blocks():
     found = verdict(TwoPhaseCommit(), non_blocking, partitions=1)
     assert found.length == 3
     assert found.broken.reason == "P1 waits for ever while the network is split"
@@ -153,7 +153,7 @@ def test_2pc_who_is_cut_off_waits():
 
 @pytest.mark.slow
 def test_2pc_blocking_of_the_cooperative_variant():
-    """If peers are asked too, they are stuck exactly where all have voted yes and the coordinator is down."""
+    """With cooperative termination, participants block exactly when all are prepared and the coordinator is down."""
     bounds = {"crashes": at_most(1, "C")}
     found = verdict(Cooperative(2), non_blocking, **bounds)
     assert found.length == 4
@@ -183,7 +183,7 @@ def test_2pc_promises_are_what_a_check_decides_by_default():
 
 
 def test_2pc_messages_are_those_of_the_paper():
-    """Without timeouts and questions there are five kinds, and Prepare is answered by every participant once."""
+    """Without timeouts and inquiries there are five message types."""
     seen = {type(e.message) for world in states(AsNoted(2)) for e in world.in_flight()}
     assert {kind.__name__ for kind in seen} == {"Prepare", "Yes", "No", "Commit", "Abort"}
     (start,) = system(AsNoted(2)).initial()

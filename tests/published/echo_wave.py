@@ -16,7 +16,7 @@ class Member(Node):
     neighbours: frozenset[NodeId]
     initiates: bool
     at: int = volatile(0)
-    """The label that it is at: 0 before the start, 1 receiving, 2 all received, 3 done."""
+    """The PlusCal label: 0 before the start, 1 receiving, 2 all received, 3 done."""
     parent: NodeId | None = volatile(None)
     children: frozenset[NodeId] = volatile(frozenset())
     received: int = volatile(0)
@@ -46,7 +46,7 @@ class Member(Node):
 
 @always
 def children_know_their_parent(world):
-    """Whom a node counts as its child has it for parent."""
+    """Every child of a node has that node as its parent."""
     return all(world[child].parent == node.id for node in world.nodes(Member) for child in node.children)
 
 

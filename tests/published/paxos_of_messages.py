@@ -1,6 +1,6 @@
-"""Lamport's Paxos as in the public TLA+ specification: proposers have no state, and look at all that was ever sent.
+"""Lamport's Paxos as in the public TLA+ specification, where stateless proposers read all messages ever sent.
 
-In this language nobody sees a message before it is delivered, so this is a plain transition system.
+Nodes in everyway see a message only when it is delivered, so this is a plain transition system.
 """
 
 from itertools import combinations
@@ -17,7 +17,7 @@ class State:
     """The ballot and the value; -1 and None for nothing."""
     prepares: frozenset[int] = frozenset()
     promises: frozenset[tuple[int, int, tuple[int, str | None]]] = frozenset()
-    """Who promised which ballot, and what it had accepted."""
+    """The acceptor, ballot and last acceptance of each promise."""
     accepts: frozenset[tuple[int, str]] = frozenset()
     votes: frozenset[tuple[int, int, str]] = frozenset()
 
@@ -69,17 +69,17 @@ class Paxos:
                     )
 
     def reasons(self, state, ballot, value):
-        """Return for how many reasons a value may be proposed in a ballot: TLC takes the step once for each.
+        """Return the number of justifications for proposing a value in a ballot. TLC takes the step once for each.
 
-        A reason is a quorum that has promised, and of what it had accepted the highest, or that it had nothing.
+        A justification is a quorum that has promised, with its highest accepted proposal if it has one.
         """
         if any(ballot == other for other, _ in state.accepts):
             return 0
         count = 0
         for quorum in self.quorums:
-            text = [one for one in state.promises if one[0] in quorum and one[1] == ballot]
-            known = [accepted for _, _, accepted in text if accepted[0] >= 0]
-            if quorum <= {one[0] for one in text}:
+            replies = [one for one in state.promises if one[0] in quorum and one[1] == ballot]
+            known = [accepted for _, _, accepted in replies if accepted[0] >= 0]
+            if quorum <= {one[0] for one in replies}:
                 highest = max((number for number, _ in known), default=None)
                 count += known.count((highest, value)) if known else 1
         return count

@@ -1,4 +1,4 @@
-"""Chang and Roberts' election as in the public TLA+ specification: the smallest number wins, and not all need begin."""
+"""Chang and Roberts' election as in the public TLA+ specification: the smallest initiator wins."""
 
 from enum import Enum
 from itertools import product
@@ -46,7 +46,7 @@ class Member(Node):
 
 @always
 def correctness(world):
-    """Who has won began, and all others have lost."""
+    """The winner is an initiator, and all others have lost."""
     for winner in world.nodes(Member):
         if winner.standing is Standing.WON:
             others = [one for one in world.nodes(Member) if one != winner]

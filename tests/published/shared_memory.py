@@ -1,6 +1,6 @@
-"""Peterson's lock and a simple allocator of resources, as in the public TLA+ specifications.
+"""Peterson's lock and a simple resource allocator, as in the public TLA+ specifications.
 
-Their processes share variables, so that all of them are one node of this language, and each action a choice.
+The processes share variables, so they are modelled as one node with a choice for each action.
 """
 
 from itertools import chain, combinations
@@ -43,7 +43,7 @@ class Memory(Node):
 
 @always
 def mutual_exclusion(world):
-    """No two processes are inside."""
+    """At most one process is in the critical section."""
     (memory,) = world.nodes(Memory)
     return not all(label in ("inside", "a4") for label in memory.at)
 
@@ -57,8 +57,8 @@ class Peterson(Protocol):
         return [mutual_exclusion]
 
 
-def parts(resources):
-    """Return all sets of these that are not empty."""
+def subsets(resources):
+    """Return all non-empty subsets of the resources."""
     several = sorted(resources)
     return [
         frozenset(one)
@@ -76,14 +76,14 @@ class Books(Node):
     def request(self):
         for client, (wanted, held) in enumerate(zip(self.wanted, self.held, strict=True)):
             if not wanted and not held:
-                for some in parts(self.resources):
+                for some in subsets(self.resources):
                     yield self.become(wanted=put(self.wanted, client, some))
 
     @choice
     def allocate(self):
         free = self.resources - frozenset().union(*self.held)
         for client, (wanted, held) in enumerate(zip(self.wanted, self.held, strict=True)):
-            for some in parts(free & wanted):
+            for some in subsets(free & wanted):
                 yield self.become(
                     wanted=put(self.wanted, client, wanted - some), held=put(self.held, client, held | some)
                 )
@@ -91,7 +91,7 @@ class Books(Node):
     @choice
     def give_back(self):
         for client, held in enumerate(self.held):
-            for some in parts(held):
+            for some in subsets(held):
                 yield self.become(held=put(self.held, client, held - some))
 
 

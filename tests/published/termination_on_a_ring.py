@@ -1,6 +1,6 @@
-"""EWD 840 as in the public TLA+ specification: detecting termination on a ring; who sends a message activates at once.
+"""EWD 840 as in the public TLA+ specification: termination detection on a ring with synchronous messages.
 
-The nodes' activations are synchronous, so that the ring is one node of this language, and each action a choice.
+A message activates its receiver at once, so the ring is modelled as one node with a choice for each action.
 """
 
 from itertools import product
@@ -11,7 +11,7 @@ from everyway import Node, Protocol, always, choice, parameter, volatile
 
 
 def reasons(*conditions):
-    """Return those that are true: TLC takes a step once for each side of an "or" that allows it."""
+    """Return the true conditions. TLC takes a step once for each true disjunct."""
     return [condition for condition in conditions if condition]
 
 

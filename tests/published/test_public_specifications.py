@@ -1,8 +1,8 @@
-"""Specifications of the public TLA+ examples, ported, have as many states as TLC counts for them.
+"""Ports of public TLA+ examples have the state counts that TLC reports for them.
 
-The counts are those of github.com/tlaplus/Examples, in the manifests beside the specifications: distinct states, all
-states that are generated, those at the start among them, and the diameter, which counts states and not steps. (With
-several workers TLC may give a greater one than there is: its 10 for EWD 840 are 9, as a search by hand confirms.)
+The counts come from the manifests in github.com/tlaplus/Examples: distinct states, generated states including
+the initial ones, and the diameter, which counts states rather than steps. With several workers TLC may
+overestimate the diameter: it reports 10 for EWD 840, where a breadth-first search finds 9.
 """
 
 import pytest
@@ -16,7 +16,7 @@ from everyway import Outcome, System, check
 from everyway.explorer import Exploration
 from everyway.models.specifications import TransactionCommit
 
-# The specification, its distinct states, generated states, and diameter, with as many starts.
+# The specification, its distinct states, generated states, diameter, and number of initial states.
 PUBLISHED = [
     pytest.param(Ring(), 137, 227, 10, 8, id="chang_roberts/MCChangRoberts"),
     pytest.param(Termination(), 302, 2_001, 9, 192, id="ewd840/EWD840"),
@@ -41,6 +41,6 @@ def test_the_echo_has_the_published_number_of_states():
     exploration = Exploration(System(Echo())).run()
     assert exploration.statistics.states == 75
     assert exploration.statistics.depth == 16 - 1
-    # PlusCal lets a process that is done go round for ever, so that a proper end is no deadlock.
+    # PlusCal gives a terminated algorithm a self-loop, so that termination is not a deadlock.
     ends = sum(is_over(world) for world in exploration.states)
     assert exploration.statistics.transitions + ends == 116 - 1

@@ -1,6 +1,7 @@
-"""Mistakes in models that change what comes out of claims: for each claim the classes that make them.
+"""For each claim, the mutants that change its results.
 
-A mutant is a variant of the claim's protocol, or of one of its nodes. One file holds those of one file of claims.
+A mutant is a subclass of the claim's protocol or of one of its nodes. Each module matches one module of
+claims.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ MUTANTS = {claim: mutants for system in SYSTEMS for claim, mutants in system.MUT
 
 
 def mutated(subject, mutant):
-    """Return a claim's model with a mistake in it, under its own parameters; None if that makes no other model."""
+    """Return a claim's model with a mutant applied and its parameters kept, or None if the mutant does not apply."""
     if type(subject) is mutant:
         return None
     if isinstance(subject, mutant.__bases__[0]):
@@ -37,7 +38,7 @@ def mutated(subject, mutant):
 
 
 def varied(value, variant):
-    """Return a value as one of the variant's class; a protocol's parameter that has another default there gets that."""
+    """Return a value converted to the variant's class. A parameter whose default the variant changes gets that."""
     own = type(value)
     kind = mixed(variant, own)
     defaults = {declared.name: declared.default for declared in attrs.fields(kind)}
@@ -52,13 +53,13 @@ def varied(value, variant):
 
 @cache
 def mixed(variant, own):
-    """Return the variant, with what a model's own class changes, unless the variant is what that deviates from."""
+    """Return a class that combines the variant with the model's own class, unless one derives from the other."""
     if issubclass(variant, own) or issubclass(own, variant):
         return variant
     kind = type(variant.__name__, (variant, own), {"__doc__": variant.__doc__})
-    return attrs.frozen(kind, field_transformer=those_without_a_default_first)
+    return attrs.frozen(kind, field_transformer=required_fields_first)
 
 
-def those_without_a_default_first(_, fields):
-    """Return fields in an order in which a class may have them."""
+def required_fields_first(_, fields):
+    """Order fields as attrs requires: those without a default first."""
     return sorted(fields, key=lambda declared: declared.default is not attrs.NOTHING)

@@ -1,4 +1,4 @@
-"""Mistakes that change what comes out of the claims on leaders and workers, on equal nodes, and on clusters."""
+"""Mutants for the claims about leaders and workers, elections and clusters."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ class Busy(Leader):
 
 
 class Negligent(Leader):
-    """Does not care whether workers are up."""
+    """Ignores worker crashes."""
 
     give_up_on = REMOVED
 
 
 class Delegating(Worker):
-    """Has others do its work."""
+    """Sends its tasks back to the leaders."""
 
     def carry_out(self, message):
         return self.send(self.leaders, Assign(message.task, message.epoch))
@@ -71,14 +71,14 @@ class Oblivious(Member):
 
 
 class Special(Member):
-    """The first one notices nothing, the others do."""
+    """Only the first node ignores changes of the network."""
 
     def notice(self, message):
         return self.stay() if self.id == "N1" else super().notice(message)
 
 
 class Named(AnonymousElection):
-    """One of the nodes has a name from the start."""
+    """One node starts in a different state."""
 
     def initial(self):
         yield (1, *[0] * (self.nodes - 1))
@@ -93,7 +93,7 @@ class Stubborn(Voter):
 
 
 class Modest(Voter):
-    """Leaves it to the first one to stand."""
+    """Only the first node becomes a candidate."""
 
     def stand(self):
         return super().stand() if self.id == "N1" else None

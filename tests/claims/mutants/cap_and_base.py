@@ -1,4 +1,4 @@
-"""Mistakes that change what comes out of the claims on CAP and BASE."""
+"""Mutants for the claims about CAP and BASE."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from everyway.models.replicated_account import WithdrawLocally
 
 
 class Unused(Cap):
-    """Nobody asks for anything."""
+    """Clients make no requests."""
 
     def requests(self, name):
         return 0
@@ -50,20 +50,20 @@ class Silent(base_store.Replica):
 
 
 class Copying(crdt.Replica):
-    """Takes over the state of whoever speaks last."""
+    """Replaces its state with the last one received."""
 
     def merge(self, state):
         return self.become(payload=state.payload, seen=self.seen | state.seen)
 
 
 class Mute(crdt.Replica):
-    """Tells nobody."""
+    """Never sends its state."""
 
     tell = REMOVED
 
 
 class Slow(Source):
-    """Waits until its copy has followed."""
+    """Waits for its copy to catch up before each write."""
 
     def write(self):
         return None if self.ahead else super().write()

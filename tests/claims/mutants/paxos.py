@@ -1,4 +1,4 @@
-"""Mistakes that change what comes out of the claims on Paxos."""
+"""Mutants for the claims about Paxos."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from everyway.models.paxos import (
 
 
 class Inventive(Proposer):
-    """Proposes what is nobody's value."""
+    """Proposes a value that belongs to no proposer."""
 
     def value(self, answers):
         return "v0"
@@ -53,14 +53,14 @@ class Unilateral(Paxos):
 
 
 class Voting(Learner):
-    """Has a say itself."""
+    """Sends accept requests."""
 
     def learn(self, message, acceptor):
         return self.send(acceptor, Accept(message.proposal))
 
 
 class Credulous(Learner):
-    """Takes what one acceptor has accepted for the outcome."""
+    """Learns a value from a single acceptance."""
 
     @property
     def learned(self):
@@ -68,13 +68,13 @@ class Credulous(Learner):
 
 
 class Deaf(Learner):
-    """Is told, and does not listen."""
+    """Ignores acceptances."""
 
     learn = REMOVED
 
 
 class Faithful(duel.Acceptor):
-    """Stands by the first who asked."""
+    """Promises only to the first proposer."""
 
     def promise(self, _, proposer):
         if self.promised in (None, proposer):

@@ -1,4 +1,4 @@
-"""Mistakes that change what comes out of the claims in ``everyway/claims/raft.py``."""
+"""Mutants for the claims about Raft."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ class Content(Server):
 
 
 class Loyal(Server):
-    """Stands only as long as it has heard of no term."""
+    """Becomes a candidate only in the first term."""
 
     def stand_for_election(self):
         return None if self.term else super().stand_for_election()
 
 
 class SelfSufficient(Server):
-    """Takes its own vote for a majority."""
+    """Treats its own vote as a majority."""
 
     def is_majority(self, servers):
         return True
@@ -55,7 +55,7 @@ class Idle(Server):
 
 
 class Careless(Server):
-    """Sends a command to the others without writing it down."""
+    """Replicates a command without appending it to its own log."""
 
     def take(self, entry):
         return attrs.evolve(super().take(entry), state=self)

@@ -1,4 +1,4 @@
-"""Mistakes that change what comes out of the claims on three-phase commit."""
+"""Mutants for the claims about three-phase commit."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class Silent(Participant):
 
 
 class Rash(Participant):
-    """Commits as soon as it is asked to get ready."""
+    """Commits as soon as it receives PreCommit."""
 
     def get_ready(self):
         if not self.decision:
@@ -32,7 +32,7 @@ class Patient(LonelyParticipant):
 
 
 class Timid(LonelyParticipant):
-    """Aborts alone, even when it is ready."""
+    """Aborts on a timeout, even when precommitted."""
 
     def stop_waiting(self):
         if not self.decision:
@@ -40,7 +40,7 @@ class Timid(LonelyParticipant):
 
 
 class Trusting(Survivor):
-    """Never gives its leader up."""
+    """Never times out on its leader."""
 
     give_up_leader = REMOVED
 

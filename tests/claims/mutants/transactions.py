@@ -1,4 +1,4 @@
-"""Mistakes that change what comes out of the claims on ACID and the local message table."""
+"""Mutants for the claims about ACID and the transactional outbox."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Mistakes that change what comes out of the claims on two-phase commit."""
+"""Mutants for the claims about two-phase commit."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from everyway.models.two_phase_commit import (
 
 
 class Unwilling(Participant):
-    """Votes no, whatever is asked."""
+    """Always votes no."""
 
     def cast_vote(self):
         if self.phase is Phase.INITIAL:
@@ -26,7 +26,7 @@ class Unwilling(Participant):
 
 
 class Undecided(Participant):
-    """Does not do what is decided."""
+    """Ignores the decision."""
 
     commit = REMOVED
     abort = REMOVED
