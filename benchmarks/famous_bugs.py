@@ -22,6 +22,7 @@ class HastyMember(MemberServer):
 
     @property
     def has_committed_in_term(self) -> bool:
+        """Always, as far as the first version of the algorithm is concerned."""
         return True
 
 
@@ -39,6 +40,7 @@ class OneBallotAcceptor(Acceptor):
 
     @on(Prepare)
     def promise(self, prepare: Prepare, proposer: NodeId) -> Steps:
+        """Phase 1 (b)."""
         number = prepare.proposal.number
         if number > self.promised:
             reported = self.accepted and Proposal(self.promised, self.accepted.value)

@@ -292,13 +292,16 @@ class Viewstamped(Protocol):
     operations: int = parameter(1, help="how long a log may get", at_least=1)
 
     def nodes(self) -> dict[NodeId, Node]:
+        """Return the replicas."""
         names = tuple(f"R{number}" for number in range(self.replicas))
         return {name: self.replica_class(names, self.views, self.operations) for name in names}
 
     def observers(self) -> dict[str, Observer]:
+        """Return the history of commits."""
         return {"committed": EverSeen(commits)}
 
     def promises(self) -> Iterable[Property]:
+        """Return what it promises."""
         return [commits_survive, an_operation_commits]
 
 

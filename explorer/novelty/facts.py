@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
+from itertools import combinations
 from typing import Any
 
 import attrs
@@ -23,6 +24,15 @@ from everyway.language.system import System
 
 MAX_FACTS_PER_PART = 24
 """Further facts of one value are ignored. This bounds the time per state if a set or a channel grows without limit."""
+MAX_PAIRED_PARTS = 10
+"""With more nodes than this, pairs of nodes are not facts: the time per state grows with the fourth power."""
+
+
+def _mix(sums: Array) -> Array:
+    """Return a hash of each sum of facts. 0, which stands for no fact, stays 0."""
+    mixed = sums.view(np.uint64)
+    mixed = (mixed ^ mixed >> np.uint64(31)) * np.uint64(0x9E3779B97F4A7C15)
+    return (mixed ^ mixed >> np.uint64(29)).view(np.int64)
 
 
 def symmetric_groups(system: System | Shared) -> list[list[str]]:
@@ -68,14 +78,17 @@ class _PartFacts:
 class Facts:
     """Computes the facts of states.
 
-    There is a fact for each field of a node or observer that differs from the first initial state, for each variable,
-    and for each message in flight. A set or a mapping has one fact for each kind of member, with its count.
+    There is a fact for each message in flight, and for each variable and each field of an observer. A set or a mapping
+    has one fact for each kind of member, with its count. Fields that have their first initial value are left out.
 
     Args:
         tables: the tables of a protocol, or of a model with shared variables.
+        by_field: whether the fields of nodes are facts too. Otherwise each node and each pair of nodes is one fact, so
+            that more states count as novel. Without nodes, the pairs are those of variables.
     """
 
-    def __init__(self, tables: ProtocolTables) -> None:
+    def __init__(self, tables: ProtocolTables, *, by_field: bool) -> None:
+        self._by_field = by_field
         self._tables = tables
         self._aliases = {name: min(group) for group in symmetric_groups(tables.system) for name in group}
         self._writers: dict[str | None, CachingSerializer] = {}
@@ -83,12 +96,17 @@ class Facts:
 
     def of(self, rows: Rows) -> Array:
         """Return a line of facts for each state, padded with 0."""
-        model, columns = self._tables.model, []
+        model, columns = self._tables.model, {}
         for part, describe in self._described_parts():
             if part not in self._parts:
                 self._parts[part] = _PartFacts(model.parts[part].values, describe)
-            columns.append(self._parts[part].of(model.layout.column(rows, part)))
-        return np.hstack(columns)
+            columns[part] = self._parts[part].of(model.layout.column(rows, part))
+        if self._by_field:
+            return np.hstack(list(columns.values()))
+        wholes = [_mix(columns.pop(part).sum(1)) for part in self._tables.nodes or self._tables.cells]
+        if len(wholes) <= MAX_PAIRED_PARTS:
+            wholes += [_mix(one + other) for one, other in combinations(wholes, 2)]
+        return np.column_stack([*wholes, *columns.values()])
 
     def _described_parts(self) -> Iterator[tuple[int, Callable[[Any], list[int]]]]:
         tables = self._tables

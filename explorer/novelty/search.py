@@ -16,6 +16,7 @@ from attrs import frozen
 
 from everyway.explorer.limits import Limits
 from everyway.explorer.searching import BoundedSearch
+from everyway.explorer.shrinking.violations import SAFETY
 from everyway.explorer.tables import kernel
 from everyway.explorer.tables.arrays import NONE, GrowingArray
 from everyway.explorer.tables.kernel import Mask, Numbers
@@ -31,13 +32,10 @@ from everyway.language.system import System
 from .facts import Facts
 from .strategy import StepFilter, Strategy
 
-SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
-"""The kinds of properties that a novelty search evaluates."""
-
 PAIR_COUNTERS = 1 << 22
 """Size of the hash table that counts pairs of facts, in bytes."""
 MIN_BATCH, MAX_BATCH, BATCH_DIVISOR = 32, 1024, 50
-"""A batch has 1/50 of the states expanded so far, within these limits. Larger batches are faster, but less selective."""
+"""A batch has 1/50 of the states expanded so far, within these limits. A larger one is faster but less selective."""
 TIE_BREAKERS = 8
 """States of one rank are divided at random among this many queues."""
 
@@ -46,7 +44,7 @@ WORK_PER_BATCH = 1_500
 WORK_PER_STATE = 2
 WORK_PER_STEP = 0.3
 WORK_PER_PAIR = 0.004
-WORK_PER_MOVE = 300
+WORK_PER_MOVE = 400
 """For each distinct move, which stands for the calls of handlers and predicates."""
 
 
@@ -125,7 +123,10 @@ class NoveltySearch(BoundedSearch):
         self.expanded = 0
         """The number of states expanded so far."""
         self._tables, self._model = self.worker.tables, self.worker.model
-        self._facts, self._filter = Facts(self._tables), StepFilter(self._tables, strategy)
+        self._facts, self._filter = (
+            Facts(self._tables, by_field=strategy.by_field),
+            StepFilter(self._tables, strategy),
+        )
         self._random = np.random.default_rng(seed)
         self._pair_counts = np.zeros(PAIR_COUNTERS, np.uint8)
         self._was_offered = GrowingArray(np.bool_)
@@ -148,9 +149,9 @@ class NoveltySearch(BoundedSearch):
         return self.expanded == self._seen.count
 
     @property
-    def is_restricted(self) -> bool:
-        """Whether the strategy has kept a node from taking a step."""
-        return self._filter.has_skipped
+    def effective_strategy(self) -> Strategy:
+        """The strategy without the restrictions that have not skipped any step so far."""
+        return self._filter.effective_strategy
 
     def advance(self, work: float) -> Self:
         """Continue until a violation is found, no state is left, a limit is reached, or this much more work is done.

@@ -6,6 +6,7 @@ another can find (Groce et al., "Swarm testing", 2012).
 
 from __future__ import annotations
 
+import math
 from typing import Any
 
 import numpy as np
@@ -50,6 +51,17 @@ class Strategy:
     """How many nodes of each symmetric group may make choices or time out; None for all."""
     skips_listeners: bool = False
     """Skip the steps of nodes that only receive messages, such as the learners of Paxos."""
+    by_field: bool = False
+    """Whether each field of a node is a fact, rather than each node and each pair of nodes; see ``Facts``."""
+
+    def covers(self, other: Strategy) -> bool:
+        """Return whether it takes every step that another strategy takes."""
+        return (
+            self.skips_removals <= other.skips_removals
+            and self.restarts_at_once <= other.restarts_at_once
+            and self.skips_listeners <= other.skips_listeners
+            and (self.max_initiators or math.inf) >= (other.max_initiators or math.inf)
+        )
 
 
 def has_handlers(system: System, occasion: Occasion) -> bool:
@@ -72,8 +84,8 @@ class StepFilter:
 
     def __init__(self, tables: ProtocolTables, strategy: Strategy) -> None:
         self._tables, self._strategy, self._moves = tables, strategy, GrowingArray(_MOVE)
-        self.has_skipped = False
-        """Whether a step was skipped, other than one that only removes messages or delays a restart."""
+        self._has_skipped: set[str] = set()
+        """The fields of the strategy that have had an effect."""
         # These have an additional last entry for the steps of the network.
         self._is_passive, self._is_active = np.zeros((2, len(tables.nodes) + 1), np.bool_)
         self._is_active[-1] = True
@@ -89,23 +101,31 @@ class StepFilter:
             positions = sorted(system.roster.position[name] for name in group)
             self._is_passive[positions[strategy.max_initiators :]] = True
 
+    @property
+    def effective_strategy(self) -> Strategy:
+        """The strategy without the restrictions that have not skipped any step."""
+        return Strategy(**{name: getattr(self._strategy, name) for name in self._has_skipped})
+
     def allowed(self, steps: Steps, expanded: int) -> Mask:
         """Return which of some steps to take, given how many states the search has expanded before."""
         is_allowed: Mask = steps.changed.copy()
         if not isinstance(self._tables.system, System) or not len(steps):
             return is_allowed
         moves = self._describe(steps.moves)
+        skipped = {"max_initiators": self._is_passive[moves["node"]] & moves["is_unprompted"]}
         if self._skips_removals:
-            is_allowed &= ~moves["only_removes"]
-        if self._restarts_at_once and moves["is_restart"].any():
-            is_allowed &= moves["is_restart"] | ~np.isin(steps.at, steps.at[moves["is_restart"]])
-        is_skipped = self._is_passive[moves["node"]] & moves["is_unprompted"]
+            skipped["skips_removals"] = moves["only_removes"]
+        if self._restarts_at_once and (is_restart := moves["is_restart"]).any():
+            skipped["restarts_at_once"] = ~is_restart & np.isin(steps.at, steps.at[is_restart])
         if self._strategy.skips_listeners:
             self._is_active[moves["node"][moves["is_active"]]] = True
             if expanded >= WARM_UP_STATES:
-                is_skipped |= ~self._is_active[moves["node"]]
-        self.has_skipped |= bool((is_allowed & is_skipped).any())
-        return is_allowed & ~is_skipped
+                skipped["skips_listeners"] = ~self._is_active[moves["node"]]
+        for name, is_skipped in skipped.items():
+            if (is_skipped & steps.changed).any():
+                self._has_skipped.add(name)
+                is_allowed &= ~is_skipped
+        return is_allowed
 
     def _describe(self, moves: Numbers) -> Any:
         actions = self._tables.model.actions[self._moves.count :]

@@ -1,0 +1,139 @@
+"""Chooses the parameters and fault budgets under which the novelty search runs.
+
+Raising everything at once fails: nearly every state then needs new calls of the model, and few states are expanded.
+A deep bug usually needs more of one or two things, so each choice raises only a few.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.explorer.check import as_system
+from everyway.explorer.frontier.axes import Axis
+from everyway.language.faults import Faults
+from everyway.language.node import Process
+from everyway.language.system import System
+
+from .strategy import has_late_timeouts
+
+Changes = Mapping[str, int]
+"""By how many levels some axes differ from their defaults."""
+
+
+@frozen
+class Bounds:
+    """A configuration to search."""
+
+    levels: tuple[int, ...]
+    """The level of each axis."""
+    properties: frozenset[str]
+    """The names of the properties that the protocol's assumptions promise there."""
+
+
+def choose_bounds(system: Any, axes: Sequence[Axis], properties: Sequence[str]) -> dict[Bounds, float]:
+    """Return the configurations to search, each with its share of the work; the largest share comes first.
+
+    Args:
+        system: the system with its default parameters, or a model with shared variables.
+        axes: what can be raised.
+        properties: the names of the safety properties.
+    """
+    shares: dict[Bounds, float] = defaultdict(float)
+    for share, choices in _families(system, axes):
+        for changes in choices:
+            found = _within_assumptions(system, axes, changes, properties)
+            for bounds in found:
+                shares[bounds] += share / len(choices) / len(found)
+    return dict(sorted(shares.items(), key=lambda item: -item[1]))
+
+
+def _families(system: Any, axes: Sequence[Axis]) -> Iterator[tuple[float, list[Changes]]]:
+    """Yield groups of similar choices, each with its share of the work."""
+    wider = [axis for axis in axes if axis.kind == "wider"]
+    # Counters bound how much happens: terms, log entries, or the number of nodes that nobody else knows, such as clients.
+    counters = [axis for axis in wider if type(axis.value(axis.usual)) is int and axis.value(axis.usual) > 0]
+    features = {axis.name: 1 for axis in wider if axis not in counters}
+    # The other counters are tried both at their defaults and at 1.
+    lowered = {axis.name: 1 - axis.value(axis.usual) for axis in counters}
+    counters += [axis for axis in axes if axis.kind == "size" and _is_independent(system, axis)]
+    sizes = [axis.name for axis in axes if axis.kind == "size" and axis not in counters]
+
+    def one_counter(by: int) -> list[Changes]:
+        return [{**others, axis.name: by} for axis in counters for others in (lowered, {})] or [{}]
+
+    def all_counters(by: int) -> Changes:
+        return {axis.name: by for axis in counters}
+
+    def with_size(by: int, choices: list[Changes]) -> list[Changes]:
+        return [{**changes, size: by} for size in sizes for changes in choices]
+
+    faults = _relevant_faults(system, axes)
+    crashes = {kind: 2 for kind in faults if kind in ("crashes", "restarts")}
+    others = {kind: 2 for kind in faults if kind not in crashes}
+    yield 20, one_counter(2)
+    yield 18, with_size(1, one_counter(1))
+    yield 16, [crashes]
+    yield 12, with_size(1, one_counter(2))
+    yield 8, [{**dict.fromkeys(faults, 1), **features, **changes} for changes in ({}, all_counters(1))]
+    yield 6, [{**crashes, **changes} for changes in one_counter(1)]
+    yield 5, [all_counters(1), all_counters(2)]
+    yield 5, [others, {**crashes, **others}]
+    yield 4, one_counter(3)
+    yield 4, with_size(2, one_counter(1))
+    yield 2, with_size(1, [crashes])
+
+
+def _is_independent(system: Any, axis: Axis) -> bool:
+    """Return whether an additional node leaves the initial states of all others as they are."""
+    if not isinstance(system, System):
+        return False
+    try:
+        larger = as_system(evolve(system.protocol, **{axis.name: axis.value(axis.usual + 1)}))
+    except Exception:  # the model may not be made for it
+        return False
+    return all(larger.start.get(name) == node for name, node in system.start.items())
+
+
+def _relevant_faults(system: Any, axes: Sequence[Axis]) -> list[str]:
+    """Return the kinds of faults that can cause a violation of safety.
+
+    Without late timeouts, a partition only delays messages, and a loss on an unordered network does so for ever.
+    """
+    kinds = [axis.name for axis in axes if axis.is_fault]
+    if not isinstance(system, System) or has_late_timeouts(system):
+        return kinds
+    has_calls = any(issubclass(kind, Process) for kind in system.node_classes)
+    losses_matter = has_calls or any(network.is_ordered for network in system.networks)
+    return [kind for kind in kinds if kind != "partitions" and (kind != "losses" or losses_matter)]
+
+
+def _within_assumptions(
+    system: Any, axes: Sequence[Axis], changes: Changes, properties: Sequence[str]
+) -> list[Bounds]:
+    """Return a configuration, with the faults reduced to what the assumptions allow for each property."""
+    wanted = {
+        axis.name: max(axis.least, min(axis.usual + changes.get(axis.name, 0), len(axis.values) - 1))
+        for axis in axes
+    }
+    if not isinstance(system, System):
+        return [Bounds(tuple(wanted.values()), frozenset(properties))]
+    by_levels: dict[tuple[int, ...], set[str]] = defaultdict(set)
+    for name in properties:
+        levels = dict(wanted)
+        assumptions = [one for one in system.protocol.assumes if not one.promises or name in one.promises]
+        for axis in axes:
+            if axis.is_fault:
+                limits = [dict(one.at_most).get(axis.name, levels[axis.name]) for one in assumptions]
+                if axis.name == "restarts":
+                    limits.append(levels.get("crashes", 0))
+                levels[axis.name] = max(axis.usual, min([levels[axis.name], *limits]))
+        budgets = {axis.name: axis.values[levels[axis.name]] for axis in axes if axis.is_fault}
+        faults: Faults = evolve(system.faults, **budgets)
+        # The faults that the user asked for may exceed the assumptions already.
+        if all(one.allows(name, faults) for one in assumptions):
+            by_levels[tuple(levels.values())].add(name)
+    return [Bounds(levels, frozenset(names)) for levels, names in by_levels.items()]

@@ -1,0 +1,134 @@
+"""Lowers the parameters and fault budgets of a counterexample, as long as its steps still violate the property."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from itertools import combinations, islice, product
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.explorer.check import Check
+from everyway.explorer.renaming import renamed
+from everyway.explorer.verdict import Path, Visit
+from everyway.invariants.property import Property
+from everyway.language.errors import EverywayError
+from everyway.language.faults import Faults
+from everyway.language.model import Model
+from everyway.language.system import System
+
+from .replayer import Replayer
+from .steps import shrink_path
+from .violations import SAFETY
+
+MAX_RENAMINGS, MAX_STARTS = 24, 64
+"""How many choices of the remaining nodes, and how many initial states, are tried in a system with lower bounds."""
+
+CheckFactory = Callable[[Any, Faults | None], Check]
+"""Returns the check of a model under some faults, which are None for a model without nodes."""
+
+
+@frozen
+class Counterexample:
+    """A run that violates a property, with the system that it belongs to."""
+
+    system: Any
+    property: Property
+    path: Path
+
+
+def model_and_faults(system: Any) -> tuple[Any, Faults | None]:
+    """Return the model of a system, and its faults if it has nodes."""
+    return (system.protocol, system.faults) if isinstance(system, System) else (system, None)
+
+
+def transfer(found: Counterexample, check: Check) -> Counterexample | None:
+    """Return a counterexample with similar steps in the system of another check; None if there is none."""
+    prop = next((one for one in check.properties if one.name == found.property.name), None)
+    if prop is None:
+        return None
+    replayer, starts = Replayer(check.system, prop), list(islice(check.system.initial(), MAX_STARTS))
+    for names in islice(_renamings(found, check.system), MAX_RENAMINGS):
+        steps = [Visit(renamed(visit.action, names), None) for visit in found.path[1:]]
+        for start in starts:
+            if path := replayer.replay([Visit(None, start)], steps, len(found.path)):
+                return Counterexample(check.system, prop, path)
+    return None
+
+
+def _renamings(found: Counterexample, other: Any) -> Iterator[dict[str, str]]:
+    """Yield the ways to map nodes to those of a system with fewer, in their order; those that act are kept first."""
+    if not isinstance(other, System):
+        yield {}
+        return
+    acting, choices = {visit.action.node for visit in found.path[1:]}, []
+    for role in dict.fromkeys(found.system.roles.values()):
+        old, new = ([name for name in one.roles if one.roles[name] == role] for one in (found.system, other))
+        if len(new) < len(old):
+            preferred = sorted(old, key=lambda name: name not in acting)
+            subsets = islice(combinations(preferred, len(new)), MAX_RENAMINGS)
+            removed = {name: f"removed {name}" for name in old}
+            choices.append(
+                [removed | dict(zip(sorted(kept, key=old.index), new, strict=True)) for kept in subsets]
+            )
+    for chosen in product(*choices):
+        yield {name: to for names in chosen for name, to in names.items()}
+
+
+def lower_bounds(
+    found: Counterexample,
+    make_check: CheckFactory,
+    lowest: Mapping[str, Any] | None = None,
+    should_stop: Callable[[], bool] = bool,
+) -> Counterexample:
+    """Return a shrunk counterexample in which no parameter and no fault budget can be lowered.
+
+    For a property of whole runs, the number of nodes and of restarts stays: with fewer, a protocol may be stuck for
+    another reason. Parameters that are declared with ``more="helps"`` or ``more="narrows"`` stay too.
+
+    Args:
+        found: a counterexample whose steps have been shrunk.
+        make_check: returns the check for other bounds.
+        lowest: the lowest values of some parameters and fault budgets, by name.
+        should_stop: if it returns true, the smallest counterexample so far is returned.
+    """
+    while True:
+        for model, faults in _lower(found, lowest or {}):
+            if should_stop():
+                return found
+            try:
+                smaller = transfer(found, make_check(model(), faults))
+            except Exception as error:
+                if not isinstance(error, (EverywayError, ValueError, LookupError, ArithmeticError)):
+                    raise
+                continue  # the model is not made for these parameters
+            if smaller is not None:
+                found = evolve(
+                    smaller, path=shrink_path(smaller.system, smaller.property, smaller.path, should_stop)
+                )
+                break
+        else:
+            return found
+
+
+def _lower(
+    found: Counterexample, lowest: Mapping[str, Any]
+) -> Iterator[tuple[Callable[[], Any], Faults | None]]:
+    """Yield what creates the model, and the faults, with one bound lower; the lowest values come first."""
+    model, faults = model_and_faults(found.system)
+    is_safety = found.property.kind in SAFETY
+    for kind, budget in faults or ():
+        if faults is not None and kind != "heals" and (is_safety or kind != "restarts"):
+            for count in range(lowest.get(kind, 0), budget.count):
+                yield (lambda: model), evolve(faults, **{kind: evolve(budget, count=count)})
+    for parameter in type(model).parameters() if is_safety and isinstance(model, Model) else ():
+        name, value = parameter.name, getattr(model, parameter.name)
+        if parameter.more in ("helps", "narrows") or not isinstance(value, int):
+            continue
+        if isinstance(value, bool):
+            values: Any = [lowest[name]] if lowest.get(name, value) != value else []
+        else:
+            values = range(lowest.get(name, int(parameter.bounds[0] or 0)), value)
+        for lower in values:
+            yield partial(evolve, model, **{name: lower}), faults

@@ -1,0 +1,112 @@
+"""Deletes steps and faults from a counterexample, by delta debugging (Zeller & Hildebrandt, 2002)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from itertools import combinations
+from typing import Any
+
+from attrs import evolve
+
+from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.action import Action
+
+from .replayer import Replayer
+from .violations import ViolationTest, explain_violation
+
+MAX_PAIR_WORK = 5_000
+"""Pairs of steps are deleted only until this many steps have been replayed. Single steps are always tried."""
+
+_Edit = tuple[int, Sequence[Visit]]
+"""How many states of a path are kept, and the steps that follow them."""
+
+
+def _size(path: Path) -> tuple[int, int]:
+    faults = (getattr(visit.action, "is_fault", False) for visit in path)
+    return len(path), sum(faults)
+
+
+def shrink_path(system: Any, prop: Property, path: Path, should_stop: Callable[[], bool] = bool) -> Path:
+    """Return a counterexample from which no step can be deleted, and no fault removed, without losing the violation.
+
+    Args:
+        system: a system, a model with shared variables, or a plain transition system.
+        prop: the violated property.
+        path: a counterexample. For a temporal property, ``ViolationTest.find_loop`` finds the loop of the result.
+        should_stop: if it returns true, the smallest counterexample so far is returned.
+    """
+    replayer = Replayer(system, prop)
+
+    def improve(edits: Iterator[_Edit]) -> bool:
+        nonlocal path
+        for kept, steps in edits:
+            if should_stop():
+                break
+            smaller = replayer.replay(path[:kept], steps, len(path))
+            if smaller is not None and _size(smaller) < _size(path):
+                path = smaller
+                return True
+        return False
+
+    def delete_chunks(size: int) -> bool:
+        """Try to delete each chunk of steps, from the end of the path."""
+        before = len(path)
+        for first in reversed(range(1, len(path), size)):
+            if first < len(path):
+                improve(iter([(first, path[first + size :])]))
+        return len(path) < before
+
+    improve(iter([(1, path[1:])]))  # the property may be violated earlier
+    for power in reversed(range(1, len(path).bit_length() - 1)):
+        delete_chunks(1 << power)
+    while (
+        delete_chunks(1)
+        or improve(_without_cycles(path))
+        or improve(_without_faults(path))
+        or improve(_without_pairs(path, replayer))
+    ):
+        pass
+    return path
+
+
+def _without_cycles(path: Path) -> Iterator[_Edit]:
+    last = {visit.state: at for at, visit in enumerate(path)}
+    for at, visit in enumerate(path):
+        if last[visit.state] > at:
+            yield at + 1, path[last[visit.state] + 1 :]
+
+
+def _without_faults(path: Path) -> Iterator[_Edit]:
+    """Yield the path with a step that is no longer interrupted by a crash, or no longer premature."""
+    for at, visit in enumerate(path):
+        action = visit.action
+        if isinstance(action, Action) and (action.crashed or action.is_false):
+            whole = evolve(action, crashed=False, is_false=False, sent=action.sent + action.unsent, unsent=())
+            yield at, [Visit(whole, None), *path[at + 1 :]]
+
+
+def _without_pairs(path: Path, replayer: Replayer) -> Iterator[_Edit]:
+    for second, first in combinations(reversed(range(1, len(path))), 2):
+        if replayer.work > MAX_PAIR_WORK:
+            return
+        yield first, path[first + 1 : second] + path[second + 1 :]
+
+
+def shrink_verdict(system: Any, verdict: Verdict, should_stop: Callable[[], bool] = bool) -> Verdict:
+    """Return a verdict with a shrunk counterexample. Other verdicts, and shortest runs, are returned as they are."""
+    prop = verdict.property
+    if verdict.outcome is not Outcome.VIOLATED or verdict.path is None or verdict.is_shortest:
+        return verdict
+    path = shrink_path(system, prop, verdict.path, should_stop)
+    if path is verdict.path:
+        return verdict
+    if prop.kind is PropertyKind.TEMPORAL:
+        from everyway.explorer.liveness.decision import violated  # it needs SciPy
+        from everyway.language.fairness import fairness_classes
+
+        loop = ViolationTest(system, prop).find_loop(path)
+        assert loop is not None
+        return violated(prop, path, loop, system, fairness_classes(system))
+    trapped = frozenset([path[-1].state] if prop.kind is PropertyKind.RECOVERABLE else [])
+    return evolve(verdict, path=path, broken=explain_violation(prop, path), trapped=trapped)

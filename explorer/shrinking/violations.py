@@ -1,0 +1,102 @@
+"""Decides whether a run violates a property, on the reference semantics."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from everyway.explorer.verdict import Visit
+from everyway.invariants.fair_runs import keeps, unfairness
+from everyway.invariants.property import Broken, Property, PropertyKind
+from everyway.invariants.state_constraint import unless_at_a_bound
+from everyway.language.boundary import boundary_of
+from everyway.language.fairness import fairness_classes
+
+SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
+"""The kinds of properties that a single state or step violates."""
+
+MAX_TRAP_STATES = 3_000
+"""How many states are expanded in all to prove that states are trapped. After that, none counts as trapped."""
+
+
+def explain_violation(prop: Property, path: Sequence[Visit]) -> Broken | None:
+    """Return why the last state or step of a path violates a predicate; None if it does not."""
+    last = path[-1]
+    if prop.kind is not PropertyKind.EVERY_STEP:
+        arguments: tuple[Any, ...] = (last.state,)
+    elif len(path) == 1:
+        return prop.judge_start(last.state)
+    else:
+        arguments = path[-2].state, last.action, last.state
+    return prop.judge(*arguments) if prop.is_premise_met(*arguments) else None
+
+
+class ViolationTest:
+    """Tests runs of one system against one property. When in doubt, a run does not violate it."""
+
+    def __init__(self, system: Any, prop: Property) -> None:
+        self._system, self._property = system, prop
+        self._boundary = boundary_of(system)
+        self._by_state: dict[Any, bool] = {}
+        self._trapped: set[Any] = set()
+        self._expansions_left = MAX_TRAP_STATES
+
+    def is_within_boundary(self, state: Any) -> bool:
+        """Return whether a search may take steps from a state."""
+        return self._boundary is None or self._boundary(state)
+
+    def is_violated(self, path: Sequence[Visit]) -> bool:
+        """Return whether a path ends in a violation."""
+        if self._property.kind is PropertyKind.TEMPORAL:
+            return self.find_loop(path) is not None
+        if self._property.kind is PropertyKind.EVERY_STEP:
+            return explain_violation(self._property, path) is not None
+        state = path[-1].state
+        if state not in self._by_state:
+            self._by_state[state] = explain_violation(self._property, path) is not None and self._lasts(state)
+        return self._by_state[state]
+
+    def find_loop(self, path: Sequence[Visit]) -> int | None:
+        """Return where a fair loop begins that violates a temporal property: the last position if the run ends."""
+        run = [(visit.action, visit.state) for visit in path]
+        formula, class_of = (
+            unless_at_a_bound(self._property.formula, self._system),
+            fairness_classes(self._system),
+        )
+        for loop in reversed(range(len(run))):
+            is_lasso = run[loop][1] == run[-1][1]
+            if (
+                is_lasso
+                and not keeps(formula, run, loop)
+                and not unfairness(self._system, run, loop, class_of)
+            ):
+                return loop
+        return None
+
+    def ordinary_steps(self, state: Any) -> Iterator[Visit]:
+        """Yield the steps that change something and that a property may rely on: no faults."""
+        for action, after in self._system.steps(state) if self.is_within_boundary(state) else ():
+            is_excluded = getattr(action, "is_repair", False) and not self._property.repairs
+            if after != state and not getattr(action, "is_fault", False) and not is_excluded:
+                yield Visit(action, after)
+
+    def _lasts(self, state: Any) -> bool:
+        """Return whether a state in which the predicate is false is a deadlock or a trap, if it has to be one."""
+        if self._property.kind is PropertyKind.NO_DEADLOCK:
+            return self.is_within_boundary(state) and next(self.ordinary_steps(state), None) is None
+        return self._property.kind is not PropertyKind.RECOVERABLE or self._is_trapped(state)
+
+    def _is_trapped(self, state: Any) -> bool:
+        seen, stack = {state}, [state]
+        while stack:
+            if not self._expansions_left:
+                return False
+            self._expansions_left -= 1
+            for visit in self.ordinary_steps(stack.pop()):
+                if visit.state not in seen and visit.state not in self._trapped:
+                    if self._property.judge(visit.state) is None:
+                        return False
+                    seen.add(visit.state)
+                    stack.append(visit.state)
+        self._trapped |= seen
+        return True
