@@ -250,7 +250,7 @@ def concurrency_sets(protocol):
 
 @pytest.mark.slow
 def test_3pc_fundamental():
-    """Skeen's condition: no concurrency set has both decisions, and only committable phases have COMMITTED in theirs."""
+    """Skeen's condition: no concurrency set has both decisions, and only committable phases see COMMITTED."""
     around = concurrency_sets(ThreePhaseCommit(3))
     assert around[Phase.WAITING] == {Phase.INITIAL, Phase.WAITING, Phase.PRECOMMITTED, Phase.ABORTED}
     assert around[Phase.PRECOMMITTED] == {Phase.WAITING, Phase.PRECOMMITTED, Phase.COMMITTED}
