@@ -1,4 +1,4 @@
-"""Plain transition systems for tests: graphs that are written down."""
+"""Plain transition systems for tests, given as explicit graphs."""
 
 from attrs import frozen
 

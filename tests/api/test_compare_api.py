@@ -77,7 +77,7 @@ def test_a_variant_breaks_where_its_original_does_not() -> None:
     assert told["parting"] == {"step": 4, "instead": "bob receives deposit from ann and ignores it"}
 
 
-def test_a_protocol_is_like_itself() -> None:
+def test_a_protocol_does_not_differ_from_itself() -> None:
     found = compare(Transfer, Transfer, within="2s", workers=1)
     assert found.differences == ()
     assert found.alike == ("no money from nowhere",)

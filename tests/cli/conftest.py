@@ -1,4 +1,4 @@
-"""The program, in this process and as a process of its own, and models to check."""
+"""Fixtures that run the program in this process or as a subprocess, and models to check."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from everyway.cli.program import app
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
-# A shell starts its background jobs with Ctrl-C ignored, and what they start inherits that.
+# A shell starts background jobs with SIGINT ignored, and their children inherit that.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
@@ -68,7 +68,7 @@ class Program:
         return CliRunner().invoke(app, [str(word) for word in words], env=self._environment, input=typed)
 
     def complaint(self, *words: object) -> str:
-        """Run it where it must fail for misuse: code 2, nothing on stdout, no traceback; return the error."""
+        """Assert a usage error (exit code 2, nothing on stdout, no traceback), and return its message."""
         result = self(*words)
         assert result.exit_code == 2, result.output
         assert result.stdout == ""
@@ -89,7 +89,7 @@ def everyway(environment: dict[str, str]) -> Program:
 
 @pytest.fixture
 def start(environment: dict[str, str], tmp_path: Path) -> Iterator[Callable[..., subprocess.Popen[str]]]:
-    """Start the program as a process of its own, which is ended with the test."""
+    """Start the program as a subprocess, which is killed when the test ends."""
     started: list[subprocess.Popen[str]] = []
 
     def run(*words: object) -> subprocess.Popen[str]:
@@ -113,7 +113,7 @@ def start(environment: dict[str, str], tmp_path: Path) -> Iterator[Callable[...,
 
 @pytest.fixture
 def counting(tmp_path: Path) -> Path:
-    """Return the file of a model without end."""
+    """Return the file of a model with infinitely many states."""
     path = tmp_path / "counting.py"
     path.write_text(COUNTER)
     return path

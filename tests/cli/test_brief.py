@@ -1,4 +1,4 @@
-"""``--brief``: whatever happens, a program gets the answer in few words."""
+"""``--brief`` prints short JSON for every outcome."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def test_a_violation_says_what_broke_and_how(everyway):
     assert "message inquire was sent, but never received" in told["never_happened"]
 
 
-def test_a_climb_says_what_each_promise_survives(everyway):
+def test_the_automatic_search_lists_what_each_promise_survives(everyway):
     told = json.loads(everyway("check", "2pc", "--within", "2s", "--brief").stdout)
     assert "not meant to survive 1 crash (2 steps)" in told["promises"]["non-blocking"]
     assert any(command.startswith("everyway check 2pc --crashes 1") for command in told["next"])

@@ -38,7 +38,7 @@ def test_every_code_of_a_finding_is_documented():
         (["2pc", "-p", "agreement", "-q", "-v"], 0),
     ],
 )
-def test_the_exit_code_is_told(everyway, words, code):
+def test_the_exit_code_is_reported(everyway, words, code):
     result = everyway("check", *words, "--json")
     report = json.loads(result.stdout)
     assert (result.exit_code, report["exit_code"]) == (code, code)
@@ -61,19 +61,19 @@ def test_a_trace_refers_to_its_own_steps_and_messages(everyway):
 def test_the_same_check_gives_the_same_report(everyway):
     first, second = (json.loads(everyway(*BLOCKING).stdout) for _ in range(2))
     for report in (first, second):
-        # How long it took, and what the machine gave it, is another each time.
+        # Time and memory differ between runs.
         del report["statistics"]["seconds"], report["statistics"]["peak_memory"]
     assert first == second
 
 
 @pytest.mark.slow
-def test_ascii_is_asked_for_and_given(everyway):
+def test_the_ascii_option_escapes_other_characters(everyway):
     result = everyway(*BLOCKING, "--ascii")
     assert result.stdout.isascii()
     assert not everyway(*BLOCKING).stdout.isascii()
 
 
-def test_a_mistake_is_json_too(everyway):
+def test_usage_errors_are_json_too(everyway):
     for words in (["2pcc"], ["2pc", "--crashes", "x"]):
         result = everyway("check", *words, "--json")
         assert result.exit_code == 2
@@ -81,7 +81,7 @@ def test_a_mistake_is_json_too(everyway):
         assert json.loads(result.stdout)["code"] == "usage"
 
 
-def test_one_promise_needs_no_more_than_its_decision(everyway):
+def test_a_named_promise_stops_the_search_once_it_is_decided(everyway):
     report = json.loads(
         everyway("check", "2pc", "-p", "commit-is-possible", "--crashes", "0", "--json").stdout
     )
@@ -91,7 +91,7 @@ def test_one_promise_needs_no_more_than_its_decision(everyway):
     assert report["findings"] == []
 
 
-def test_what_is_not_decided_early_covers_everything(everyway):
+def test_a_promise_that_holds_needs_the_complete_search(everyway):
     report = json.loads(
         everyway(
             "check", "2pc", "-p", "commit-is-possible", "-p", "agreement", "--crashes", "0", "--json"
@@ -102,7 +102,7 @@ def test_what_is_not_decided_early_covers_everything(everyway):
     assert report["findings"]
 
 
-def test_no_limit_is_null_and_never_a_word_that_json_does_not_have(everyway):
+def test_an_infinite_limit_is_written_as_null(everyway):
     text = everyway("check", "2pc", "--max-seconds", "inf", "--json").stdout
     assert "Infinity" not in text
     assert json.loads(text)["limits"]["max_seconds"] is None

@@ -82,7 +82,7 @@ CODES = {
     "no nodes": ("model", 38),
     "nodes of the wrong kind": ("model", 38),
 }
-"""What a program is told of some of them: a code, and the line."""
+"""The expected error code and line of some of them."""
 
 
 def written(tmp_path, wrong):
@@ -94,12 +94,12 @@ def written(tmp_path, wrong):
     return path
 
 
-def test_the_model_is_right_otherwise(everyway, tmp_path):
+def test_the_unmodified_model_is_valid(everyway, tmp_path):
     assert everyway("check", written(tmp_path, {}), "--within", "1s").exit_code == 0
 
 
 @pytest.mark.parametrize("name", WRONG)
-def test_one_clear_error(everyway, tmp_path, name):
+def test_a_faulty_model_gives_one_clear_error(everyway, tmp_path, name):
     error = everyway.complaint("check", written(tmp_path, WRONG[name]))
     assert error.startswith("error: ")
     for part in WRONG[name]["text"]:
@@ -107,7 +107,7 @@ def test_one_clear_error(everyway, tmp_path, name):
 
 
 @pytest.mark.parametrize("name", CODES)
-def test_the_same_as_json_for_programs(everyway, tmp_path, name):
+def test_model_errors_are_reported_as_json(everyway, tmp_path, name):
     code, line = CODES[name]
     result = everyway("check", written(tmp_path, WRONG[name]), "--brief")
     told = json.loads(result.stdout)
@@ -119,7 +119,7 @@ def test_the_same_as_json_for_programs(everyway, tmp_path, name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["raises", "promise raises"])
-def test_a_traceback_for_those_who_debug(start, tmp_path, name):
+def test_debug_shows_the_traceback(start, tmp_path, name):
     process = start("check", written(tmp_path, WRONG[name]), "--debug")
     stdout, stderr = process.communicate(timeout=50)
     assert process.returncode != 0
@@ -128,7 +128,7 @@ def test_a_traceback_for_those_who_debug(start, tmp_path, name):
     assert "ping_pong.py" in stderr
 
 
-def test_a_constructor_that_raises(everyway, tmp_path):
+def test_an_exception_in_the_constructor_is_reported(everyway, tmp_path):
     path = tmp_path / "plain.py"
     path.write_text(
         "class Plain:\n"
@@ -142,11 +142,11 @@ def test_a_constructor_that_raises(everyway, tmp_path):
 @pytest.mark.parametrize(
     ("initial", "steps", "text"),
     [
-        ("None", "[]", "Plain.initial() returned None, but it returns a list"),
-        ("[0]", "None", "Plain.steps(0) returned None, but it returns a list"),
+        ("None", "[]", "Plain.initial() returned None, but must return a list"),
+        ("[0]", "None", "Plain.steps(0) returned None, but must return a list"),
     ],
 )
-def test_a_plain_system_that_returns_nothing(everyway, tmp_path, initial, steps, text):
+def test_a_plain_system_that_returns_none_is_a_model_error(everyway, tmp_path, initial, steps, text):
     path = tmp_path / "plain.py"
     path.write_text(
         f"class Plain:\n"
@@ -157,7 +157,7 @@ def test_a_plain_system_that_returns_nothing(everyway, tmp_path, initial, steps,
     assert text in everyway.complaint("simulate", path)
 
 
-def test_a_plain_system_that_raises(everyway, tmp_path):
+def test_an_exception_in_a_plain_system_is_reported(everyway, tmp_path):
     path = tmp_path / "plain.py"
     path.write_text(
         "class Plain:\n"
@@ -169,7 +169,7 @@ def test_a_plain_system_that_raises(everyway, tmp_path):
     assert "odd" in error
 
 
-def test_a_plain_system_with_unhashable_states(everyway, tmp_path):
+def test_unhashable_states_are_a_model_error(everyway, tmp_path):
     path = tmp_path / "plain.py"
     path.write_text(
         "class Plain:\n"

@@ -16,7 +16,7 @@ def test_a_third_phase_helps_against_crashes(everyway):
 
 
 @pytest.mark.slow
-def test_a_variant_is_named_alone(everyway):
+def test_a_variant_can_be_named_without_its_model(everyway):
     result = everyway("compare", "alternating-bit", "no-bit", "--within", "20s", "--json")
     told = json.loads(result.stdout)
     assert told["schema"] == "everyway-comparison/1"
@@ -24,13 +24,13 @@ def test_a_variant_is_named_alone(everyway):
     assert {one["broken_in"] for one in told["differences"]} == {"alternating-bit (no-bit)"}
 
 
-def test_strangers_are_not_compared(everyway):
+def test_protocols_without_a_shared_promise_are_refused(everyway):
     result = everyway("compare", "raft", "paxos")
     assert result.exit_code == 2
     assert "no promise of the same name" in result.stderr
 
 
-def test_what_is_neither_a_model_nor_a_variant_is_explained(everyway):
+def test_an_unknown_second_argument_is_a_usage_error(everyway):
     result = everyway("compare", "2pc", "no-such")
     assert result.exit_code == 2
     assert "no-such" in result.stderr

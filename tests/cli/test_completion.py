@@ -1,4 +1,4 @@
-"""Completion in the shell: models, and the variants and promises of the model that was typed already."""
+"""Shell completion of commands, options, models, variants and promises."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from everyway.models.catalogue import PLACES
 
 
 def completed(line: str) -> list[str]:
-    """Return what bash is offered for the last word of a line."""
+    """Return the completions that bash gets for the last word of a line."""
     words = shlex.split(f"{line}_")
     environment = {
         "_EVERYWAY_COMPLETE": "complete_bash",
@@ -25,37 +25,37 @@ def completed(line: str) -> list[str]:
     return [word.removeprefix("plain,") for word in result.stdout.split("\n") if word]
 
 
-def test_the_commands():
+def test_commands_are_completed():
     assert set(completed("everyway ")) >= {"list", "show", "check", "doctor"}
 
 
 @pytest.mark.parametrize("command", ["show", "check"])
-def test_models(command):
+def test_models_are_completed(command):
     assert completed(f"everyway {command} ") == list(PLACES)
     assert completed(f"everyway {command} 2") == ["2pc"]
 
 
 @pytest.mark.parametrize("command", ["show", "check"])
-def test_variants(command):
+def test_variants_are_completed(command):
     assert "no-retry" in completed(f"everyway {command} 2pc --variant ")
     assert completed(f"everyway {command} 2pc --variant no-r") == ["no-retry"]
 
 
-def test_promises():
+def test_promises_are_completed():
     assert completed("everyway check 2pc --property commit") == ["commit-validity", "commit-is-possible"]
     assert "agreement" in completed("everyway check 2pc --crashes 1 -p ")
 
 
-def test_options():
+def test_options_are_completed():
     assert "--crashes" in completed("everyway check 2pc --cr")
 
 
-def test_a_model_in_a_file(counting):
+def test_completion_works_for_a_model_in_a_file(counting):
     assert completed(f"everyway check {counting} -p ") == ["counts-from-zero"]
 
 
 @pytest.mark.parametrize("source", ["1 / 0", "def (", "import sys; sys.exit(1)", "print('hello')"])
-def test_a_model_that_is_wrong_disturbs_nobody(tmp_path, source):
+def test_an_invalid_model_gives_no_completions_and_no_error(tmp_path, source):
     path = tmp_path / "wrong_model.py"
     path.write_text(source)
     assert completed(f"everyway check {path} -p ") == []
@@ -63,7 +63,7 @@ def test_a_model_that_is_wrong_disturbs_nobody(tmp_path, source):
     assert completed("everyway check -p ") == []
 
 
-def test_a_model_that_prints_is_not_offered_as_a_word(counting):
+def test_output_of_a_model_is_not_offered_as_a_completion(counting):
     counting.write_text("print('loud')\n" + counting.read_text())
     assert completed(f"everyway check {counting} -p ") == ["counts-from-zero"]
 

@@ -1,4 +1,4 @@
-"""Each exercise can be solved, and the judge catches what people write instead."""
+"""Each exercise has a solution, and the grader rejects typical wrong answers."""
 
 from __future__ import annotations
 
@@ -193,7 +193,7 @@ def written(name: str, answer: str, folder: Path) -> Path:
     indent = gap[: len(gap) - len(gap.lstrip())]
     path = (
         folder / f"{len(list(folder.iterdir()))}" / asked.file
-    )  # Python takes a file of the same time for the same
+    )  # Python treats files with equal mtimes as unchanged
     path.parent.mkdir()
     path.write_text(asked.text.replace(gap, textwrap.indent(textwrap.dedent(answer).strip("\n"), indent)))
     return path
@@ -205,12 +205,12 @@ def test_every_exercise_has_a_solution_and_five_wrong_answers() -> None:
 
 
 def given(name: str) -> str:
-    """Return the line that stands in the gap at first."""
+    """Return the initial content of the gap."""
     return next(line for line in exercise(name).text.splitlines() if GAP in line)
 
 
 @pytest.mark.parametrize("name", SOLUTIONS)
-def test_what_stands_in_the_gap_is_wrong_and_can_be_mended(name: str, tmp_path: Path) -> None:
+def test_the_initial_answer_fails_and_the_solution_passes(name: str, tmp_path: Path) -> None:
     judged = judge(exercise(name), written(name, given(name), tmp_path))
     assert not judged.is_solved
     assert judged.hint
@@ -226,8 +226,8 @@ def test_wrong_answers_are_caught_with_a_hint(name: str, tmp_path: Path) -> None
         assert judged.hint, answer
 
 
-def test_whatever_is_not_the_gap_stays_as_it_is(tmp_path: Path) -> None:
+def test_changes_outside_the_gap_are_refused(tmp_path: Path) -> None:
     path = written("retry", SOLUTIONS["retry"], tmp_path)
     path.write_text(path.read_text().replace("== len(world", "<= len(world"))
-    with pytest.raises(UsageError, match="nothing_is_charged_twice is not as it was"):
+    with pytest.raises(UsageError, match="nothing_is_charged_twice was changed"):
         judge(exercise("retry"), path)

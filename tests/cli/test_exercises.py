@@ -1,4 +1,4 @@
-"""``everyway exercises``: a file is given, judged, and never overwritten."""
+"""``everyway exercises`` writes an exercise, grades it, and never overwrites it."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def test_an_exercise_is_given_judged_and_solved(everyway):
+def test_an_exercise_is_written_graded_and_solved(everyway):
     assert "two-generals" in everyway("exercises").stdout
     everyway("exercises", "two-generals")
     file = Path("two_generals.py")
@@ -33,11 +33,11 @@ def test_an_exercise_is_given_judged_and_solved(everyway):
 
 def test_a_file_is_never_overwritten(everyway):
     Path("retry.py").write_text("mine")
-    assert "retry.py is here already" in everyway.complaint("exercises", "retry")
+    assert "retry.py already exists" in everyway.complaint("exercises", "retry")
     assert Path("retry.py").read_text() == "mine"
 
 
-def test_mistakes_are_explained(everyway):
+def test_usage_errors_are_explained(everyway):
     assert "Did you mean 'raft-vote'?" in everyway.complaint("exercises", "raft-vot")
     assert "Begin with" in everyway.complaint("exercises", "check")
     assert "there is no file" in everyway.complaint("exercises", "check", "mutex")

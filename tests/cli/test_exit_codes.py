@@ -42,12 +42,12 @@ def test_three_when_a_limit_leaves_it_unknown(everyway):
     assert "raise --max-states to see more" in result.stdout
 
 
-def test_a_violation_outweighs_a_limit(everyway):
+def test_a_violation_takes_precedence_over_a_limit(everyway):
     result = everyway("check", "2pc", "--variant", "commit-on-majority", "--max-depth", "12")
     assert result.exit_code == 1
 
 
-def test_only_possible_promises_count_too(everyway, jugs):
+def test_possible_promises_affect_the_exit_code(everyway, jugs):
     result = everyway("check", jugs)
     assert result.exit_code == 0
     assert "reached in 6 steps" in result.stdout
@@ -61,13 +61,13 @@ def test_an_infinite_space_stops_and_names_what_grows(everyway, counting):
     assert "stopped" in result.stdout
 
 
-def test_a_depth_limit_is_told(everyway, counting):
+def test_a_depth_limit_is_reported(everyway, counting):
     result = everyway("check", counting, "--max-depth", "5")
     assert result.exit_code == 3
     assert "raise --max-depth to see more" in result.stdout
 
 
-def test_a_time_limit_is_told(everyway, counting):
+def test_a_time_limit_is_reported(everyway, counting):
     result = everyway("check", counting, "--max-seconds", "0.05")
     assert result.exit_code == 3
     assert "raise --max-seconds to see more" in result.stdout
@@ -87,7 +87,7 @@ def test_negative_limits_are_refused(everyway, option):
         pytest.param(signal.SIGTERM, ["--json"], marks=pytest.mark.slow),
     ],
 )
-def test_ctrl_c_tells_what_is_known_so_far(start, counting, tmp_path, pressed, options):
+def test_ctrl_c_reports_partial_results(start, counting, tmp_path, pressed, options):
     started = tmp_path / "started"
     counting.write_text(
         counting.read_text().replace(
@@ -116,7 +116,7 @@ def test_ctrl_c_tells_what_is_known_so_far(start, counting, tmp_path, pressed, o
 @pytest.mark.parametrize(
     "words", [["list"], pytest.param(["check", "2pc", "--crashes", "0", "--json"], marks=pytest.mark.slow)]
 )
-def test_a_reader_that_leaves_is_no_error(start, words):
+def test_a_broken_pipe_is_not_an_error(start, words):
     process = start(*words)
     process.stdout.close()
     assert process.stderr.read() == ""
@@ -127,7 +127,7 @@ def test_a_reader_that_leaves_is_no_error(start, words):
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="needs a POSIX shell")
 @pytest.mark.parametrize(("faults", "code"), [(" --crashes 0", 0), (" --crashes 1", 1)])
-def test_without_an_output_the_exit_code_still_tells(faults, code):
+def test_the_exit_code_is_right_when_stdout_is_closed(faults, code):
     program = f'"{sys.executable}" -P -m everyway check 2pc{faults}'
     description = subprocess.run(["sh", "-c", f"{program} >&-"], capture_output=True, text=True)
     assert (description.returncode, description.stderr) == (code, "")
@@ -135,7 +135,7 @@ def test_without_an_output_the_exit_code_still_tells(faults, code):
 
 @pytest.mark.slow
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="needs a device that is always full")
-def test_an_output_that_is_full_is_told():
+def test_a_full_output_device_is_reported():
     program = [sys.executable, "-P", "-m", "everyway", "list"]
     with open("/dev/full", "w") as full:
         description = subprocess.run(program, stdout=full, stderr=subprocess.PIPE, text=True)
@@ -144,34 +144,34 @@ def test_an_output_that_is_full_is_told():
     assert "Traceback" not in description.stderr
 
 
-def test_the_version(everyway, start):
+def test_version_is_printed(everyway, start):
     result = everyway("--version")
     assert (result.exit_code, result.stdout) == (0, f"everyway {package.__version__}\n")
 
 
 @pytest.mark.slow
-def test_as_a_module():
+def test_python_m_everyway_runs_the_program():
     description = subprocess.run(
         [sys.executable, "-P", "-m", "everyway", "--version"], capture_output=True, text=True, check=True
     )
     assert description.stdout.startswith("everyway ")
 
 
-def test_without_a_command_the_help(everyway):
+def test_no_command_prints_the_help(everyway):
     result = everyway()
     assert "check" in result.output
     assert "Traceback" not in result.output
 
 
 @pytest.mark.parametrize("words", [["--help"], ["-h"], ["check", "--help"], ["show", "-h"], ["list", "-h"]])
-def test_help(everyway, words):
+def test_help_is_printed(everyway, words):
     result = everyway(*words)
     assert result.exit_code == 0
     assert "Usage: everyway" in result.stdout.replace("root", "everyway")
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 
-def test_the_doctor(everyway):
+def test_doctor_runs(everyway):
     result = everyway("doctor")
     assert result.exit_code == 0
     assert "resvg-py" in result.stdout

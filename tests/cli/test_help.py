@@ -1,4 +1,4 @@
-"""Every command has an example that works as it stands."""
+"""The examples in ``--help`` are valid command lines, and ``learn`` finds its pages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Ctrl-C and SIGTERM end a search where what it knows is consistent; a second one ends the program."""
+"""Ctrl-C and SIGTERM stop a search at a consistent point; a second signal ends the program."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from everyway.explorer.tables.arrays import GrowingArray
 
 
 class Endless:
-    """Counts for ever, and is sent signals at a thousand."""
+    """Counts for ever, and receives signals when it reaches 1,000."""
 
     def __init__(self, *signals: int) -> None:
         self.signals = signals
@@ -29,7 +29,7 @@ class Endless:
         return [0]
 
     def steps(self, state):
-        if state == 1000 and not self.went_on:  # deciding a property may ask again
+        if state == 1000 and not self.went_on:  # deciding a property may call this again
             for one in self.signals:
                 signal.raise_signal(one)
             self.went_on = True
@@ -44,7 +44,7 @@ def fine(state):
 
 @pytest.fixture(autouse=True)
 def _usual_handlers():
-    """Have signals handled as the program does, and see that this remains so."""
+    """Install the program's signal handlers, and check afterwards that they are unchanged."""
     before = signal.signal(signal.SIGTERM, interrupt)
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
     yield
@@ -59,7 +59,7 @@ def _no_echo(monkeypatch):
 
 # `timeout` sends SIGTERM twice at once.
 @pytest.mark.parametrize("signals", [[signal.SIGINT], [signal.SIGTERM], [signal.SIGTERM, signal.SIGTERM]])
-def test_the_first_ends_the_search_with_what_is_known(signals):
+def test_the_first_signal_stops_the_search_with_partial_results(signals):
     with interruptible() as stop_on_signal:
         report = check(Endless(*signals), fine, on_progress=stop_on_signal(None))
     assert report.stopped_by == "interrupt"
@@ -67,7 +67,7 @@ def test_the_first_ends_the_search_with_what_is_known(signals):
 
 
 @pytest.mark.parametrize("ask", [check, partial(simulate, walks=10**9, steps=2_000)])
-def test_without_the_command_line_too_no_step_is_interrupted(ask):
+def test_the_python_api_also_finishes_the_current_step(ask):
     system = Endless(signal.SIGINT)
     assert ask(system, fine).stopped_by == "interrupt"
     assert system.went_on
@@ -84,7 +84,7 @@ def test_progress_is_still_shown():
 
 @pytest.mark.usefixtures("_no_echo")
 @pytest.mark.parametrize("second", [signal.SIGINT, signal.SIGTERM])
-def test_the_second_interrupts_at_once(second):
+def test_the_second_signal_interrupts_at_once(second):
     with interruptible(), pytest.raises(KeyboardInterrupt):
         list(Endless(signal.SIGINT, second).steps(1000))
 
@@ -96,7 +96,7 @@ def test_outside_of_a_search_sigterm_interrupts_like_ctrl_c():
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="no alarm on Windows")
-def test_where_nobody_hears_of_the_first_the_program_ends_all_the_same(monkeypatch):
+def test_the_program_exits_even_if_the_search_never_sees_the_signal(monkeypatch):
     monkeypatch.setattr(signal, "alarm", lambda seconds: signal.setitimer(signal.ITIMER_REAL, seconds / 1000))
     with interruptible():
         signal.raise_signal(signal.SIGTERM)
@@ -105,7 +105,7 @@ def test_where_nobody_hears_of_the_first_the_program_ends_all_the_same(monkeypat
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="no alarm on Windows")
-def test_the_engine_is_waited_for_while_it_makes_room_for_states(monkeypatch):
+def test_the_forced_exit_waits_while_the_engine_grows_its_tables(monkeypatch):
     def in_use():
         signal.getsignal(signal.SIGALRM)(
             signal.SIGALRM, sys._getframe(1)
@@ -120,7 +120,7 @@ def test_the_engine_is_waited_for_while_it_makes_room_for_states(monkeypatch):
     assert states.nbytes >= 10_000
 
 
-def test_who_ignores_ctrl_c_keeps_ignoring_it():
+def test_an_ignored_sigint_stays_ignored():
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
         with interruptible():
@@ -130,7 +130,7 @@ def test_who_ignores_ctrl_c_keeps_ignoring_it():
         signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
-def test_only_the_main_thread_has_signals():
+def test_signals_are_handled_only_in_the_main_thread():
     found = []
 
     def run():

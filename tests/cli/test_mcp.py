@@ -47,7 +47,7 @@ time.sleep(600)
 
 
 def with_session(use):
-    """Start the server, and return what an async function makes of a client's session."""
+    """Start the server, call an async function with a client session, and return its result."""
     from mcp import ClientSession, StdioServerParameters
     from mcp.client.stdio import stdio_client
 

@@ -1,4 +1,4 @@
-"""``everyway list`` and ``everyway show``: whatever a docstring says is told as it stands, in 80 columns."""
+"""``everyway list`` and ``everyway show`` print docstrings verbatim, within 80 columns."""
 
 from __future__ import annotations
 
@@ -88,12 +88,12 @@ def test_every_model_is_shown_in_80_columns(everyway, name):
         assert not any(line != line.rstrip() for line in result.stdout.splitlines())
 
 
-def test_a_model_is_shown_with_everything_that_can_be_asked_of_it(everyway):
+def test_show_lists_roles_messages_parameters_promises_and_variants(everyway):
     words = everyway("show", "2pc").stdout
     for part in [
         "Coordinator  C\n",
         "Participant  P1, P2\n",
-        "    vote         durable, at first none\n",
+        "    vote         durable, initially none\n",
         "    on prepare   cast vote\n",
         "    timeout      stop waiting\n",
         "  inquire  A prepared participant asks what was decided.\n",
@@ -128,13 +128,13 @@ def test_a_long_docstring_is_wrapped(everyway, odd):
     assert widest(everyway("show", f"{odd}:Odd").stdout.replace(str(odd), "odd.py")) <= 80
 
 
-def test_a_class_without_a_docstring_does_not_borrow_one_of_the_language(everyway, odd):
+def test_a_class_without_a_docstring_does_not_inherit_that_of_the_base_class(everyway, odd):
     words = everyway("show", f"{odd}:Silent").stdout
     assert "Base of all" not in words
     assert words.splitlines()[:2] == ["silent", ""]
     assert "  bare\n" in words
 
 
-def test_a_protocol_that_says_what_its_end_is_promises_no_deadlock(everyway, odd):
+def test_a_protocol_with_is_final_promises_no_deadlock(everyway, odd):
     assert "no deadlock" in everyway("show", f"{odd}:Odd").stdout
     assert "no deadlock" not in everyway("show", f"{odd}:Silent").stdout

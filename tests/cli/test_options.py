@@ -1,4 +1,4 @@
-"""Options, parameters and models: what is meant is found, and what is wrong is named, with what to do."""
+"""Parsing of options, parameters and model arguments, and the errors for invalid ones."""
 
 from __future__ import annotations
 
@@ -45,13 +45,13 @@ def checked(everyway, *words):
         (["2pc", "-x"], ["unexpected '-x'"]),
     ],
 )
-def test_a_misspelt_word_is_named_with_what_was_meant(everyway, words, text):
+def test_a_misspelt_name_gets_a_suggestion(everyway, words, text):
     error = everyway.complaint("check", *words)
     for part in text:
         assert part in error
 
 
-def test_show_explains_the_same_mistakes(everyway):
+def test_show_reports_the_same_usage_errors(everyway):
     assert "Did you mean '3pc'?" in everyway.complaint("show", "3pcs")
     assert "Did you mean 'no-retry'?" in everyway.complaint("show", "2pc", "--variant", "noretry")
 
@@ -74,7 +74,7 @@ def test_show_explains_the_same_mistakes(everyway):
         (["--losses", ""], ["--losses"]),
     ],
 )
-def test_a_budget_that_makes_no_sense_is_refused(everyway, words, text):
+def test_an_invalid_budget_is_refused(everyway, words, text):
     error = everyway.complaint("check", "2pc", *words)
     for part in text:
         assert part in error
@@ -86,7 +86,7 @@ def test_budgets_are_restricted_to_nodes_roles_and_messages(everyway):
     assert report["bounds"]["faults"]["losses"] == {"count": 2, "only": ["abort"]}
 
 
-def test_time_outs_and_network_are_chosen(everyway):
+def test_timeouts_and_network_can_be_chosen(everyway):
     report = checked(everyway, "2pc", "--timeouts", "never", "--network", "fifo")
     assert report["bounds"]["timeouts"] == "never"
     assert report["bounds"]["network"] == "fifo"
@@ -198,16 +198,16 @@ def test_a_file_with_one_class_needs_no_name(everyway, counting):
     assert checked(everyway, counting, "--max-states", "9")["model"]["title"] == "counting"
 
 
-def test_a_class_in_a_file(everyway, counting):
+def test_a_class_in_a_file_is_found(everyway, counting):
     assert checked(everyway, f"{counting}:Counting", "--max-states", "9")["model"]["title"] == "counting"
 
 
-def test_a_class_in_a_module(everyway):
+def test_a_class_in_a_module_is_found(everyway):
     report = checked(everyway, "everyway.models.two_phase_commit:TwoPhaseCommit", "--crashes", "0")
     assert report["model"]["title"] == "2pc"
 
 
-def test_a_module_with_one_model(everyway):
+def test_a_module_with_one_model_needs_no_class_name(everyway):
     assert checked(everyway, "everyway.models.gray_lamport", "--crashes", "0")["model"]["parameters"]
 
 
@@ -217,17 +217,17 @@ def test_a_file_imports_its_neighbours(everyway, counting):
     assert checked(everyway, user, "--max-states", "9")["statistics"]["states"] == 9
 
 
-def test_a_file_called_like_a_module_of_python(everyway, counting):
+def test_a_file_may_have_the_name_of_a_standard_module(everyway, counting):
     taken = counting.rename(counting.with_name("json.py"))
     assert checked(everyway, taken, "--max-states", "9")["statistics"]["states"] == 9
 
 
-def test_a_class_that_is_not_there(everyway, counting):
+def test_a_missing_class_is_a_usage_error(everyway, counting):
     error = everyway.complaint("check", f"{counting}:Countng")
     assert "has no class 'Countng'. Did you mean 'Counting'?" in error
 
 
-def test_a_class_that_is_no_model(everyway, counting):
+def test_a_class_that_is_not_a_model_is_a_usage_error(everyway, counting):
     assert "Counter cannot be checked" in everyway.complaint("check", f"{counting}:Counter")
     assert "frozen cannot be checked" in everyway.complaint("check", f"{counting}:frozen")
 
@@ -240,26 +240,26 @@ def test_several_classes_need_a_name(everyway, counting):
     assert "Counting, Another" in error
 
 
-def test_a_file_that_is_not_there(everyway, counting):
+def test_a_missing_file_is_a_usage_error(everyway, counting):
     error = everyway.complaint("check", counting.with_name("countin.py"))
     assert "there is no file" in error
     assert "Did you mean 'counting.py'?" in error
     assert "there is no file" in everyway.complaint("check", "no/such/folder/model.py:Model")
 
 
-def test_a_folder_is_no_file(everyway, tmp_path):
+def test_a_folder_is_not_accepted_as_a_model_file(everyway, tmp_path):
     (tmp_path / "folder.py").mkdir()
     assert "folder.py" in everyway.complaint("check", tmp_path / "folder.py")
     assert ".py" in everyway.complaint("check", tmp_path)
 
 
-def test_a_file_without_its_suffix(everyway, counting):
+def test_a_file_name_without_py_gets_a_suggestion(everyway, counting):
     error = everyway.complaint("check", counting.with_suffix(""))
     assert f"Did you mean '{counting}'?" in error
 
 
 @pytest.mark.parametrize("name", BROKEN_MODELS)
-def test_a_file_that_cannot_be_imported(everyway, tmp_path, name):
+def test_an_import_failure_is_a_usage_error(everyway, tmp_path, name):
     source, text = BROKEN_MODELS[name]
     path = tmp_path / name
     path.write_text(source)
@@ -269,13 +269,13 @@ def test_a_file_that_cannot_be_imported(everyway, tmp_path, name):
     assert error.count("\n") == 1
 
 
-def test_a_module_that_is_not_there(everyway):
+def test_a_missing_module_is_a_usage_error(everyway):
     assert "there is no module 'no_such'" in everyway.complaint("check", "no_such.module:Model")
     assert "nothing" in everyway.complaint("check", "everyway.nothing:Model")
 
 
 @pytest.mark.parametrize("word", [".:X", "..:X", "a b:c", "my-model:X", "model.", ".hidden"])
-def test_what_can_be_no_module(everyway, word):
+def test_an_invalid_module_name_is_a_usage_error(everyway, word):
     assert f"'{word}' is neither a model" in everyway.complaint("check", word)
 
 
@@ -287,5 +287,5 @@ def test_a_plain_system_takes_no_faults_and_no_parameters(everyway, jugs):
     assert "plain transition system" in everyway.complaint("show", jugs)
 
 
-def test_deadlocks_need_to_know_a_proper_end(everyway, jugs):
+def test_deadlock_detection_needs_is_final(everyway, jugs):
     assert "is_final" in everyway.complaint("check", jugs, "--deadlock")

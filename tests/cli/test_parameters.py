@@ -1,32 +1,32 @@
-"""Help and doctor: in 80 columns, and with what the model at hand adds."""
+"""A model's parameters in ``--help`` and on the command line."""
 
 from __future__ import annotations
 
 import pytest
 
 
-def test_the_help_of_check_tells_a_models_own_parameters(everyway):
+def test_help_lists_the_parameters_of_the_model(everyway):
     text = everyway("check", "2pc", "--help").stdout
     assert "Parameters  of 2pc" in text
     assert "--participants  how many participants vote (whole number; default 2)" in text
     assert max(map(len, text.splitlines())) <= 80
 
 
-def test_also_of_a_model_in_a_file(everyway, counting):
+def test_help_lists_the_parameters_of_a_model_in_a_file(everyway, counting):
     text = everyway("check", counting, "--help").stdout
     assert "--start  where it starts (whole number; default 0)" in text
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("words", [[], ["nothing-of-that-name"], ["no_such_file.py"], ["no.such:Model"]])
-def test_without_a_model_it_tells_those_of_every_model(everyway, words):
+def test_help_without_a_model_lists_only_the_common_options(everyway, words):
     result = everyway("check", *words, "--help")
     assert result.exit_code == 0
     assert "--crashes" in result.stdout
     assert "Parameters  of" not in result.stdout
 
 
-def test_a_parameter_may_stand_before_the_model(everyway):
+def test_a_parameter_may_precede_the_model(everyway):
     usual = everyway("check", "2pc", "--participants", "1", "--quiet")
     early = everyway("check", "--participants", "1", "2pc", "--quiet")
     assert early.exit_code == usual.exit_code == 0

@@ -13,7 +13,7 @@ FIRST_BYTES = {"svg": b"<", "png": b"\x89PNG\r\n\x1a\n", "gv": b"digraph", "pdf"
 
 @pytest.mark.parametrize("suffix", ["svg", "png", "gv"])
 @pytest.mark.parametrize("option", ["--diagram", "--graph"])
-def test_a_picture_in_each_format(everyway, tmp_path, option, suffix):
+def test_a_picture_is_saved_in_each_format(everyway, tmp_path, option, suffix):
     path = tmp_path / f"blocking.{suffix}"
     result = everyway(*BLOCKING, option, path)
     assert result.exit_code == 1, result.stderr
@@ -24,7 +24,7 @@ def test_a_picture_in_each_format(everyway, tmp_path, option, suffix):
 
 
 @pytest.mark.parametrize("theme", ["light", "dark", "auto"])
-def test_each_theme(everyway, tmp_path, theme):
+def test_each_theme_can_be_chosen(everyway, tmp_path, theme):
     path = tmp_path / "blocking.svg"
     assert everyway(*BLOCKING, "--diagram", path, "--theme", theme).exit_code == 1
     ElementTree.parse(path)
@@ -50,7 +50,7 @@ def test_a_file_where_a_folder_should_be_fails_after_the_verdicts(everyway, tmp_
 
 
 @pytest.mark.skipif(not hasattr(os, "geteuid") or os.geteuid() == 0, reason="root may write anywhere")
-def test_a_folder_that_cannot_be_written_to(everyway, tmp_path):
+def test_an_unwritable_folder_is_reported(everyway, tmp_path):
     folder = tmp_path / "locked"
     folder.mkdir(mode=0o500)
     result = everyway(*BLOCKING, "--diagram", folder / "blocking.svg")
@@ -58,7 +58,7 @@ def test_a_folder_that_cannot_be_written_to(everyway, tmp_path):
     assert "Permission denied" in result.stderr
 
 
-def test_a_folder_that_is_not_there_is_made_or_named(everyway, tmp_path):
+def test_a_missing_folder_is_created_or_reported(everyway, tmp_path):
     path = tmp_path / "new" / "blocking.svg"
     result = everyway(*BLOCKING, "--diagram", path)
     if result.exit_code == 2:
@@ -67,14 +67,14 @@ def test_a_folder_that_is_not_there_is_made_or_named(everyway, tmp_path):
         assert path.exists()
 
 
-def test_both_at_once(everyway, tmp_path):
+def test_diagram_and_graph_can_be_saved_together(everyway, tmp_path):
     result = everyway(*BLOCKING, "--diagram", tmp_path / "d.svg", "--graph", tmp_path / "g.svg")
     assert result.exit_code == 1
     assert (tmp_path / "d.svg").exists()
     assert (tmp_path / "g.svg").exists()
 
 
-def test_both_at_once_need_two_names(everyway, tmp_path):
+def test_diagram_and_graph_need_different_paths(everyway, tmp_path):
     error = everyway.complaint(*BLOCKING, "--diagram", tmp_path / "d.svg", "--graph", tmp_path / "d.svg")
     assert "two pictures" in error
 
@@ -85,7 +85,7 @@ def test_without_a_counterexample_the_witness_is_drawn(everyway, tmp_path):
     assert (tmp_path / "w.svg").exists()
 
 
-def test_nothing_to_draw_is_told(everyway, tmp_path):
+def test_nothing_to_draw_is_reported(everyway, tmp_path):
     result = everyway("check", "2pc", "-p", "agreement", "--diagram", tmp_path / "n.svg")
     assert result.exit_code == 0
     assert "nothing to draw" in result.stderr

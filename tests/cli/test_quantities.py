@@ -19,7 +19,7 @@ def test_limits_are_parsed(everyway):
     }
 
 
-def test_no_command_leaves_a_count_or_a_duration_to_typer():
+def test_every_count_and_duration_option_uses_the_quantity_parser():
     program = typer.main.get_command(app)
     plain = {
         option.name

@@ -1,4 +1,4 @@
-"""``everyway check`` on several processes: what is said, and what happens when one fails."""
+"""``everyway check`` under MPI: its output, and what happens when a rank fails."""
 
 import json
 import subprocess
@@ -55,15 +55,15 @@ def run(tmp_path):
     return run
 
 
-def test_everything_is_said_once(run):
+def test_only_rank_zero_prints(run):
     alone, together = run("check 2pc --crashes 1"), run("check 2pc --crashes 1 --on mpi:2")
     assert together.returncode == alone.returncode == 1
     assert together.stdout.startswith(alone.stdout.partition("visited")[0].partition("what broke it")[0])
     refused = run("check 2pc --on mpi:2")
-    assert (refused.returncode, refused.stderr.count("give it bounds")) == (2, 1)
+    assert (refused.returncode, refused.stderr.count("needs explicit bounds")) == (2, 1)
 
 
-def test_after_one_has_died_any_number_go_on(run, monkeypatch):
+def test_a_search_resumes_on_any_number_of_ranks_after_one_died(run, monkeypatch):
     monkeypatch.setenv("MISHAP", "dies")
     died = run("check counters.py --crashes 0 --on mpi:2 --checkpoint kept")
     assert died.returncode == 2
@@ -80,7 +80,7 @@ def test_after_one_has_died_any_number_go_on(run, monkeypatch):
     assert (report["outcome"], report["statistics"]["transitions"]) == ("holds", 2700)
 
 
-def test_on_a_cluster_it_tells_beforehand_how_to_go_on(run, monkeypatch):
+def test_the_resume_command_is_printed_in_advance_on_a_cluster(run, monkeypatch):
     monkeypatch.setenv("SLURM_STEP_ID", "0")
     done = run("check counters.py --crashes 0 --on mpi:2 --checkpoint kept")
     assert (done.returncode, done.stderr.count("everyway resume kept")) == (0, 1)
@@ -89,7 +89,7 @@ def test_on_a_cluster_it_tells_beforehand_how_to_go_on(run, monkeypatch):
 @pytest.mark.parametrize(
     ("mishap", "said"), [("raises", "ValueError: six"), ("cannot start", "has ended too soon")]
 )
-def test_a_failure_of_one_is_told_by_the_first(run, monkeypatch, mishap, said):
+def test_rank_zero_reports_the_failure_of_another_rank(run, monkeypatch, mishap, said):
     monkeypatch.setenv("MISHAP", mishap)
     failed = run("check counters.py --crashes 0 --on mpi:2")
     assert (failed.returncode, failed.stderr.count(said)) == (2, 1)

@@ -1,4 +1,4 @@
-"""``everyway resume`` goes on with a check, and runs no code that only the folder names."""
+"""``everyway resume`` continues a check, and never runs code that only the checkpoint names."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ STATES = "--max-states"
 
 @pytest.fixture
 def mine(counting, monkeypatch) -> Path:
-    """Return the file of a model that leaves a trace when it is run."""
+    """Return the file of a model that writes a marker file when it runs."""
     monkeypatch.chdir(counting.parent)
     counting.write_text(f"{counting.read_text()}\nopen('it ran', 'a').close()\n")
     return counting
@@ -27,7 +27,7 @@ def mine(counting, monkeypatch) -> Path:
 
 @pytest.fixture
 def kept(everyway, mine, monkeypatch) -> Path:
-    """Return a folder with a check of it, far from where it was started."""
+    """Return a checkpoint of that model, outside the directory in which the check started."""
     folder = mine.parent / "far" / "kept"
     assert everyway("check", "counting.py", STATES, 50, "--checkpoint", folder).exit_code == 3
     Path("it ran").unlink()
@@ -43,7 +43,7 @@ def states(result) -> int:
 @pytest.mark.parametrize(
     ("asked", "count"), [(("gray-lamport", "--managers", 4), 166), (("job-table", "--jobs", 4), 128)]
 )
-def test_a_model_of_the_library_needs_no_question(everyway, tmp_path, asked, count):
+def test_a_library_model_needs_no_confirmation(everyway, tmp_path, asked, count):
     folder = tmp_path / "kept"
     stopped = everyway("check", *asked, STATES, 50, "--json", "--checkpoint", folder)
     assert (stopped.exit_code, states(stopped)) == (3, 50)
@@ -61,7 +61,7 @@ def test_the_hint_names_a_model_that_is_not_of_the_library(everyway, tmp_path):
     assert everyway("resume", folder, model, STATES, 40).stdout.endswith(hint)
 
 
-def test_a_search_that_is_stopped_tells_how_to_go_on(everyway, tmp_path):
+def test_a_stopped_search_prints_the_resume_command(everyway, tmp_path):
     folder = tmp_path / "kept here"
     stopped = everyway("check", "gray-lamport", STATES, 20, "--checkpoint", folder)
     assert stopped.stdout.endswith(f"to go on, add a greater --max-states to:\neveryway resume '{folder}'\n")
@@ -93,7 +93,7 @@ def test_on_a_terminal_it_asks_first(everyway, mine, kept, monkeypatch):
 @pytest.mark.parametrize(
     "words", [["counting.py", "--help"], ["-vh", "counting.py"], ["--start", "1", "counting.py"]]
 )
-def test_no_words_in_a_folder_run_a_file(everyway, mine, kept, words):
+def test_stored_arguments_cannot_run_a_file(everyway, mine, kept, words):
     newest = checkpoint.checkpoints_in(kept)[0][0]
     contents = {**newest.contents, "request": {"words": words, "folder": str(mine.parent)}}
     checkpoint.write_contents(newest.folder, contents)
@@ -122,16 +122,16 @@ def test_no_file_is_written_that_only_the_folder_names(everyway, tmp_path, optio
     assert not file.exists()
 
 
-def test_a_search_in_memory_goes_on_on_disk_and_stays_there(everyway, tmp_path):
+def test_a_search_resumed_with_spill_stays_on_disk(everyway, tmp_path):
     folder, disk = tmp_path / "kept", tmp_path / "states"
     everyway("check", "gray-lamport", "--managers", 4, STATES, 50, "--json", "--checkpoint", folder)
     assert states(everyway("resume", folder, STATES, 100, "--spill", disk)) == 100
     assert states(everyway("resume", folder, STATES, 1000)) == 166
     disk.rmdir()
-    assert "name a folder for them by --spill" in everyway.complaint("resume", folder)
+    assert "choose a folder with --spill" in everyway.complaint("resume", folder)
 
 
-def test_a_climb_goes_on_as_a_climb(everyway, tmp_path):
+def test_an_automatic_search_resumes_as_one(everyway, tmp_path):
     folder = tmp_path / "kept"
     everyway("check", "alternating-bit", "--within", "0s", "--on", 1, "--checkpoint", folder)
     went_on = everyway("resume", folder, "--within", "0s", "--json")
@@ -139,11 +139,11 @@ def test_a_climb_goes_on_as_a_climb(everyway, tmp_path):
     assert f"{STATES} is for a single check" in everyway.complaint("resume", folder, STATES, 5)
 
 
-def test_resume_of_nothing_is_a_mistake(everyway, tmp_path):
+def test_resuming_without_a_checkpoint_is_a_usage_error(everyway, tmp_path):
     assert "there is no checkpoint" in everyway.complaint("resume", tmp_path)
 
 
-# As processes of their own.
+# In subprocesses.
 
 
 def run(folder: Path, *words: object) -> subprocess.CompletedProcess[str]:
@@ -169,7 +169,7 @@ main()
 
 
 @pytest.mark.slow
-def test_a_killed_program_goes_on_by_resume(tmp_path):
+def test_a_killed_search_can_be_resumed(tmp_path):
     words = ("check", "2pc", "--participants", 3, "--crashes", 1, "--json")
     assert (
         run(tmp_path, "-c", KILLED_AFTER_FOUR, *words, "--checkpoint", "kept").returncode == -signal.SIGKILL

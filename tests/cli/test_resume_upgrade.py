@@ -1,4 +1,4 @@
-"""What the releases stored is continued, or started again with the reason; see ``tests/compat/stored``."""
+"""Checkpoints of earlier releases are continued, or restarted with a reason; see ``tests/compat/stored``."""
 
 import json
 import shutil
@@ -130,7 +130,7 @@ def stored_keys(folder):
 
 
 def recalled(folder, asked):
-    """Return the keys of the stored results that a climb would use, and what it would report."""
+    """Return the keys of the stored results that an automatic search would reuse, and its restart message."""
     keys = stored_keys(folder)
     with closing(Journal(folder, asked, resumes=True)) as journal:
         return [key for key in keys if journal.recall(key)], journal.problem
@@ -157,7 +157,7 @@ def test_only_the_corrected_results_of_a_journal_are_dropped(stored):
     assert "held back late timeouts" in problem
 
 
-# Upgrades to come.
+# Future upgrades.
 
 
 def commit(folder, states=None, **options):
@@ -207,7 +207,7 @@ def test_a_search_that_lacks_a_step_starts_again(tmp_path, upgrade, monkeypatch)
         ({"format": "everyway-checkpoint/99"}, "it has the format everyway-checkpoint/99"),
     ],
 )
-def test_other_answers_or_a_later_format_start_it_again(tmp_path, upgrade, change, reason):
+def test_changed_handler_results_or_a_newer_format_restart_the_search(tmp_path, upgrade, change, reason):
     commit(tmp_path, 100)
     newest = checkpoint.checkpoints_in(tmp_path)[0][0]
     checkpoint.write_contents(newest.folder, {**newest.contents, **change})

@@ -1,4 +1,4 @@
-"""A protocol is explored by hand: the page asks for what it does not hold, and nobody else may."""
+"""The server of ``everyway explore`` expands states for its page, and refuses all other clients."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def wait_for(browser: Browser, condition: str) -> None:
     pytest.fail(f"never true: {condition}")
 
 
-def test_only_who_knows_the_token_and_asks_for_this_machine_is_answered(
+def test_requests_need_the_token_and_a_loopback_host(
     served: tuple[PageBackend, int],
 ) -> None:
     walker, port = served
@@ -96,7 +96,7 @@ def test_a_port_in_use_is_a_usage_error(served):
 
 
 @pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
-def test_one_walks_beyond_what_the_page_holds_and_takes_the_walk_home_as_a_test(
+def test_the_page_expands_new_states_and_exports_the_path_as_a_test(
     served: tuple[PageBackend, int],
 ) -> None:
     walker, port = served
@@ -118,7 +118,7 @@ def test_one_walks_beyond_what_the_page_holds_and_takes_the_walk_home_as_a_test(
     exec(source, defined)
     test = defined["test_agreement"]
     assert callable(test)
-    with suppress(CounterexampleFound):  # it follows the walk, wherever that has led
+    with suppress(CounterexampleFound):  # the test replays the path that was taken
         test()
 
 

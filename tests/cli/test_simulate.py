@@ -1,4 +1,4 @@
-"""``everyway simulate``: random walks, told as a check is."""
+"""``everyway simulate`` reports random walks in the format of a check."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ BROKEN = ("simulate", "3pc", "--timeouts", "early", "--walks", "1000")
 
 
 @pytest.mark.slow
-def test_what_is_told_of_walks(everyway):
+def test_the_report_of_a_simulation(everyway):
     result = everyway("simulate", "2pc", "--crashes", "1", "--walks", "500", "--quiet")
     assert (result.exit_code, result.stderr) == (1, "")
     assert re.sub(r"in \d+\.\d\d s.*", "in 0.05 s", result.stdout) == (
@@ -48,7 +48,7 @@ def test_what_is_told_of_walks(everyway):
 @pytest.mark.parametrize(
     "words", [BROKEN, ("simulate", "2pc", "--crashes", "1"), ("simulate", "3pc", "--help")]
 )
-def test_it_fits_80_columns(everyway, words):
+def test_the_report_fits_80_columns(everyway, words):
     result = everyway(*words)
     assert max(map(len, result.stdout.splitlines())) <= 80
     assert result.stderr == ""
@@ -64,7 +64,7 @@ def test_one_when_a_promise_is_violated(everyway):
 
 
 @pytest.mark.slow
-def test_the_same_seed_tells_the_same(everyway):
+def test_the_same_seed_gives_the_same_report(everyway):
     def text(*words):
         report = json.loads(everyway(*BROKEN, "--json", *words).stdout)
         for name in ("seconds", "memory", "peak_memory", "handler_calls", "values"):
@@ -75,7 +75,7 @@ def test_the_same_seed_tells_the_same(everyway):
     assert text("--seed", "5") != text("--seed", "6")
 
 
-def test_json_is_that_of_a_check_and_of_its_walks(everyway):
+def test_json_has_the_fields_of_a_check_and_of_the_walks(everyway):
     result = everyway(*BROKEN, "--json")
     report = json.loads(result.stdout)
     checked = json.loads(everyway("check", "3pc", "--timeouts", "early", "--json").stdout)
@@ -94,7 +94,7 @@ def test_json_is_that_of_a_check_and_of_its_walks(everyway):
     assert len(report["verdicts"][0]["trace"]["steps"]) == 8
 
 
-def test_a_rate_of_faults_that_makes_no_sense_is_refused(everyway):
+def test_an_invalid_fault_rate_is_refused(everyway):
     result = everyway("simulate", "2pc", "--fault-rate", "1.5")
     assert result.exit_code == 2
     assert "--fault-rate must be from 0 to 1, not 1.5" in result.stderr
@@ -141,7 +141,7 @@ def test_two_for_misuse(everyway, words, complaint):
     assert complaint in everyway.complaint("simulate", *words)
 
 
-def test_help_tells_a_models_parameters_and_the_exit_codes(everyway):
+def test_help_lists_parameters_and_exit_codes(everyway):
     text = everyway("simulate", "2pc", "--help").stdout
     assert "--participants  how many participants vote (whole number; default 2)" in text
     assert "Never 0" in text
@@ -152,7 +152,7 @@ def test_help_tells_a_models_parameters_and_the_exit_codes(everyway):
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="no SIGINT for a child on Windows")
-def test_ctrl_c_tells_what_was_seen(start, counting, tmp_path):
+def test_ctrl_c_reports_partial_results(start, counting, tmp_path):
     started = tmp_path / "started"
     counting.write_text(
         counting.read_text().replace(
@@ -174,7 +174,7 @@ def test_ctrl_c_tells_what_was_seen(start, counting, tmp_path):
     assert "Traceback" not in stderr
 
 
-def test_a_walk_at_rest_breaks_a_promise_over_time(everyway):
+def test_a_terminated_walk_can_violate_a_liveness_property(everyway):
     result = everyway("simulate", "ring-election", "-p", "all-know-at-last", "--losses", "1", "--walks", "50")
     assert result.exit_code == 1
     assert "all know at last  violated: after 6 steps the run ends" in result.stdout

@@ -1,4 +1,4 @@
-"""What a person reads: calm, complete, and never wider than the terminal."""
+"""The terminal report is complete, and never wider than the terminal."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def test_no_line_is_wider_than_the_terminal(everyway, words, how):
         assert text.isascii()
 
 
-def test_a_whole_report(everyway):
+def test_the_full_report_of_two_phase_commit(everyway):
     text = everyway("check", "2pc", "--crashes", "1", "--quiet").stdout
     assert re.sub(r"in \d+\.\d\d s(,\s+[\d,]+\s+(transitions|states)/s)?", "in 0.05 s", text) == (
         "2pc, 2 participants\n"
@@ -90,7 +90,7 @@ def test_one_schedule_that_breaks_two_promises_is_drawn_once(everyway, twins):
     assert "The same schedule breaks: below three, never three." in text
 
 
-def test_what_was_never_reached_violates_a_possibility(everyway, twins):
+def test_an_unreachable_state_violates_a_possible_promise(everyway, twins):
     text = everyway("check", twins).stdout
     assert re.search(r"✗ nine +never reached in all 6 states$", text, re.MULTILINE)
     assert re.search(r"✓ zero +possible: true from the start$", text, re.MULTILINE)
@@ -124,7 +124,7 @@ def test_nothing_is_called_shorter_where_no_schedule_is_shown(everyway):
     assert "shorter" not in text
 
 
-def test_what_never_happened_is_no_judgement_while_states_are_left(everyway):
+def test_an_incomplete_search_reports_no_notices(everyway):
     whole = everyway("check", "2pc", "--crashes", "0").stdout
     assert "\nunused    " in whole
     part = everyway("check", "2pc", "--max-states", "5").stdout
@@ -135,7 +135,7 @@ def test_what_never_happened_is_no_judgement_while_states_are_left(everyway):
 def test_a_model_without_promises_says_so(everyway, switches_without_promises):
     result = everyway("check", switches_without_promises)
     assert result.exit_code == 0
-    assert "It promises nothing" in result.stdout
+    assert "The model promises nothing" in result.stdout
 
 
 @pytest.fixture
@@ -149,7 +149,7 @@ def switches_without_promises(tmp_path):
     return path
 
 
-def test_verbose_tells_each_kind_of_step(everyway):
+def test_verbose_lists_each_kind_of_step(everyway):
     text = everyway("check", "2pc", "--crashes", "1", "--losses", "1:abort", "-q", "-v").stdout
     lines = {" ".join(line.split()[1:]) for line in text.splitlines()}
     assert {
@@ -160,11 +160,11 @@ def test_verbose_tells_each_kind_of_step(everyway):
         "C on no: give up (crashes on the way)",
         "C choice: ask for votes",
     } <= lines
-    assert "handlers were asked" in text
+    assert "handlers ran on" in text
 
 
 @pytest.mark.slow
-def test_a_terminal_that_knows_only_ascii_gets_ascii(start, environment):
+def test_an_ascii_terminal_gets_ascii(start, environment):
     environment["PYTHONIOENCODING"] = "ascii"
     process = start("check", "2pc", "--crashes", "1")
     stdout, stderr = process.communicate(timeout=50)

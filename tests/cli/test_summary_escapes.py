@@ -86,7 +86,7 @@ def hostile(tmp_path):
 
 
 def is_harmless(text: str) -> bool:
-    """Return whether each line has characters only that can be seen, or are spaces."""
+    """Return whether every line consists of visible characters and spaces."""
     return all(
         not unicodedata.category(one).startswith("C") and one not in "\u2028\u2029"
         for line in text.split("\n")
@@ -105,7 +105,7 @@ def is_harmless(text: str) -> bool:
         (["check", "--help"], "help" + WRITTEN),
     ],
 )
-def test_a_terminal_is_told_and_not_commanded(everyway, hostile, words, description):
+def test_control_characters_are_escaped_in_the_terminal(everyway, hostile, words, description):
     command, *options = words
     result = everyway(command, hostile, *options)
     assert is_harmless(result.stdout)
@@ -129,7 +129,7 @@ def test_pictures_can_be_opened(everyway, hostile, tmp_path):
     assert (tmp_path / "run.png").read_bytes().startswith(b"\x89PNG")
 
 
-def test_a_page_is_harmless(everyway, hostile, tmp_path):
+def test_markup_is_escaped_in_the_page(everyway, hostile, tmp_path):
     result = everyway("check", hostile, "--report", tmp_path / "run.html", "--quiet")
     assert (result.exit_code, result.stderr) == (1, "")
     assert is_harmless((tmp_path / "run.html").read_text(encoding="utf-8"))
@@ -145,13 +145,13 @@ def test_json_is_exact(everyway, hostile):
     assert verdict["trace"]["nodes"][0]["id"] == f"A{BAD}\n"
 
 
-def test_errors_are_told(everyway, hostile):
+def test_control_characters_are_escaped_in_errors(everyway, hostile):
     description = everyway.complaint("check", hostile.replace(":Hostile", ":Raises"))
     assert f"property 'fails' raised ValueError: error{WRITTEN}" in description
     assert is_harmless(description)
 
 
-def test_a_failing_test_is_told(hostile):
+def test_control_characters_are_escaped_in_assertion_messages(hostile):
     with pytest.raises(AssertionError) as raised:
         assert_holds(find_target(hostile))
     assert f"violated in 2 steps: reason{WRITTEN}\nand more" in str(raised.value)

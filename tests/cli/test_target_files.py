@@ -1,4 +1,4 @@
-"""A model's file is imported as Python would run it, and leaves everything else alone."""
+"""A model file is imported as Python would run it, and shadows no other module."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_a_file_called_like_an_installed_module_does_not_take_its_place(everyway
     assert importlib.import_module("richly").is_installed
 
 
-def test_its_neighbours_come_first_while_it_is_imported_and_not_later(everyway, tmp_path):
+def test_sibling_modules_come_first_only_during_the_import(everyway, tmp_path):
     (tmp_path / "colorsys.py").write_text("here = True\n")
     sys.modules.pop("colorsys", None)
     (tmp_path / "still.py").write_text(f"from colorsys import here\n{PLAIN}")
@@ -53,14 +53,14 @@ def test_its_neighbours_come_first_while_it_is_imported_and_not_later(everyway, 
     assert hasattr(importlib.import_module("colorsys"), "rgb_to_hls")
 
 
-def test_its_neighbours_can_be_imported_later_too(everyway, tmp_path):
+def test_sibling_modules_can_be_imported_later(everyway, tmp_path):
     (tmp_path / "neighbour_of_late.py").write_text("start = 7\n")
     model = PLAIN.replace("return [0]", "import neighbour_of_late\n        return [neighbour_of_late.start]")
     (tmp_path / "late.py").write_text(model)
     assert everyway("check", tmp_path / "late.py").exit_code == 0
 
 
-def test_a_mistake_in_a_neighbour_is_found_there(everyway, tmp_path):
+def test_an_error_in_a_sibling_module_names_that_module(everyway, tmp_path):
     (tmp_path / "broken_neighbour.py").write_text("x = 1\ndef f(:\n")
     (tmp_path / "uses_it.py").write_text("import broken_neighbour\n")
     error = everyway.complaint("check", tmp_path / "uses_it.py")

@@ -28,7 +28,7 @@ def test_where_it_holds_the_report_says_that_zones_decided_it(everyway) -> None:
     result = everyway(*LATE_NO, "--timeout-of", "participant=30ms")
     assert result.exit_code == 0
     assert "agreement  holds in all 820 zones" in result.stdout
-    assert "820 zones of 231 worlds" in result.stdout
+    assert "820 zones of 231 states" in result.stdout
     assert "a zone is a state together with a range of clock values" in result.stdout
 
 
@@ -79,20 +79,20 @@ def test_times_are_in_the_json(everyway) -> None:
         (["--timeout-of", "C=1s", "--timeout-of", "C=2s"], "--timeout-of C is given twice."),
         (["--timeout-of", "C=1s", "--drift", "200%"], "drift must be from 0% to below 100%, not 200%."),
         (["--timeout-of", "C=1s", "--drift", "much"], "drift needs a share such as 1% or 0.01, not 'much'."),
-        (["--drift", "1%"], "no --timeout-of is given."),
+        (["--drift", "1%"], "so it needs --timeout-of."),
         (["--delay", "1ms", "--timeouts", "late"], "late timeouts fire when nothing else can happen"),
         (["--delay", "1ms", "--network", "set"], "time bounds are for bag and fifo networks"),
         (["--delay", "1ms", "--search", "dfs"], "under time bounds the search is breadth-first"),
-        (["--delay", "1ms", "--engine", "reference"], "time bounds are decided by zones"),
+        (["--delay", "1ms", "--engine", "reference"], "time bounds have their own engine"),
         (["--delay", "1ms", "--checkpoint", "kept"], "checkpoints are for checks without time bounds"),
         (["--delay", "1ns..999999999s", "--timeout-of", "C=0.5ns"], "these times are too far apart"),
     ],
 )
-def test_what_makes_no_sense_is_explained(everyway, options: list[str], expected: str) -> None:
+def test_invalid_time_bounds_are_explained(everyway, options: list[str], expected: str) -> None:
     assert expected in " ".join(everyway.complaint("check", "3pc", *options).split())
 
 
-def test_a_role_without_timeouts_is_told(everyway) -> None:
+def test_a_role_without_timeouts_is_reported(everyway) -> None:
     complaint = everyway.complaint("check", "lease-lock", "--timeout-of", "client=1s")
     assert "client never times out in this model. Who does: lock service." in complaint
 
@@ -103,7 +103,7 @@ def test_a_plain_system_has_no_times(everyway, jugs: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_region_is_told_with_both_sides_of_its_border(everyway) -> None:
+def test_a_region_is_reported_with_both_sides_of_its_border(everyway) -> None:
     words = ("timing", "3pc", "--variant", "as-noted", "--property", "agreement")
     result = everyway(*words, "--timeout-of", "coordinator=any")
     assert result.exit_code == 0
@@ -147,7 +147,7 @@ def test_a_question_without_answer_is_explained(everyway, options: list[str], ex
 
 
 @pytest.mark.slow
-def test_a_region_that_is_not_known_wholly_is_unknown(everyway) -> None:
+def test_an_incomplete_region_is_unknown(everyway) -> None:
     words = ("timing", "3pc", "--variant", "as-noted", "--property", "agreement", "--max-decisions", "2")
     result = everyway(*words)
     assert result.exit_code == 3

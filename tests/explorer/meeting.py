@@ -1,4 +1,4 @@
-"""A world to look at, and what a question reads of it, in words."""
+"""A sample world for the recording tests, and helpers that format reads as text."""
 
 from attrs import evolve, frozen
 
@@ -25,7 +25,7 @@ class Voter(Node):
 
 
 class Stubborn(Voter):
-    """Is not decorated, as variants are not, so that its instances have a ``__dict__``."""
+    """Undecorated, like a variant, so that its instances have a ``__dict__``."""
 
 
 @frozen
@@ -79,7 +79,7 @@ def text(read: Read) -> str:
 
 
 def seen(question, *worlds) -> str:
-    """Return what a question looks at, in words; reads of the second world have a dash."""
+    """Return a function's reads as text. Reads of the second world are marked."""
     given_worlds = worlds or (WORLD,)
     answer, reads = recorded(given_worlds, question)
     assert len(set(reads)) == len(reads)
@@ -111,7 +111,7 @@ class Own(Voter):
 
 
 class Heir(Own):
-    """Its base is hooked too when both are watched."""
+    """A subclass that is watched together with its base."""
 
 
 class Left(Voter):
@@ -119,4 +119,4 @@ class Left(Voter):
 
 
 class Both(Left, Own):
-    """Has its way to attributes from the second of its bases."""
+    """Inherits its attribute access from its second base."""

@@ -1,4 +1,4 @@
-"""How near a state is to breaking a promise is what a check that starts in it finds."""
+"""A state's distance to violation equals the length of the shortest counterexample that starts there."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ CASES: list[tuple[str, str, str, dict[str, Any]]] = [
 
 @pytest.mark.parametrize(("name", "variant", "promise", "faults"), CASES)
 @pytest.mark.parametrize("engine", ["auto", "reference"])
-def test_a_danger_is_the_length_of_the_shortest_violation_from_there(
+def test_the_distance_is_the_length_of_the_shortest_violation_from_there(
     name: str, variant: str, promise: str, faults: dict[str, Any], engine: Any
 ) -> None:
     kind = model(name).variants()[variant] if variant else model(name)
@@ -58,7 +58,7 @@ def test_a_danger_is_the_length_of_the_shortest_violation_from_there(
         assert danger == (NEVER if length is None else length)
 
 
-def test_nothing_is_called_safe_that_leads_to_what_was_not_explored() -> None:
+def test_a_state_that_reaches_unexplored_states_is_not_called_safe() -> None:
     report = check(model("3pc")(), "agreement", partitions=1, limits=Limits(max_states=1500))
     (verdict,) = report.verdicts
     assert verdict.path is not None
@@ -71,8 +71,8 @@ def test_nothing_is_called_safe_that_leads_to_what_was_not_explored() -> None:
     assert NEVER not in dangers
 
 
-def test_a_promise_that_turns_out_to_tell_nodes_apart_has_no_danger() -> None:
-    """Its first violation is found before it is asked about the states in which it does."""
+def test_an_asymmetric_promise_has_unknown_distances() -> None:
+    """Breaks symmetry only in states beyond its first violation."""
     from everyway import always
     from everyway.models.two_phase_commit import TwoPhaseCommit
 
@@ -87,7 +87,7 @@ def test_a_promise_that_turns_out_to_tell_nodes_apart_has_no_danger() -> None:
     assert report.dangers.of(verdict, [start]) == [UNKNOWN]
 
 
-def test_when_time_is_up_no_danger_is_known_and_no_work_is_begun() -> None:
+def test_distances_are_unknown_once_time_is_up() -> None:
     report = check(model("2pc")(), crashes=1)
     with mock.patch.object(report.search, "edges") as edges:
         assert ViolationDistances(report.search, -1).of(

@@ -66,7 +66,7 @@ def test_an_action_that_never_happens_is_a_notice(engine):
     assert notices(check(Counter(top=2), engine=engine)) == []
 
 
-def test_a_climb_reports_the_actions_that_happen_in_none_of_its_checks():
+def test_the_automatic_search_reports_actions_that_occur_in_none_of_its_checks():
     found = climb(Stuck(), within=60, workers=1, strict=True)
     assert (notices(found), found.outcome) == (["action never never happened"], Outcome.VIOLATED)
 
@@ -95,7 +95,7 @@ def test_a_boundary_that_excludes_every_start_is_a_notice(engine):
     assert "start-outside-boundary" not in [one.code for one in check(Inside(), engine=engine).findings]
 
 
-def test_a_climb_reports_that_boundary_too():
+def test_the_automatic_search_reports_that_boundary_too():
     assert "start-outside-boundary" in [one.code for one in climb(Outside(), within=60, workers=1).findings]
 
 

@@ -1,4 +1,4 @@
-"""Whichever engine is asked for, the report is the same; and what there is not is told."""
+"""Both engines give the same report, and unknown engines and searches are refused."""
 
 import pytest
 from plain_systems import Graph
@@ -15,7 +15,7 @@ every_engine = pytest.mark.parametrize("engine", ENGINES)
 
 
 def everything(report):
-    """Return all that a report says, but for the time it took."""
+    """Return the contents of a report, except its duration."""
     report.statistics.seconds = 0
     verdicts = [
         (v.property.name, v.outcome, v.path, v.broken, v.is_shortest, v.why, set(v.trapped))
@@ -59,13 +59,13 @@ def test_a_counterexample_is_replayed_whichever_engine_found_it(engine):
 
 
 @every_engine
-def test_a_limit_on_states_is_told_alike(engine):
+def test_both_engines_report_a_state_limit_alike(engine):
     report = check(TwoPhaseCommit(), faults=Faults(crashes=1), engine=engine, limits=Limits(max_states=50))
     assert (report.stopped_by, report.statistics.states) == ("max_states", 50)
     assert report.stopped == "stopped at the limit of 50 states"
 
 
-# Which engine it is.
+# Choice of engine.
 
 
 def test_protocols_are_explored_on_tables_unless_the_reference_is_asked_for():
@@ -83,12 +83,12 @@ def test_depth_first_search_runs_on_tables_also_when_its_depth_is_limited(engine
         Check(System(TwoPhase(2)), search="dfs", engine=engine, symmetry=False, limits=Limits(max_depth=3))
     )
     assert isinstance(limited, Exploration) == (engine == "reference")
-    # As many as breadth-first search finds: what was first seen deep is expanded again when it is found nearer.
+    # The same count as breadth-first: a state first seen deep is expanded again when reached by a shorter path.
     broad = explore(Check(System(TwoPhase(2)), limits=Limits(max_depth=3), symmetry=False))
     assert limited.statistics.states == broad.statistics.states == 28
 
 
-def test_a_checkpoint_that_cannot_be_written_is_told(tmp_path, monkeypatch):
+def test_a_checkpoint_that_cannot_be_written_is_reported(tmp_path, monkeypatch):
     def refuse(*_):
         raise OSError(28, "No space left on device")
 
@@ -114,11 +114,11 @@ def test_plain_transition_systems_are_explored_whatever_the_engine(engine):
     assert [visit.state for visit in report.verdicts[0].path] == [0, 1, 3]
 
 
-# What there is not.
+# Unknown engines.
 
 
 @pytest.mark.parametrize("subject", [TwoPhase(2), Graph({0: [1]})], ids=["protocol", "graph"])
-def test_an_unknown_engine_is_told_with_those_that_are_known(subject):
+def test_an_unknown_engine_is_refused_with_the_known_names(subject):
     with pytest.raises(UsageError) as caught:
         check(subject, [], engine="referee")
     assert str(caught.value) == "unknown engine 'referee'. Did you mean 'reference'? Known: auto, reference."

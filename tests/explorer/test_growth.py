@@ -17,7 +17,7 @@ from everyway.models.gray_lamport import TwoPhase
         (Flooding, {"messages from B to A", "messages from A to A"}),
     ],
 )
-def test_what_kept_growing_is_named(way, kind, growing):
+def test_the_growing_part_of_the_state_is_named(way, kind, growing):
     tables = TableSearch(System(Pair(kind)), limits=Limits(max_states=200), **way).run()
     growth = tables.growth()
     assert growth.component in growing
@@ -26,5 +26,5 @@ def test_what_kept_growing_is_named(way, kind, growing):
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_what_does_not_grow_is_not_named(way):
+def test_a_finite_space_reports_no_growth(way):
     assert TableSearch(System(TwoPhase(3)), **way).run().growth() is None

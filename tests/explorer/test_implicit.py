@@ -48,7 +48,7 @@ def outcomes(report):
 
 
 @ENGINES
-def test_one_that_holds_adds_no_verdict(engine):
+def test_an_implicit_promise_that_holds_adds_no_verdict(engine):
     report = check(Counting(2), engine=engine)
     assert outcomes(report) == [("fine", "holds", None)]
     assert (report.findings, len(report.check.properties)) == ((), 1)
@@ -57,7 +57,7 @@ def test_one_that_holds_adds_no_verdict(engine):
 
 @ENGINES
 @pytest.mark.parametrize("properties", [None, "fine"])
-def test_one_that_is_violated_is_a_verdict_with_its_schedule(engine, properties):
+def test_a_violated_implicit_promise_is_a_verdict_with_its_schedule(engine, properties):
     report = check(Counting(), properties, engine=engine)
     assert outcomes(report) == [("fine", "holds", None), ("below three", "violated", 3)]
     assert report.outcome is Outcome.VIOLATED
@@ -69,7 +69,7 @@ def test_one_that_is_violated_is_a_verdict_with_its_schedule(engine, properties)
 
 
 @pytest.mark.parametrize("asked", [below_three, "below-three"])
-def test_one_that_is_asked_for_is_reported_once_even_if_it_holds(asked):
+def test_a_requested_implicit_promise_is_reported_once_even_if_it_holds(asked):
     assert outcomes(check(Counting(), asked)) == [("below three", "violated", 3)]
     assert outcomes(check(Counting(2), asked)) == [("below three", "holds", None)]
 
@@ -97,8 +97,10 @@ def test_a_green_verdict_says_that_it_was_left_undecided():
     ]
 
 
-def test_assert_violated_is_about_what_was_asked():
+def test_assert_violated_considers_only_the_requested_properties():
     assert_violated(Counting(2), reaches(2), length=2)
     assert_violated(Counting(), reaches(5), length=5)
-    with pytest.raises(AssertionError, match=r"fine was to be violated, but it holds.*below three violated"):
+    with pytest.raises(
+        AssertionError, match=r"fine was expected to be violated, but it holds.*below three violated"
+    ):
         assert_violated(Counting())

@@ -53,7 +53,7 @@ def test_a_depth_limit_visits_exactly_what_lies_within(search, max_depth, states
 
 
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
-def test_nothing_is_cut_where_all_that_follows_is_known(search):
+def test_nothing_is_cut_if_all_successors_are_known(search):
     # Two states at the limit, each of which leads only to states that are known.
     ring = Graph({0: [1, 2], 1: [0], 2: [1]})
     report = check(ring, [never_seven], search=search, limits=Limits(max_depth=1))
@@ -63,14 +63,14 @@ def test_nothing_is_cut_where_all_that_follows_is_known(search):
 
 
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
-def test_a_cut_is_told_with_its_depth_and_how_many_states_have_more_to_come(search):
+def test_a_cut_reports_its_depth_and_number_of_states(search):
     report = check(LINE, [never_seven], search=search, limits=Limits(max_depth=5))
     assert outcomes(report) == [Outcome.UNKNOWN]
-    assert report.verdicts[0].why == "cut at depth 5: 1 states have more to come"
+    assert report.verdicts[0].why == "cut at depth 5: 1 states have unexplored successors"
     assert report.stopped == report.verdicts[0].why
 
 
-def test_depth_first_search_finds_what_it_first_met_too_deep():
+def test_depth_first_search_revisits_states_first_reached_too_deep():
     # By way of 1 and 2, 3 is met three steps from the start, where a limit of 3 leaves no room for 5; by way of 4,
     # which is tried later, it is two steps away.
     graph = Graph({0: [1, 4], 1: [2], 2: [3], 4: [3], 3: [5], 5: [6]})
@@ -80,13 +80,13 @@ def test_depth_first_search_finds_what_it_first_met_too_deep():
 
 
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
-def test_what_was_expanded_too_deep_is_expanded_again_with_all_that_follows(search):
+def test_successors_of_a_revisited_state_are_expanded_again(search):
     # 3, 4 and 5 are all first met a step too deep; a violation lies exactly at the limit.
     graph = Graph({0: [1, 8], 1: [2], 2: [3], 8: [3], 3: [4], 4: [5], 5: [7]})
     report = check(graph, [never_seven], search=search, limits=Limits(max_depth=5))
     assert outcomes(report) == [Outcome.VIOLATED]
     assert report.verdicts[0].length == 5
-    assert report.statistics.transitions == 8  # what is expanded again is not counted again
+    assert report.statistics.transitions == 8  # re-expanded states are counted once
 
 
 states = st.integers(0, 9)
@@ -149,7 +149,7 @@ def test_an_interrupt_ends_the_search_and_keeps_what_was_found(search):
     assert report["never seven"].length == 7
 
 
-def test_an_interrupt_in_the_last_look_at_the_edge_is_an_interrupt_too():
+def test_an_interrupt_while_expanding_the_depth_limit_is_reported():
     class Late(Graph):
         looks = 0
 
@@ -165,7 +165,7 @@ def test_an_interrupt_in_the_last_look_at_the_edge_is_an_interrupt_too():
     assert outcomes(report) == [Outcome.UNKNOWN]
 
 
-# What each kind of property says.
+# Verdicts for each kind of property.
 
 
 def test_a_possibility_is_certain_once_it_was_seen_and_otherwise_unknown():
@@ -179,7 +179,7 @@ def test_a_deadlock_is_certain_once_it_was_seen_and_otherwise_unknown():
     fine = no_deadlock(lambda state: state != 1)
     assert outcomes(check(ends_badly, [fine], limits=Limits(max_depth=2))) == [Outcome.VIOLATED]
     fine = no_deadlock(lambda state: state != 4)
-    # 3 lies at the edge, but nobody knows that it is none.
+    # 3 is at the depth limit, so it is not known whether it is a deadlock.
     assert outcomes(check(ends_badly, [fine], limits=Limits(max_depth=2))) == [Outcome.UNKNOWN]
 
 
@@ -202,7 +202,7 @@ def test_a_state_that_was_only_half_expanded_is_no_trap():
     assert outcomes(report) == [Outcome.UNKNOWN]
 
 
-def test_a_promise_over_time_is_unknown_where_no_state_was_visited():
+def test_a_liveness_property_is_unknown_if_no_state_was_visited():
     gets_to_seven = eventually(lambda state: state == 7, name="gets to seven")
     assert outcomes(check(LINE, [gets_to_seven], limits=Limits(max_states=0))) == [Outcome.UNKNOWN]
 
@@ -220,7 +220,7 @@ def test_without_properties_a_truncated_search_is_unknown():
 
 
 @pytest.mark.slow
-def test_a_watcher_sees_the_counts_grow():
+def test_the_progress_callback_sees_the_counts_grow():
     seen = []
 
     class Slow(Counting):
@@ -257,7 +257,7 @@ class Counter(Node):
 class Flooding(Counter):
     @choice
     def count(self):
-        """What changes the node is sent although the same is still on its way."""
+        """Keeps sending a message although copies of it are still in flight."""
         return self.become(tally=1 - self.tally).send(self.peer, Note())
 
     @on(Note)
@@ -297,7 +297,7 @@ def test_the_growing_part_of_a_plain_system_is_named():
     assert (growth.component, growth.values) == ("position 0", 100)
 
 
-def test_a_search_that_came_to_its_end_names_no_growth():
+def test_a_complete_search_reports_no_growth():
     assert check(LINE, []).growth is None
     assert check(LINE, [], limits=Limits(max_depth=3)).growth is None
 
@@ -308,7 +308,7 @@ def test_limits_read_as_a_sentence():
     assert str(Limits(max_states=None)) == "no limits"
 
 
-def test_the_report_says_everything_that_bounds_it():
+def test_the_report_states_all_its_bounds():
     report = check(System(Pair(), Faults(crashes=1)), [], limits=Limits(max_states=10))
     assert report.check.bounds == "crashes ≤ 1, late timeouts, bag network; states ≤ 10"
     assert check(Graph({0: [(fault(), 1)]}), []).check.bounds == "states ≤ 20,000,000"

@@ -1,4 +1,4 @@
-"""A search whose memory is used up says so, and tells what kept growing."""
+"""A search that reaches its memory limit says so, and names the part of the state that kept growing."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Told(Message):
 
 @frozen
 class Teller(Node):
-    """Counts and tells without end: there are ever more states, and ever more messages to each of them."""
+    """Counts and sends for ever, so that both its state and the mailboxes grow without bound."""
 
     other: str
     count: int = volatile(0)
@@ -52,7 +52,7 @@ def counts_nothing(world):
 
 
 class Tellers(Protocol):
-    """Two that tell each other."""
+    """Two nodes that send to each other."""
 
     def nodes(self):
         return {"A": Teller("B"), "B": Teller("A")}
@@ -60,7 +60,7 @@ class Tellers(Protocol):
 
 @pytest.fixture
 def full(monkeypatch):
-    """Have a search believe that there is no room for more than a few states."""
+    """Limit a search's memory to a few states."""
 
     def add(store, successors, add=MemoryStore.add):
         if store.count > 500:
@@ -79,7 +79,7 @@ def test_tables_that_outgrow_the_memory_end_the_search_and_not_the_program():
 
 
 @pytest.mark.usefixtures("full")
-def test_what_was_found_before_is_still_told():
+def test_violations_found_before_the_limit_are_reported():
     @always
     def below_three(world):
         """Nobody counts to three."""
@@ -91,13 +91,13 @@ def test_what_was_found_before_is_still_told():
 
 
 @pytest.mark.usefixtures("full")
-def test_runs_get_real_names_although_the_memory_is_used_up():
+def test_counterexamples_get_real_node_names_at_the_memory_limit():
     report = check(Raft(), limits=Limits(max_memory=1 << 50))
     assert report.stopped_by == "max_memory"
     assert len(report.search.path_to(report.statistics.states - 1)) == report.statistics.depth + 1
 
 
-def test_a_promise_over_time_that_would_not_fit_is_unknown_and_the_rest_is_decided(monkeypatch):
+def test_a_liveness_property_that_does_not_fit_is_unknown_and_the_rest_is_decided(monkeypatch):
     monkeypatch.setattr(deciding, "BYTES_PER_STEP", (1 << 60) // 98)
     monkeypatch.setattr(memory, "in_use", lambda: 0)
     report = check(Duel(), [counts_nothing, *Duel().promises()])
@@ -108,7 +108,7 @@ def test_a_promise_over_time_that_would_not_fit_is_unknown_and_the_rest_is_decid
     assert report.is_complete
 
 
-def test_what_is_trapped_is_found_without_memory_for_the_steps(monkeypatch):
+def test_trapped_states_are_found_without_storing_the_edges(monkeypatch):
     def trapped():
         return [set(verdict.trapped) for verdict in check(TwoPhaseCommit(), crashes=1, losses=1).verdicts]
 
@@ -175,7 +175,7 @@ VERSION_2 = {"max": "1000", "current": "700", "stat": "anon 650\nactive_file 20\
         pytest.param("4:memory:/docker/1\n0::/", {"memory": VERSION_1}, id="container of version 1"),
     ],
 )
-def test_what_is_free_is_at_most_what_a_container_or_a_job_has_left(tmp_path, member_of, groups):
+def test_available_memory_respects_cgroup_limits(tmp_path, member_of, groups):
     assert memory.available_memory(tmp_path) > 1000
     files = {"proc/self/cgroup": member_of}
     for group, content in groups.items():

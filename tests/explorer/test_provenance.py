@@ -146,7 +146,7 @@ def climb_up(model, folder, workers=1, **options):
 
 @pytest.mark.parametrize("run", [search, pytest.param(climb_up, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("case", CASES)
-def test_a_search_continues_until_what_its_model_read_changes(project, tmp_path, run, case):
+def test_a_search_resumes_only_while_its_inputs_are_unchanged(project, tmp_path, run, case):
     parts, named = CASES[case]
     made, folder = project(parts), tmp_path / "kept"
     run(made.model(), folder)
@@ -185,7 +185,7 @@ def test_a_model_that_is_edited_while_it_is_checked_is_refused(project, tmp_path
         search(made.model(), tmp_path / "kept", resumes=True)
 
 
-def test_other_answers_are_noticed_whatever_their_cause(project, tmp_path):
+def test_changed_handler_results_are_noticed_whatever_their_cause(project, tmp_path):
     made = project({"handler": "(HERE / 'flag').exists()"})  # Python reports this to no audit hook
     (made.folder / "flag").touch()
     search(made.model(), tmp_path / "search")
@@ -197,7 +197,7 @@ def test_other_answers_are_noticed_whatever_their_cause(project, tmp_path):
         climb_up(made.model(), tmp_path / "climb", resumes=True)
 
 
-def test_what_the_model_does_not_use_may_change(project, tmp_path):
+def test_unused_inputs_may_change(project, tmp_path):
     made = project({"top": "UNUSED = from_file()", "handler": "os.environ.copy()"})
     search(made.model(), tmp_path / "kept")
     made.write(600)
@@ -227,7 +227,7 @@ def test_a_model_without_a_file_counts_by_its_code(tmp_path, monkeypatch, run):
         run(typed(98), tmp_path / "kept", resumes=True)
 
 
-def test_fingerprints_tell_values_apart_but_not_orders_of_sets():
+def test_fingerprints_distinguish_values_but_not_set_order():
     values = [5, 5.0, True, "5", (5,), [5], {5}, {5: 5}, {5: 6}, ((5,), 6), (5, (6,)), 0.0, -0.0, None]
     assert len({Fingerprints()(value) for value in values}) == len(values)
     assert Fingerprints()({0, 8}) == Fingerprints()({8, 0})

@@ -1,4 +1,4 @@
-"""A predicate, an observer or a plain system that answers from more than the state is found out, and told by name."""
+"""Impure predicates, observers and plain systems are detected and named."""
 
 import time
 
@@ -69,7 +69,7 @@ def test_a_predicate_that_depends_on_anything_but_the_state_is_refused(way, pred
 
 
 def test_a_promise_about_steps_must_not_depend_on_identity():
-    # Whether what did not change is the same object is up to the engine.
+    # Whether an unchanged value is the same object depends on the engine.
     promise = every_step(
         lambda before, action, after: before["B"] is not after["B"] or before["A"] == after["A"], name="steps"
     )
@@ -90,7 +90,7 @@ def test_an_observer_that_depends_on_the_order_of_a_set_is_refused():
         check(Counters(First()), always(lambda world: True, name="true"))
 
 
-def test_a_model_without_a_source_is_checked_and_the_report_says_what_is_not_known():
+def test_a_model_without_source_is_checked_with_an_assumption():
     names = {"__name__": "typed_in"}
     exec(
         "from everyway import *\nfrom attrs import frozen\n"

@@ -1,4 +1,4 @@
-"""Questions within questions, and questions that raise."""
+"""Nested recordings, and recorded functions that raise."""
 
 import pytest
 from meeting import AFTER, WORLD, Both, Left, seen, text, world_of
@@ -7,7 +7,7 @@ from everyway import UsageError
 from everyway.explorer.recording import recorded
 
 
-def test_what_the_question_raises_is_raised():
+def test_exceptions_propagate():
     with pytest.raises(AttributeError, match="'Voter' object has no attribute 'nothing'"):
         recorded([WORLD], lambda world: world["B"].nothing)
     with pytest.raises(AttributeError, match="'Voter' object has no attribute 'nothing'"):
@@ -20,7 +20,7 @@ def test_what_the_question_raises_is_raised():
         recorded([WORLD], lambda world: world.faults_left("storms"))
 
 
-def test_a_question_within_a_question_is_recorded_for_both():
+def test_nested_reads_count_for_both_recordings():
     inner = []
 
     def question(world):
@@ -35,7 +35,7 @@ def test_a_question_within_a_question_is_recorded_for_both():
     assert {"B.heard", "up C", "D.ledger"} <= {text(read) for read in reads}
 
 
-def test_a_question_about_another_world_is_not_one_of_the_outer_one():
+def test_reads_of_another_world_do_not_count_for_the_outer_recording():
     def question(world):
         _, reads = recorded([AFTER], lambda world: world["A"].vote)
         return world["D"].ledger, reads
@@ -45,7 +45,7 @@ def test_a_question_about_another_world_is_not_one_of_the_outer_one():
     assert [text(read) for read in outer] == ["D.ledger"]
 
 
-def test_a_class_with_its_own_way_to_attributes_keeps_it():
+def test_custom_attribute_access_is_preserved():
     both = world_of(*[Both] * 4)
 
     def question(world):
@@ -57,5 +57,5 @@ def test_a_class_with_its_own_way_to_attributes_keeps_it():
     assert [text(read) for read in outer] == ["A.vote"]
 
 
-def test_other_worlds_are_not_taken_for_the_ones_that_are_asked_about():
+def test_other_worlds_are_not_confused_with_the_arguments():
     assert seen(lambda world: (WORLD["A"].vote, AFTER["A"].vote, world["B"].vote)) == "B.vote"

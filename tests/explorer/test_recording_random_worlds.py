@@ -1,4 +1,4 @@
-"""Worlds that show the same to the reads get the same answer, in systems of all kinds."""
+"""Worlds that agree on the recorded reads give the same result, in all kinds of systems."""
 
 from itertools import islice, product
 
@@ -142,7 +142,7 @@ def explored(system, most: int) -> list[World]:
 
 
 def crossed(reads, worlds, others) -> list[World]:
-    """Return worlds that show the reads what ``worlds`` do, and are as different from them as ``others`` otherwise."""
+    """Return worlds that agree with ``worlds`` on the reads, and with ``others`` on everything else."""
     made = []
     for number, (world, other) in enumerate(zip(worlds, others, strict=True)):
         mine = [read for read in reads if read.world == number]
@@ -193,7 +193,7 @@ def show_the_same(reads, worlds, others) -> bool:
 
 
 @tried(4, 20, case=cases(), data=st.data())
-def test_worlds_that_show_the_same_to_the_reads_get_the_same_answer(case, data):
+def test_worlds_that_agree_on_the_reads_give_the_same_result(case, data):
     worlds = explored(case.system(), 60)
     chosen = data.draw(st.lists(st.sampled_from(QUESTIONS), min_size=1, max_size=3))
     among = data.draw(st.sampled_from([all, any, list]))
@@ -215,7 +215,7 @@ def test_worlds_that_show_the_same_to_the_reads_get_the_same_answer(case, data):
 
 
 @tried(4, 20, case=cases(), question=st.sampled_from(STEP_QUESTIONS), data=st.data())
-def test_steps_that_show_the_same_to_the_reads_get_the_same_answer(case, question, data):
+def test_steps_that_agree_on_the_reads_give_the_same_result(case, question, data):
     worlds = explored(case.system(), 30)
     some = st.sampled_from(worlds)
     for _ in range(10):
@@ -233,7 +233,7 @@ def test_steps_that_show_the_same_to_the_reads_get_the_same_answer(case, questio
     question=st.sampled_from([*QUESTIONS]),
     case=cases(faults=st.just(Faults(losses=1, crashes=1, partitions=1))),
 )
-def test_every_world_of_a_system_is_answered_by_any_that_shows_the_same(question, case):
+def test_a_cache_keyed_by_reads_is_right_for_every_world(question, case):
     worlds = explored(case.system(), 40)
     text = [recorded([world], question) for world in worlds]
     for (world, (answer, reads)), (other, again) in product(zip(worlds, text, strict=True), repeat=2):
@@ -249,7 +249,7 @@ PROMISES = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("promise", PROMISES, ids=str)
-def test_a_real_promise_is_asked_far_less_often_than_there_are_worlds(promise):
+def test_a_real_promise_is_evaluated_far_less_often_than_there_are_worlds(promise):
     system = System(ThreePhaseCommit(), Faults(crashes=1), network=Network.BAG)
     worlds = explored(system, 300)
     answers = {}

@@ -1,4 +1,4 @@
-"""A question's reads are all that its answer depends on, and no more than it looked at."""
+"""The recorded reads cover everything that a result depends on, and nothing that was not accessed."""
 
 import copy
 import pickle
@@ -71,7 +71,7 @@ from everyway.explorer.recording import recorded
         (lambda world: World.is_up(world, "A"), UPS),
     ],
 )
-def test_only_what_is_looked_at_is_read(question, reads):
+def test_only_accessed_fields_are_recorded(question, reads):
     assert seen(question) == reads
 
 
@@ -101,7 +101,7 @@ def everything(parts: str) -> str:
         (lambda world: world["D"].stay().state.ledger, "D.ledger"),
     ],
 )
-def test_what_looks_into_a_whole_node_reads_all_of_it(question, reads):
+def test_operations_on_a_whole_node_read_all_its_fields(question, reads):
     assert seen(question) == reads
 
 
@@ -117,7 +117,7 @@ def test_a_pattern_reads_the_fields_that_it_names():
 
 
 @pytest.mark.parametrize("question", [hash, repr, pickle.dumps, copy.deepcopy])
-def test_what_looks_into_a_whole_world_reads_all_of_it(question):
+def test_operations_on_a_whole_world_read_all_its_parts(question):
     _, reads = recorded([WORLD], question)
     parts = {(read.part, read.position) for read in reads}
     nodes = set(product(("node", "up", "messages"), range(4)))
@@ -135,20 +135,20 @@ def test_equal_worlds_are_compared_part_by_part():
     assert short == "A.peers, A.peers', A.vote, A.vote'"
 
 
-def test_the_words_of_a_world_read_what_they_tell():
+def test_formatting_a_world_reads_what_it_prints():
     reads = seen(str)
     assert reads.startswith(UPS)
     assert reads.endswith(BOXES)
     assert "peers" not in seen(str, AFTER).replace("B.peers", "").replace("C.peers", "")
 
 
-def test_a_world_changed_by_the_question_is_watched_on():
+def test_a_world_derived_by_the_function_is_still_recorded():
     assert seen(lambda world: evolve(world, start=1)["A"].vote).endswith(
         "log.__class__, book.__class__, A.vote"
     )
 
 
-def test_two_worlds_are_told_apart():
+def test_reads_of_two_worlds_are_kept_apart():
     def question(before, after):
         return all(then.vote == now.vote for then, now in zip(before.live(Voter), after, strict=False))
 
@@ -163,7 +163,7 @@ def test_one_object_in_two_places_is_read_in_both():
     assert reads == (Read(0, "node", 0, "vote"), Read(0, "node", 1, "vote"))
 
 
-def test_the_value_of_a_read_is_what_it_sees():
+def test_value_of_returns_what_the_read_saw():
     def value(*read):
         return value_of(Read(*read), [WORLD, AFTER])
 
@@ -181,7 +181,7 @@ def test_the_value_of_a_read_is_what_it_sees():
     assert value(0, "observer", 1) == Log()
 
 
-def test_the_question_sees_the_very_classes_and_equal_values():
+def test_the_function_sees_the_original_classes_and_equal_values():
     def question(world):
         assert world.__class__ is World
         assert [type(node) for node in world] == [Voter, Voter, Stubborn, Clerk]

@@ -1,4 +1,4 @@
-"""From every reachable state a goal can still be reached: without counting on faults, or even on repairs."""
+"""Recoverability: a goal stays reachable from every state, without faults and optionally without repairs."""
 
 import pytest
 from attrs import frozen
@@ -62,7 +62,7 @@ def test_a_goal_itself_is_no_trap():
     assert verdict({0: ["goal"], "goal": []}).outcome is Outcome.HOLDS
 
 
-def test_the_way_back_never_counts_on_a_fault():
+def test_recovery_never_relies_on_a_fault():
     found = verdict({0: [(fault(), "goal")]})
     assert (found.outcome, found.length) == (Outcome.VIOLATED, 0)
 
@@ -72,7 +72,7 @@ def test_a_fault_may_lead_into_the_trap():
     assert (found.outcome, found.trapped) == (Outcome.VIOLATED, {1})
 
 
-def test_the_way_back_may_count_on_repairs_unless_told_not_to():
+def test_recovery_may_use_repairs_unless_they_are_excluded():
     edges = {0: ["goal", (fault(), 1)], 1: [(repair(), 0)]}
     assert verdict(edges).outcome is Outcome.HOLDS
     found = verdict(edges, reaches_goal_alone)
@@ -139,7 +139,7 @@ class Guide(Node):
 
 
 class Climb(Protocol):
-    """One of three climbs, who are all alike."""
+    """One of three interchangeable nodes counts up."""
 
     def nodes(self):
         return {name: Climber() for name in "ABC"} | {"G": Guide(frozenset("ABC"))}
@@ -152,8 +152,8 @@ def somebody_at(height):
     return lambda world: any(climber.height == height for climber in world.nodes(Climber))
 
 
-def test_a_path_told_before_does_not_disturb():
-    """The way to the top is told of C, in whose place the search has seen nobody climb: values without room so far."""
+def test_reconstructing_an_earlier_path_does_not_affect_the_verdict():
+    """The witness is renamed to C, whose slot in the row has not yet held these values."""
     at_the_top = possible(somebody_at(9), name="at the top")
     half_way = recoverable(somebody_at(5), name="half way")
     found = check(Climb(), [at_the_top, half_way])["half way"]

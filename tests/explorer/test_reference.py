@@ -1,4 +1,4 @@
-"""What a search counts, how it tells steps apart, and that it is the same every time."""
+"""The reference explorer's counts, shortest paths, deadlocks and determinism."""
 
 import json
 import os
@@ -40,7 +40,7 @@ def test_states_are_counted_once_and_steps_each(search):
     assert (counts.states, counts.transitions, counts.starts, counts.depth) == (4, 5, 1, 2)
 
 
-def test_equal_starts_are_one():
+def test_equal_initial_states_count_once():
     counts = Exploration(Graph({0: [1]}, starts=(0, 1, 0))).run().statistics
     assert (counts.starts, counts.states, counts.transitions, counts.depth) == (2, 2, 1, 0)
 
@@ -93,17 +93,17 @@ def test_a_deadlock_is_an_end_that_is_not_final():
     assert check(Graph({0: [1, 2]}, final={1, 2})).outcome is Outcome.HOLDS
 
 
-def test_without_a_word_about_proper_ends_none_is_a_deadlock():
+def test_without_is_final_no_state_is_a_deadlock():
     report = check(Graph({0: [1]}), [])
     assert report.verdicts == ()
     assert report.statistics.ends == 1
 
 
-def test_a_final_state_that_goes_on_is_no_end():
+def test_a_final_state_with_successors_is_not_terminal():
     assert check(Graph({0: [1], 1: [0]}, final=set())).outcome is Outcome.HOLDS
 
 
-def test_faults_are_nothing_to_wait_for():
+def test_enabled_faults_do_not_prevent_a_deadlock():
     # Without the fault nothing can happen in 1, and no promise may rely on a fault.
     graph = Graph({0: [1], 1: [(fault(), 2)], 2: []}, final={2})
     report = check(graph)
@@ -111,7 +111,7 @@ def test_faults_are_nothing_to_wait_for():
     assert report["no deadlock"].length == 1
 
 
-def test_a_repair_is_something_to_wait_for():
+def test_an_enabled_repair_prevents_a_deadlock():
     graph = Graph({0: [1], 1: [(repair(), 2)], 2: []}, final={2})
     assert check(graph).outcome is Outcome.HOLDS
 
@@ -151,7 +151,7 @@ class Relay(Protocol):
         return world["C"].has_it
 
 
-def test_a_protocol_that_is_done_is_told_from_one_that_is_stuck():
+def test_termination_is_distinguished_from_deadlock():
     assert check(Relay(), []).outcome is Outcome.HOLDS
     assert check(Relay(), [], faults=Faults(duplicates=1)).outcome is Outcome.HOLDS
     stuck = check(Relay(), [], faults=Faults(losses=1))
@@ -166,7 +166,7 @@ def test_looking_for_deadlocks_may_be_switched_off():
     assert check(Relay(), [], faults=Faults(losses=1), deadlock=False).verdicts == ()
 
 
-# The same every time.
+# Determinism.
 
 COUNTED = """
 import json
@@ -223,7 +223,7 @@ def test_breadth_first_and_depth_first_count_the_same(network, timeouts):
     assert both[0].statistics.sent == both[1].statistics.sent
 
 
-def test_what_was_asked_before_changes_no_answer():
+def test_cached_handler_results_change_no_result():
     system = System(TwoPhaseCommit(), Faults(crashes=1))
     first = Exploration(system).run()
     calls = system.handler_calls

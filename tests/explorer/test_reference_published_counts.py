@@ -47,7 +47,7 @@ def test_the_witness_of_a_possibility_ends_where_it_is_true():
     assert path[0].action is None
 
 
-def test_handlers_are_asked_far_less_often_than_steps_are_taken():
+def test_handlers_are_called_far_less_often_than_steps_are_taken():
     system = System(TwoPhase(3))
     exploration = Exploration(system, limits=Limits(max_states=None)).run()
     assert exploration.statistics.transitions == 1_145

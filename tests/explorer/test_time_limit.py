@@ -1,4 +1,4 @@
-"""A search ends, and tells what it found, also while the model thinks for ever."""
+"""A search stops at its time limit and reports its results, even if the model's code hangs."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ from everyway.explorer import engine, searching, time_limit
 
 
 def think_if(is_time: bool) -> None:
-    """Think for ever if it is time to."""
+    """Hang if the test selected this place."""
     while is_time:
         pass
 
 
 def interrupt_thinking(*_: object) -> None:
-    """Watch a search, and end it while the model thinks for ever."""
+    """A progress callback that stops the search while the model hangs."""
     frame = sys._current_frames()[threading.main_thread().ident]
     while frame is not None:
         if frame.f_code.co_name == "think_if" and frame.f_locals["is_time"]:
@@ -47,7 +47,7 @@ class Counter(Node):
     """Counts to five."""
 
     thinks: str
-    """Where the model thinks for ever."""
+    """The place at which the model hangs."""
     count: int = volatile(0)
 
     @choice
@@ -59,7 +59,7 @@ class Counter(Node):
 
 @frozen
 class Audience(Observer):
-    """Looks on."""
+    """An observer that may hang."""
 
     def observe(self, event):
         think_if(event.after.thinks == "observer" and event.after.count == 4)
@@ -67,7 +67,7 @@ class Audience(Observer):
 
 
 def highest(world, place):
-    """Return how far somebody has counted."""
+    """Return a node's count."""
     found = max(node.count for node in world)
     think_if(world["A"].thinks == place and found == 4)
     return found
@@ -99,7 +99,7 @@ def high(world):
 
 @frozen
 class Counters(Protocol):
-    """Two that count."""
+    """Two counters."""
 
     thinks: str
 
@@ -126,7 +126,7 @@ WAYS = {
 
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("place", ["handler", "observer", "predicate", "goal", "promise over time"])
-def test_what_was_found_is_told(place, way):
+def test_partial_results_are_reported(place, way):
     other = {"goal": back, "promise over time": high}.get(place, below_six)
     report = check(Counters(place), [below_three, other], on_progress=interrupt_thinking, **WAYS[way])
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.VIOLATED, Outcome.UNKNOWN]
@@ -134,7 +134,7 @@ def test_what_was_found_is_told(place, way):
 
 @pytest.mark.parametrize("place", ["handler", "observer", "predicate"])
 @pytest.mark.parametrize("engine", ["auto", "reference"])
-def test_random_walks_end_too(place, engine):
+def test_random_walks_stop_too(place, engine):
     report = simulate(
         Counters(place), [below_three, below_six], on_progress=interrupt_thinking, engine=engine
     )
@@ -142,7 +142,7 @@ def test_random_walks_end_too(place, engine):
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.VIOLATED, Outcome.UNKNOWN]
 
 
-def test_zones_end_too():
+def test_zone_searches_stop_too():
     report = check(
         Counters("predicate"),
         [below_three, below_six],
@@ -153,14 +153,14 @@ def test_zones_end_too():
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.VIOLATED, Outcome.UNKNOWN]
 
 
-def test_time_is_up_while_the_model_thinks():
+def test_the_time_limit_interrupts_a_hanging_model():
     report = check(Counters("handler"), below_six, limits=Limits(max_seconds=0.05))
     assert report.stopped_by == "max_seconds"
     assert report.verdicts[0].why.startswith("stopped after 0.05 s, at ")
 
 
 @pytest.mark.parametrize(("thinks_at", "states"), [(0, 0), (4, 5)])
-def test_plain_systems_end_too(thinks_at, states):
+def test_plain_systems_stop_too(thinks_at, states):
     class Counting:
         def initial(self):
             think_if(thinks_at == 0)
@@ -175,7 +175,7 @@ def test_plain_systems_end_too(thinks_at, states):
 
 
 class Clock:
-    """A clock by which a second passes between any two looks at it."""
+    """A clock that advances one second on every call."""
 
     seconds = 0.0
 
@@ -191,13 +191,13 @@ def first_is_no_laggard(world):
 
 
 class Alike(Counters):
-    """Two that count, and are said to be interchangeable."""
+    """Two counters that are declared interchangeable."""
 
     def interchangeable(self):
         return [["A", "B"]]
 
 
-def test_a_search_that_begins_anew_without_symmetry_has_no_more_time(monkeypatch):
+def test_a_restart_without_symmetry_gets_no_extra_time(monkeypatch):
     clock = Clock()
     monkeypatch.setattr(time_limit, "GRACE_SECONDS", math.inf)
     for module in (time_limit, engine, searching):

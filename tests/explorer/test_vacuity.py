@@ -1,4 +1,4 @@
-"""What never happened is told, so that no promise holds for want of anything to break it."""
+"""Anything that never happened is reported, so that no promise holds vacuously without notice."""
 
 import pytest
 from attrs import frozen
@@ -70,21 +70,21 @@ def words(kind=Actor, properties=None, **options):
     return [(finding.code, finding.text) for finding in check(Pair(kind), properties, **options).findings]
 
 
-def test_where_everything_happens_nothing_is_told():
+def test_there_are_no_findings_if_everything_happens():
     assert words() == []
 
 
-def test_a_message_that_was_never_sent_is_told_once():
+def test_a_message_that_was_never_sent_is_reported_once():
     class Deaf(Actor):
         @on(Unsent)
         def listen(self):
             return self.stay()
 
-    # The handler is not told as well: it could not run.
+    # The handler is not reported too, since it could not run.
     assert words(Deaf) == [("message-never-sent", "message unsent was never sent")]
 
 
-def test_a_message_that_nobody_handles_is_told():
+def test_a_message_that_nobody_handles_is_reported():
     class Talking(Actor):
         def act(self):
             if not self.done and self.id == "A":
@@ -95,7 +95,7 @@ def test_a_message_that_nobody_handles_is_told():
     ]
 
 
-def test_a_message_that_was_always_ignored_is_told():
+def test_a_message_that_was_always_ignored_is_reported():
     class Ignoring(Actor):
         def hear(self):
             return None
@@ -106,7 +106,7 @@ def test_a_message_that_was_always_ignored_is_told():
     ]
 
 
-def test_a_message_that_never_arrived_is_told():
+def test_a_message_that_never_arrived_is_reported():
     class Sending(Actor):
         def act(self):
             if not self.done and self.id == "A":
@@ -123,7 +123,7 @@ def test_a_message_that_never_arrived_is_told():
     assert ("message-never-received", "message used was sent, but never received") in words(Sending)
 
 
-def test_a_handler_that_never_did_anything_is_told():
+def test_a_handler_that_never_did_anything_is_reported():
     class Idle(Actor):
         @choice
         def sleep(self):
@@ -132,7 +132,7 @@ def test_a_handler_that_never_did_anything_is_told():
     assert words(Idle) == [("handler-never-ran", "actor: handler sleep never did anything")]
 
 
-def test_what_the_bounds_rule_out_is_not_told():
+def test_what_the_bounds_rule_out_is_not_reported():
     class Careful(Actor):
         @restart
         def recover(self):
@@ -150,13 +150,13 @@ def test_what_the_bounds_rule_out_is_not_told():
     assert words(Careful, timeouts="never", faults=Faults(crashes=1, restarts=1)) == []
 
 
-def test_timeouts_that_never_fired_are_told():
+def test_timeouts_that_never_fired_are_reported():
     class Patient(Actor):
         @timeout
         def tire(self):
             return None
 
-    late = "no timeout ever fired: late ones fire only when nothing else can happen"
+    late = "no timeout ever fired: late timeouts fire only when nothing else can happen"
     assert words(Patient) == [("timeouts-never-fired", late)]
     assert words(Patient, timeouts="early") == [("timeouts-never-fired", "no timeout ever fired")]
     assert words(Patient, timeouts="never") == []
@@ -235,11 +235,11 @@ def test_what_the_protocol_expects_to_be_unused_is_a_finding_but_no_notice():
     assert [one.text for one in report.notices] == ["actor: handler sleep never did anything"]
 
 
-def test_faults_that_were_spent_are_not_told():
+def test_faults_that_were_spent_are_not_reported():
     assert words(faults=Faults(crashes=1, restarts=1, losses=1, duplicates=1, partitions=1)) == []
 
 
-def test_a_premise_that_was_never_true_is_told():
+def test_a_premise_that_was_never_true_is_reported():
     vain = always(lambda world: False, name="vain", when=lambda world: world["A"].heard == 9)
     assert words(properties=[vain]) == [
         ("premise-never-true", "the premise of 'vain' was never true, so it says nothing")
@@ -247,6 +247,6 @@ def test_a_premise_that_was_never_true_is_told():
     assert words(properties=[always(lambda world: True, name="fine", when=lambda world: True)]) == []
 
 
-def test_premises_of_plain_systems_are_told_too():
+def test_premises_of_plain_systems_are_reported_too():
     vain = always(lambda state: False, name="vain", when=lambda state: state == 9)
     assert [finding.code for finding in check(Graph({0: [1]}), [vain]).findings] == ["premise-never-true"]

@@ -1,4 +1,4 @@
-"""Nodes are watched however their class is made; where it could hide what is read, all of the node counts."""
+"""Reads are recorded for every kind of node class. If a class could hide a read, the whole node counts as read."""
 
 from functools import cached_property
 
@@ -91,9 +91,9 @@ class Ready(Voter):
         (Heir, lambda world: (world["A"].five, world["A"].vote), "A.vote"),
     ],
 )
-def test_nodes_of_any_make_are_watched(kind, question, reads):
+def test_every_kind_of_node_class_is_recorded(kind, question, reads):
     world = world_of(kind, Own, Voter, Clerk)
     assert seen(question, world) == reads
     hash(world)
-    question(world)  # whatever the node remembers now, makes no difference
+    question(world)  # the node's cached values make no difference
     assert seen(question, world) == reads

@@ -1,4 +1,4 @@
-"""Runs of pytest within pytest, with everyway's plugin as it is installed."""
+"""Fixtures for running pytest inside pytest, with the installed plugin."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 
 import everyway.api.explanation
 
-# Imported once here, as each run within this process forgets what it imported.
+# Import these once here, because each in-process run unloads the modules that it imported.
 import everyway.counterexamples.replay
 import everyway.counterexamples.svg
 import everyway.counterexamples.terminal

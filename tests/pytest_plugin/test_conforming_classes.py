@@ -19,7 +19,7 @@ def test_the_example_of_the_documentation_passes(session):
     result.stdout.fnmatch_lines(["TestShop: 18 tests stand for 4,240 steps of P1 in 4,440 states of 2pc, *"])
 
 
-def test_a_failure_tells_the_whole_story(session):
+def test_a_failure_lists_the_steps_that_led_to_it(session):
     result = session(example().replace("return self.sent(self.shop.recover())", "return None"))
     result.stdout.fnmatch_lines(
         [

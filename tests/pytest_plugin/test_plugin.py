@@ -19,7 +19,7 @@ def test_the_summary_is_one_line(session, blocked):
     )
 
 
-def test_the_story_is_a_section(session, blocked):
+def test_the_counterexample_is_a_section_of_the_report(session, blocked):
     result = session(blocked, "--everyway-diagrams", "pictures")
     result.stdout.fnmatch_lines(
         [
@@ -70,7 +70,7 @@ def test_without_a_temporary_folder_the_diagram_is_beside_the_tests(session, blo
     assert list((session.path / ".everyway").glob("*.svg"))
 
 
-def test_a_folder_that_cannot_be_written_is_no_second_failure(session, blocked):
+def test_an_unwritable_folder_causes_no_second_failure(session, blocked):
     (session.path / "taken").touch()
     result = session(blocked, "--everyway-diagrams", "taken")
     result.assert_outcomes(failed=1)
@@ -104,7 +104,7 @@ def test_no_escapes_without_colour(session, blocked, options):
 
 
 @pytest.mark.slow
-def test_across_processes_into_the_temporary_folder(session, blocked):
+def test_diagrams_are_saved_under_xdist(session, blocked):
     pytest.importorskip("xdist")
     (named,) = set(re.findall(r"\S+\.svg", session(blocked, "-n", "2").stdout.str()))
     ElementTree.parse(named)
@@ -134,7 +134,7 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("text", MISTAKES)
-def test_a_mistake_is_told_without_the_way_through_everyway(session, text):
+def test_a_usage_error_has_no_everyway_frames(session, text):
     result = session(f"def test_it():\n    {MISTAKES[text]}\n")
     result.assert_outcomes(failed=1)
     (line,) = [line for line in result.outlines if line.startswith("FAILED")]
@@ -144,7 +144,7 @@ def test_a_mistake_is_told_without_the_way_through_everyway(session, text):
     assert "- counterexample -" not in result.stdout.str()
 
 
-def test_what_is_not_decided_is_told_in_the_summary(session):
+def test_an_unknown_verdict_appears_in_the_summary(session):
     result = session("def test_it():\n    assert_holds(TwoPhaseCommit(), limits=Limits(max_states=9))\n")
     (line,) = [line for line in result.outlines if line.startswith("FAILED")]
     assert line.startswith("FAILED test_model.py::test_it - agreement is unknown: stopped at the limit")
@@ -171,7 +171,7 @@ def test_it():
     assert "= counterexamples =" not in result.stdout.str()
 
 
-def test_an_expected_failure_is_none(session):
+def test_an_expected_failure_stays_expected(session):
     result = session(
         """
 @pytest.mark.xfail(strict=True)
@@ -183,7 +183,7 @@ def test_it():
     assert "= counterexamples =" not in result.stdout.str()
 
 
-def test_a_violation_in_a_fixture_is_told_too(session):
+def test_a_violation_in_a_fixture_is_reported_too(session):
     result = session(
         """
 @pytest.fixture

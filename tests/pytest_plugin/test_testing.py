@@ -11,22 +11,22 @@ from everyway.testing import CounterexampleFound, assert_holds, assert_violated
 never_initial = always(lambda world: world["C"].phase.name != "INITIAL", name="never initial")
 
 
-def test_what_holds_returns_the_report():
+def test_assert_holds_returns_the_report():
     report = assert_holds(TwoPhaseCommit(), "agreement", crashes=1)
     assert report.statistics.states == 190
     assert [verdict.property.name for verdict in report.verdicts] == ["agreement"]
 
 
-def test_all_promises_by_default():
+def test_all_promises_are_checked_by_default():
     assert len(assert_holds(TwoPhaseCommit()).verdicts) == 5
 
 
-def test_several_properties_by_name_and_by_themselves():
+def test_properties_are_given_by_name_or_as_objects():
     with pytest.raises(CounterexampleFound, match=r"^never initial violated"):
         assert_holds(TwoPhaseCommit(), ["agreement", never_initial])
 
 
-def test_what_is_violated_is_told_in_one_line():
+def test_a_violation_is_reported_in_one_line():
     with pytest.raises(CounterexampleFound) as found:
         assert_holds(TwoPhaseCommit(), crashes=1)
     assert str(found.value) == (
@@ -38,19 +38,19 @@ def test_what_is_violated_is_told_in_one_line():
     assert len(found.value.trace.steps) == 2
 
 
-def test_what_is_not_decided_does_not_hold():
+def test_assert_holds_fails_on_an_unknown_verdict():
     with pytest.raises(CounterexampleFound, match=r"agreement is unknown: .*10 states") as found:
         assert_holds(TwoPhaseCommit(), "agreement", limits=Limits(max_states=10))
     assert found.value.trace is None
 
 
-def test_a_violation_comes_before_what_is_not_decided():
+def test_a_violation_is_reported_before_an_unknown_verdict():
     with pytest.raises(CounterexampleFound, match="never initial violated"):
         assert_holds(TwoPhaseCommit(), ["agreement", never_initial], limits=Limits(max_states=10))
 
 
-def test_what_is_not_decided_is_not_violated_either():
-    with pytest.raises(AssertionError, match="agreement was to be violated, but it is unknown"):
+def test_assert_violated_fails_on_an_unknown_verdict():
+    with pytest.raises(AssertionError, match="agreement was expected to be violated, but it is unknown"):
         assert_violated(TwoPhaseCommit(), "agreement", limits=Limits(max_states=10))
 
 
@@ -62,13 +62,15 @@ def test_a_violation_is_pinned_by_its_length():
     assert found.value.trace is not None
 
 
-def test_what_holds_is_not_violated():
-    with pytest.raises(AssertionError, match="agreement was to be violated, but it holds in all 190 states"):
+def test_assert_violated_fails_if_the_property_holds():
+    with pytest.raises(
+        AssertionError, match="agreement was expected to be violated, but it holds in all 190 states"
+    ):
         assert_violated(TwoPhaseCommit(), "agreement", crashes=1)
 
 
-def test_every_one_must_be_violated():
-    with pytest.raises(AssertionError, match="agreement was to be violated"):
+def test_assert_violated_needs_every_property_to_be_violated():
+    with pytest.raises(AssertionError, match="agreement was expected to be violated"):
         assert_violated(TwoPhaseCommit(), ["non-blocking", "agreement"], crashes=1)
 
 
@@ -82,31 +84,31 @@ def test_a_name_is_understood_with_any_hyphens():
         assert_holds(TwoPhaseCommit(), name)
 
 
-def test_a_misspelt_promise():
+def test_a_misspelt_promise_is_a_usage_error():
     with pytest.raises(UsageError, match=r"unknown property 'agrement'. Did you mean 'agreement'"):
         assert_holds(TwoPhaseCommit(), "agrement")
 
 
-def test_a_misspelt_fault():
+def test_a_misspelt_fault_is_a_usage_error():
     with pytest.raises(UsageError, match=r"unknown option 'crash'. Did you mean 'crashes'"):
         assert_holds(TwoPhaseCommit(), crash=1)
 
 
-def test_budgets_are_given_one_way():
+def test_budgets_cannot_be_given_in_both_forms():
     with pytest.raises(UsageError, match="not both"):
         assert_holds(TwoPhaseCommit(), faults=Faults(crashes=1), losses=1)
     with pytest.raises(UsageError, match="not both"):
         assert_holds(TwoPhaseCommit(), faults=Faults(), losses=1)
 
 
-def test_budgets_together_or_one_by_one():
+def test_both_forms_of_budgets_are_equivalent():
     together = assert_holds(TwoPhaseCommit(), "agreement", faults=Faults(losses=at_most(1, Abort)))
     one_by_one = assert_holds(TwoPhaseCommit(), "agreement", losses=at_most(1, Abort))
     assert together.statistics.states == one_by_one.statistics.states
     assert "losses ≤ 1" in one_by_one.check.bounds
 
 
-def test_a_negative_budget():
+def test_a_negative_budget_is_a_usage_error():
     with pytest.raises(UsageError, match="-1"):
         assert_holds(TwoPhaseCommit(), crashes=-1)
 
@@ -118,11 +120,11 @@ def test_a_system_has_its_own_faults():
         assert_holds(system, crashes=1)
 
 
-def test_a_class_stands_for_its_defaults():
+def test_a_class_is_instantiated_with_its_defaults():
     assert_holds(TwoPhaseCommit, "agreement")
 
 
-def test_misspelt_words_of_the_semantics():
+def test_misspelt_timeouts_and_networks_are_usage_errors():
     with pytest.raises(UsageError, match="late"):
         assert_holds(TwoPhaseCommit(), timeouts="erly")
     with pytest.raises(UsageError, match="bag"):
@@ -141,7 +143,7 @@ class Line:
         return [("count", state + 1)] if state < 3 else []
 
 
-def test_a_plain_system():
+def test_a_plain_system_can_be_checked():
     assert_holds(Line(), always(lambda state: state < 4, name="below four"))
     assert_violated(Line(), always(lambda state: state < 3, name="below three"), length=3)
     with pytest.raises(UsageError, match="nothing to assert"):
@@ -152,12 +154,12 @@ def test_a_plain_system():
         assert_holds(Line(), "below four")
 
 
-def test_what_is_no_model():
+def test_a_subject_that_is_not_a_model_is_refused():
     with pytest.raises(UsageError, match="int cannot be explored"):
         assert_holds(7)
 
 
-def test_what_is_no_property():
+def test_an_undecorated_predicate_is_refused():
     with pytest.raises(UsageError, match="not a property"):
         assert_holds(TwoPhaseCommit(), [lambda world: True])
     with pytest.raises(UsageError, match="property"):

@@ -13,7 +13,7 @@ def test_a_proof_is_returned():
     assert len(assert_proved(Fencing, timeout=60.0).obligations) == 11
 
 
-def test_the_step_that_breaks_a_lemma_is_told_in_one_line():
+def test_the_step_that_breaks_a_lemma_is_reported_in_one_line():
     with pytest.raises(CounterexampleFound) as found:
         assert_proved(Fencing.variants()["no-fencing"], timeout=60.0)
     assert str(found.value) == (
@@ -22,7 +22,7 @@ def test_the_step_that_breaks_a_lemma_is_told_in_one_line():
     assert found.value.trace is None
 
 
-def test_a_goal_that_does_not_follow_is_told():
+def test_a_goal_that_does_not_follow_is_reported():
     with pytest.raises(CounterexampleFound) as found:
         assert_proved(RaftElection.variants()["half-quorum"], timeout=60.0)
     assert str(found.value) == (

@@ -1,4 +1,4 @@
-"""A counterexample as a test: it fails on the wrong protocol, and passes on the mended one."""
+"""A counterexample saved as a test fails on the faulty protocol, and passes on the fixed one."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def test_it_fails_as_long_as_the_schedule_breaks_the_promise(
     assert found.value.trace is not None
 
 
-def test_it_passes_once_the_protocol_is_mended() -> None:
+def test_it_passes_once_the_protocol_is_fixed() -> None:
     source = written("lease-lock", "no-fencing", "no stale write")
     with pytest.raises(CounterexampleFound):
         run(source)
@@ -76,7 +76,7 @@ def test_a_node_may_answer_the_same_message_in_another_way() -> None:
         assert_kept(TwoPhaseCommit(), "non-blocking", schedule, crashes=1)
 
 
-def test_what_no_test_can_import_is_refused() -> None:
+def test_a_model_that_no_test_can_import_is_refused() -> None:
     class Up:
         def initial(self) -> list[int]:
             return [0]
@@ -91,7 +91,7 @@ def test_what_no_test_can_import_is_refused() -> None:
         as_test(report, report["two"], report.trace(report["two"]))
 
 
-def test_nothing_is_hidden_in_a_test(tmp_path: Any) -> None:
+def test_invisible_characters_are_escaped_in_a_test(tmp_path: Any) -> None:
     from everyway.models.two_phase_commit import TwoPhaseCommit
     from everyway.reports.regression import source
 

@@ -1,4 +1,4 @@
-"""Decision processes, held to a search through all strategies that always do the same in the same state."""
+"""The solver, compared with brute force over all memoryless deterministic strategies."""
 
 from itertools import product
 
@@ -41,13 +41,13 @@ def chain(alternatives, policy):
 
 
 def reached(matrix, goals):
-    """Return the probability of reaching a goal, from the chain's long run."""
+    """Return the probability of reaching a goal, from the limit of the Markov chain."""
     power = np.linalg.matrix_power(matrix, 1 << 24)
     return power[:, sorted(goals)].sum(axis=1) if goals else np.zeros(len(matrix))
 
 
 def expected(matrix, rewards, goals):
-    """Return the expected reward until a goal, infinite where it is not sure."""
+    """Return the expected reward until a goal; infinite if its probability is below 1."""
     sure = reached(matrix, goals) > 1 - 1e-9
     inner = [k for k in range(len(matrix)) if sure[k] and k not in goals]
     values = np.full(len(matrix), np.inf)
@@ -59,7 +59,7 @@ def expected(matrix, rewards, goals):
 
 
 @tried(33, 133, case=processes())
-def test_least_and_most_are_those_of_some_strategy_that_always_does_the_same(case):
+def test_minimum_and_maximum_match_the_best_memoryless_strategies(case):
     alternatives, goals = case
     policies = list(product(*[range(max(1, len(own))) for own in alternatives]))
     chains = [chain(alternatives, policy) for policy in policies]
@@ -73,7 +73,7 @@ def test_least_and_most_are_those_of_some_strategy_that_always_does_the_same(cas
 
 
 @tried(33, 133, case=processes())
-def test_the_strategies_bring_about_what_is_said(case):
+def test_the_strategies_achieve_the_reported_values(case):
     alternatives, goals = case
     process = DecisionProcess(alternatives)
     for values, policy in (process.least_probability(goals), process.greatest_probability(goals)):

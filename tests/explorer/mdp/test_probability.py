@@ -1,4 +1,4 @@
-"""How likely, of models: closed formulas, and what is up to the adversary."""
+"""Probabilities of models, compared with closed formulas, with and without an adversary."""
 
 from fractions import Fraction
 from itertools import product
@@ -27,7 +27,7 @@ from everyway import (
 
 
 class Chain:
-    """A plain system whose steps are all left to chance: ``{state: {next: weight}}``."""
+    """A Markov chain given as ``{state: {next: weight}}``."""
 
     def __init__(self, table, start=0):
         self.table = table
@@ -44,7 +44,7 @@ class Chain:
 
 @frozen
 class Drawn:
-    """An action of a plain system that is left to chance."""
+    """A random action of a plain system."""
 
     outcome: int
     chance: Fraction
@@ -124,7 +124,7 @@ def test_a_coin_is_tossed_twice_on_average():
     assert str(found) == "probability 1, expected 2, in 3 states (by chance: N0's toss; no adversary)"
 
 
-def test_whose_turn_it_is_is_up_to_the_adversary():
+def test_the_adversary_chooses_which_node_acts():
     found = probability(Tossing(coins=3), heads)
     assert (found.least, found.most) == (1, 1)
     assert found.expected_least == found.expected_most == pytest.approx(6)
@@ -138,7 +138,7 @@ class Slot(Message):
 
 @frozen
 class Candidate(Node):
-    """Draws one of so many slots for its timeout."""
+    """Draws a random slot for its timeout."""
 
     slots: int
     slot: int | None = volatile(None)
@@ -155,7 +155,7 @@ class Candidate(Node):
 
 @frozen
 class Referee(Node):
-    """Once all have drawn, has them draw again unless one is first."""
+    """Makes all nodes draw again unless exactly one has the earliest slot."""
 
 
 @frozen
@@ -189,7 +189,7 @@ def test_a_vote_is_split_as_often_as_the_formula_says(candidates, slots):
 
 
 class Rounds:
-    """Votes until one is not split; a round is a step with a reward of its own."""
+    """Votes until a vote is not split; each round earns a reward."""
 
     def __init__(self, candidates, slots):
         draws = list(product(range(slots), repeat=candidates))
@@ -219,7 +219,7 @@ def test_the_expected_number_of_rounds_is_that_of_the_formula():
 
 @frozen
 class Toll(Node):
-    """May wait as often as it likes before it takes its chance."""
+    """May wait any number of times before its random step."""
 
     waits: bool = volatile(False)
     luck: str = volatile("")
@@ -242,7 +242,7 @@ class Tolls(Protocol):
         return {"N": Toll()}
 
 
-def test_an_adversary_may_go_round_for_ever():
+def test_an_adversary_may_loop_for_ever():
     lucky = probability(Tolls(), lambda world: world["N"].luck == "good")
     assert (lucky.least, lucky.most) == (0, pytest.approx(3 / 4))
     decided = probability(Tolls(), lambda world: bool(world["N"].luck))
@@ -263,7 +263,7 @@ def test_faults_are_up_to_the_adversary_who_need_not_use_them():
 
 @frozen
 class Teller(Coin):
-    """Tells what it tossed; a crash may come between."""
+    """Sends the result of its toss, and may crash before sending."""
 
     friend: NodeId = "B"
     shows: str = durable("")
@@ -290,7 +290,7 @@ class Telling(Protocol):
         return {"A": Teller(), "B": Friend()}
 
 
-def test_a_crash_in_the_middle_of_a_step_comes_after_chance():
+def test_a_mid_step_crash_comes_after_the_random_choice():
     from everyway import Faults
 
     found = probability(Telling(), lambda world: world["B"].knows, faults=Faults(crashes=1))
@@ -300,7 +300,7 @@ def test_a_crash_in_the_middle_of_a_step_comes_after_chance():
         lambda world: world["A"].shows == "heads" and not world.is_up("A") and not world.in_flight(),
         faults=Faults(crashes=1),
     )
-    # Only of those tosses that chance made heads.
+    # Only the tosses that came up heads count.
     assert cut_short.most == pytest.approx(1 / 3)
 
 
@@ -315,7 +315,7 @@ def test_a_check_looks_at_every_step_however_unlikely():
     assert reference.statistics.transitions == plain.statistics.transitions
 
 
-def test_weights_must_make_sense():
+def test_invalid_weights_are_refused():
     coin = Coin()
     for weight in (0, -1, inf, "often", True):
         with pytest.raises(ModelError, match="a weight is a positive number"):
@@ -336,7 +336,7 @@ def test_weights_must_make_sense():
         check(Halves(), [])
 
 
-def test_what_cannot_be_asked_is_explained():
+def test_invalid_goals_and_options_are_explained():
     with pytest.raises(UsageError, match="more than 5 states"):
         probability(SplitVote(), is_split, max_states=5)
     with pytest.raises(ModelError, match="rewards are 0 or more"):

@@ -1,4 +1,4 @@
-"""Random walks: the same with every engine, and what they find has happened."""
+"""Random walks are the same on every engine, and the violations that they find are real."""
 
 import numpy as np
 import pytest
@@ -62,7 +62,7 @@ SYSTEMS = {
 
 
 def seen(walked):
-    """Return everything that walks tell, in values that can be compared."""
+    """Return the results of a simulation as comparable values."""
     text = [(v.property.name, v.outcome, v.path, v.broken, v.why) for v in walked.verdicts()]
     return (
         walked.statistics,
@@ -90,7 +90,7 @@ def walked(system, *, engine="reference", walks=100, steps=40, seed=7, **options
     return ran
 
 
-# What is drawn.
+# Random numbers.
 
 
 def test_the_numbers_are_those_of_the_published_generator():
@@ -98,7 +98,7 @@ def test_the_numbers_are_those_of_the_published_generator():
     assert random_index(0, 1, 1 << 16) == 0x6E789E6AA1B965F4 >> 48
 
 
-def test_arrays_are_drawn_alike():
+def test_vectorised_draws_match_scalar_ones():
     walks, at, counts = key_stream(3)(500), np.arange(500), np.arange(1, 501)
     one_by_one = [
         random_index(int(key), int(n), int(count)) for key, n, count in zip(walks, at, counts, strict=True)
@@ -112,7 +112,7 @@ def test_a_seed_gives_the_same_keys_on_every_machine():
     assert [*stream(2).tolist(), *stream(3).tolist()] == together
 
 
-def test_steps_are_drawn_alike_one_by_one_and_together():
+def test_vectorised_step_choices_match_scalar_ones():
     dice = np.random.default_rng(5)
     sizes = dice.integers(1, 9, 400)
     kinds = np.where(dice.random(sizes.sum()) < 0.5, 0, dice.integers(1, KINDS, sizes.sum()))
@@ -129,24 +129,24 @@ def test_steps_are_drawn_alike_one_by_one_and_together():
         assert together.tolist() == one_by_one
 
 
-def test_faults_happen_at_their_rate_and_kinds_alike_however_many_there_are():
+def test_faults_occur_at_their_rate_and_kinds_are_equally_likely():
     kinds = [0, 0, *[1] * 50, 2]
     drawn = np.bincount([kinds[choose_step(int(key), 1, kinds, 0.1)] for key in key_stream(0)(20_000)])
     assert abs(drawn - [18_000, 1_000, 1_000]).max() < 120
 
 
-def test_without_a_rate_there_are_no_faults_and_with_the_highest_nothing_else():
+def test_rate_zero_takes_no_faults_and_rate_one_always_does():
     assert simulate(TwoPhaseCommit(), faults=Faults(crashes=1), walks=50, fault_rate=0).statistics.spent == {}
     report = simulate(TwoPhaseCommit(), faults=Faults(crashes=1), walks=50, fault_rate=1)
     assert report.statistics.spent["crashes"] == report.distinct - 1  # it strikes in the first step
 
 
-def test_a_budget_of_faults_does_not_drown_what_the_protocol_does():
+def test_faults_do_not_crowd_out_protocol_steps():
     report = simulate(TwoPhaseCommit(), faults=Faults(crashes=1), walks=500)
     assert report["commit is possible"].outcome is Outcome.HOLDS
 
 
-def test_every_choice_is_alike_likely():
+def test_every_choice_is_equally_likely():
     counts = np.bincount(
         random_indices(key_stream(0)(60_000), np.zeros(60_000), np.full(60_000, 6)), minlength=6
     )
@@ -164,7 +164,7 @@ def test_tables_walk_as_the_plain_semantics_do(name):
 
 
 @pytest.mark.slow
-def test_also_when_tables_grow_on_the_way_and_walkers_take_turns(monkeypatch):
+def test_engines_agree_when_tables_grow_and_walks_run_in_batches(monkeypatch):
     monkeypatch.setattr(table_walks, "MAX_WIDTH", 200)
     one, other = (
         walked(System(TwoPhase(5), Faults(crashes=1)), engine=engine, walks=300) for engine in ENGINES
@@ -172,14 +172,14 @@ def test_also_when_tables_grow_on_the_way_and_walkers_take_turns(monkeypatch):
     assert seen(one) == seen(other)
 
 
-def test_the_same_numbers_again():
+def test_the_same_seed_gives_the_same_results():
     report = simulate(ThreePhaseCommit(), timeouts="early", walks=1000)
     assert (report.steps_taken, report.distinct, report.statistics.ends) == (8804, 866, 1000)
     assert [verdict.length for verdict in report.verdicts] == [8, None, None, None, 10]
 
 
 @pytest.mark.slow
-def test_with_more_walks_those_of_before_are_taken_too():
+def test_more_walks_include_the_earlier_ones():
     few = walked(SYSTEMS["early timeouts"](), walks=40)
     many = walked(SYSTEMS["early timeouts"](), walks=60)
     longer = walked(SYSTEMS["early timeouts"](), walks=40, steps=400)
@@ -220,7 +220,7 @@ def test_3pc_with_early_timeouts_is_inconsistent():
         ("presumed-abort", {}),
     ],
 )
-def test_what_is_wrong_with_variants_of_2pc_is_found(variant, broken):
+def test_bugs_in_variants_of_2pc_are_found(variant, broken):
     protocol = TwoPhaseCommit.variants()[variant]()
     safety = [promise for promise in protocol.promises() if promise.name != "non-blocking"]
     report = simulate(protocol, safety, faults=Faults(crashes=1, restarts=1), walks=1000)
@@ -240,7 +240,7 @@ def test_nothing_is_found_that_a_check_does_not_find():
             assert verdict.outcome is shortest[verdict.property.name].outcome
 
 
-def test_what_is_possible_is_witnessed_and_nothing_holds():
+def test_witnesses_are_found_but_no_invariant_holds():
     report = simulate(TwoPhaseCommit(), walks=100)
     outcomes = {verdict.property.name: (verdict.outcome, verdict.why) for verdict in report.verdicts}
     not_violated = (Outcome.UNKNOWN, "not violated in 100 random walks of at most 200 steps")
@@ -250,7 +250,7 @@ def test_what_is_possible_is_witnessed_and_nothing_holds():
         "decision stability": not_violated,
         "non-blocking": (
             Outcome.UNKNOWN,
-            "not violated by any of 100 random walks of at most 200 steps that came to rest; a check can tell more",
+            "not violated by any of 100 random walks of at most 200 steps that terminated; `everyway check` can decide it",
         ),
         "commit is possible": (Outcome.HOLDS, ""),
     }
@@ -261,7 +261,7 @@ def test_what_is_possible_is_witnessed_and_nothing_holds():
     )
 
 
-def test_what_was_not_seen_may_still_be_possible():
+def test_an_unseen_possible_promise_is_unknown():
     rare = possible(lambda state: state == 99, name="rare")
     (verdict,) = simulate(Graph({0: [1]}), rare, walks=1, steps=1).verdicts
     assert (verdict.outcome, verdict.why) == (Outcome.UNKNOWN, "not seen in 1 random walk of at most 1 step")
@@ -273,7 +273,7 @@ def test_of_the_walks_that_break_a_promise_the_first_of_the_shortest_is_kept():
     assert [visit.state for visit in verdict.path] == [0, 2, 4]
 
 
-def test_a_broken_step_is_found_beside_the_walk():
+def test_a_violating_step_is_found_even_if_the_walk_takes_another():
     graph = Graph({0: [(Move(f"{n}"), n) for n in range(1, 1000)]})
     calm = every_step(lambda before, action, after: action.name != "500", name="calm")
     report = simulate(graph, calm, walks=1)
@@ -329,7 +329,7 @@ def test_walks_begin_at_every_start():
     assert simulate(graph, [], walks=100).statistics.states == 5
 
 
-def test_what_never_happened_is_told():
+def test_what_never_happened_is_reported():
     findings = simulate(TwoPhaseCommit(), faults=Faults(losses=1), timeouts="never", walks=1).findings
     assert "no timeout ever fired" not in str(findings)
     assert {finding.code for finding in simulate(TwoPhaseCommit(), walks=50).findings} == {
@@ -339,13 +339,13 @@ def test_what_never_happened_is_told():
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_premise_that_no_walk_made_true_is_told(engine):
+def test_a_premise_that_no_walk_made_true_is_reported(engine):
     vain = recoverable(lambda world: False, name="vain", when=lambda world: world["A"].time > 9)
     findings = simulate(Clocks(), vain, walks=5, engine=engine).findings
     assert [finding.code for finding in findings] == ["premise-never-true"]
 
 
-# How far it goes.
+# Limits.
 
 
 def test_no_walk_is_longer_than_was_asked():
@@ -357,7 +357,7 @@ def test_no_walk_is_longer_than_was_asked():
 
 
 @pytest.mark.slow
-def test_too_many_states_are_not_told_apart(monkeypatch):
+def test_distinct_states_are_counted_only_up_to_a_limit(monkeypatch):
     monkeypatch.setattr(walks_module, "MAX_DISTINCT_STATES", 100)
     monkeypatch.setattr(table_walks, "MAX_DISTINCT_STATES", 100)
     assert simulate(ThreePhaseCommit(), timeouts="early", walks=500).distinct is None
@@ -365,7 +365,7 @@ def test_too_many_states_are_not_told_apart(monkeypatch):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_without_time_nothing_is_known(engine):
+def test_a_zero_time_limit_gives_unknown_verdicts(engine):
     report = simulate(TwoPhaseCommit(), max_seconds=0, engine=engine)
     assert report.stopped_by == "max_seconds"
     assert report.walks == 0
@@ -373,7 +373,7 @@ def test_without_time_nothing_is_known(engine):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_ctrl_c_leaves_what_was_seen(engine):
+def test_ctrl_c_keeps_partial_results(engine):
     def press(statistics, left):
         assert left <= 100_000
         if statistics.transitions:
@@ -398,12 +398,12 @@ def test_ctrl_c_leaves_what_was_seen(engine):
         ({"deadlock": True}, "is_final"),
     ],
 )
-def test_what_makes_no_sense_is_refused(options, words):
+def test_invalid_options_are_refused(options, words):
     with pytest.raises(UsageError, match=words):
         simulate(TwoPhaseCommit(), **options)
 
 
-def test_states_that_cannot_be_kept_are_refused():
+def test_unhashable_states_are_refused():
     with pytest.raises(ModelError, match="cannot be compared and stored"):
         simulate(Graph({}, starts=[[]]))
 
@@ -441,7 +441,7 @@ KEPT_BY_RESTING_IN_3 = {
 
 
 @pytest.mark.parametrize("name", BROKEN_BY_RESTING_IN_3)
-def test_a_walk_that_comes_to_rest_is_a_whole_run(name):
+def test_a_terminated_walk_is_a_complete_run(name):
     report = simulate(Graph({0: [1], 1: [2], 2: [3], 3: [3]}), BROKEN_BY_RESTING_IN_3[name], walks=1)
     (verdict,) = report.verdicts
     assert (verdict.outcome, [visit.state for visit in verdict.path]) == (Outcome.VIOLATED, [0, 1, 2, 3])
@@ -450,14 +450,14 @@ def test_a_walk_that_comes_to_rest_is_a_whole_run(name):
 
 
 @pytest.mark.parametrize("name", KEPT_BY_RESTING_IN_3)
-def test_what_a_whole_run_keeps_is_not_found_to_hold(name):
+def test_a_complete_run_does_not_show_that_a_promise_holds(name):
     report = simulate(Graph({0: [1], 1: [2], 2: [3], 3: [3]}), KEPT_BY_RESTING_IN_3[name], walks=1)
     (verdict,) = report.verdicts
     assert (verdict.outcome, verdict.path) == (Outcome.UNKNOWN, None)
     assert report.findings == ()
 
 
-def test_a_walk_that_is_given_up_is_no_whole_run():
+def test_a_truncated_walk_is_not_a_complete_run():
     (verdict,) = simulate(Graph({0: [1], 1: [0]}), eventually(is_at(9), name="promise"), walks=3).verdicts
     assert verdict.outcome is Outcome.UNKNOWN
 
@@ -478,7 +478,7 @@ def test_whole_runs_on_tables(engine):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
-def test_who_is_down_may_stay_down(engine):
+def test_a_crashed_node_may_stay_down(engine):
     """A restart would still be possible, but need not come."""
     report = simulate(RingElection(), faults=Faults(crashes=1, restarts=1), walks=50, engine=engine)
     verdict = report["all know at last"]
@@ -503,7 +503,7 @@ def test_a_bound_that_is_used_up_breaks_no_promise(engine):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_start_that_a_specification_does_not_have(engine):
+def test_an_initial_state_outside_the_specification_is_a_violation(engine):
     ends = implements(Graph({1: [2]}, starts=[1]), lambda world: world["A"].time)
     (verdict,) = simulate(Clocks(), ends, deadlock=False, walks=5, engine=engine).verdicts
     assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, 0)
