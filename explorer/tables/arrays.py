@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
@@ -11,9 +11,7 @@ from everyway.explorer.memory import MemoryBudget, release_freed_memory
 
 from . import kernel
 from .kernel import Array, Mask, Numbers, Rows
-
-if TYPE_CHECKING:
-    from .layout import LayoutChange
+from .layout import LayoutChange
 
 MAX_LOAD_FACTOR = 0.7
 """How full a hash table may get; beyond it, chains of taken slots become long."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING
+from typing import Any
 
 import numpy as np
 from attrs import evolve
@@ -14,10 +14,9 @@ from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS, is_sign_of_life
 from .arrays import NONE, RowSet, slices
 from .kernel import Mask, Numbers, Rows
 from .states import Store
-
-if TYPE_CHECKING:
-    from .expansion import Expander
-    from .symmetry import Symmetry
+from .steps import Steps
+from .symmetry import Symmetry
+from .timeouts import TimeoutFinder, as_matrix
 
 BLOCK_SIZE = 1 << 13
 """Number of states expanded at once."""
@@ -34,7 +33,7 @@ class LivelockTable:
         expander: finds the steps out of states.
     """
 
-    def __init__(self, expander: Expander) -> None:
+    def __init__(self, expander: TimeoutFinder) -> None:
         self._expander, self._tables, self._model = expander, expander.tables, expander.tables.model
         self._states = self._model.row_set()
         self._passed = self._model.row_set()
@@ -162,6 +161,18 @@ class LivelockTable:
         if len(rows):
             self.learn(rows, most=int(np.count_nonzero(~self.knows(rows))))
 
+    def hears(self, steps: Steps, livelocks: Numbers) -> Mask:
+        """Return which timeouts are of nodes that hear from those that they await, given the round of each."""
+        awaits, everyone = self._model.moves.items["awaits"][steps.moves], len(self._tables.names)
+        listened = as_matrix([listened for _, listened, _ in self._tables.awaited], everyone)[awaits]
+        found: Mask = (listened & self.heard[livelocks, steps.sources]).any(axis=1)
+        if self._tables.cells:
+            touched = as_matrix([touched for _, _, touched in self._tables.awaited], len(self._tables.cells))
+            writers: Any = (self.written[livelocks] & touched[awaits, None]).any(axis=2)
+            writers[np.arange(len(steps)), steps.sources] = False  # a node does not wait for itself
+            found |= (listened & writers).any(axis=1)
+        return found
+
     def _signs(self, rounds: Numbers, moves: Numbers, count: int) -> tuple[Mask, Mask]:
         """Return for each round which node takes messages of which other, and which writes which cell, given the moves
         made in each."""
@@ -193,7 +204,7 @@ class LivelockTable:
         for start in range(0, len(rows), BLOCK_SIZE):
             block, mine = rows[start : start + BLOCK_SIZE], rounds[start : start + BLOCK_SIZE]
             steps = self._expander.timeouts(block, self._tables.late)
-            steps = steps.only(~self._expander.hears(steps, mine[steps.at]))
+            steps = steps.only(~self.hears(steps, mine[steps.at]))
             is_due |= len(steps) > 0
             steps = steps.only(steps.changed)
             is_lasting.append(self._expander.lasts(block, steps))

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Hashable, Sequence
+from typing import Any
 
 import numpy as np
 
@@ -12,12 +12,9 @@ from everyway.explorer.recording import Recorder
 from everyway.language.observer import Event, Observer
 
 from .arrays import GrowingArray, distinct
-from .kernel import Numbers
-from .symmetry import WORDING, WORDING_FIELDS, NotSymmetricError
-
-if TYPE_CHECKING:
-    from .protocol import ProtocolTables
-    from .steps import Steps
+from .kernel import Numbers, Rows
+from .parts import ProtocolParts
+from .symmetry import WORDING, WORDING_FIELDS, NotSymmetricError, Symmetry
 
 UNKNOWN = -1
 
@@ -30,7 +27,8 @@ class ObserverTable:
         number: the observer's position among all.
     """
 
-    def __init__(self, tables: ProtocolTables, number: int) -> None:
+    def __init__(self, tables: ProtocolParts, number: int, symmetry: Callable[[], Symmetry | None]) -> None:
+        self._symmetry = symmetry
         self._tables, self._model, self.part = tables, tables.model, tables.observers[number]
         self._name = tables.system.roster.observers[number]
         self._reads = {Read(0, "action", 0, "node"): None}  # tells the node's class and name, too
@@ -47,19 +45,19 @@ class ObserverTable:
         self._ignored: dict[int, tuple[tuple[str, ...], Hashable]] = {}
         """For each kind of step that it ignored what it read of itself for that: if that is the same, it does again."""
 
-    def see(self, steps: Steps) -> None:
+    def see(self, rows: Rows, moves: Numbers) -> None:
         """Write into the rows after some steps what it remembers then."""
-        memory = self._model.layout.column(steps.rows, self.part)
+        memory = self._model.layout.column(rows, self.part)
         while True:
-            keys = memory << 32 | self._kinds_of(steps.moves)
+            keys = memory << 32 | self._kinds_of(moves)
             which, first = distinct(keys[:, None])
             after = np.array([self._after(key) for key in keys.take(first).tolist()], np.int64)
             lacking = first[after == UNKNOWN]
             if not len(lacking):
                 break
-            self._learn(*(memory[lacking] << 32 | steps.moves[lacking]).tolist())
+            self._learn(*(memory[lacking] << 32 | moves[lacking]).tolist())
         word, shift, _ = self._model.layout.place(self.part)
-        steps.rows[:, word] += after.take(which) - memory << shift
+        rows[:, word] += after.take(which) - memory << shift
 
     def _after(self, key: int) -> int:
         """Return what it remembers after a kind of step, if that is known."""
@@ -101,7 +99,7 @@ class ObserverTable:
         memory, event = self._model.parts[self.part].values[seen >> 32], self._event(seen & 0xFFFFFFFF)
         if self._after(seen >> 32 << 32 | self._kind(event)) != UNKNOWN:  # by an answer just before
             return
-        before, symmetry, is_asked = len(self._reads), self._tables.symmetry, True
+        before, symmetry, is_asked = len(self._reads), self._symmetry(), True
         self._read_of_itself: dict[str, None] = {}
         with self._tables.time_limit:
             if symmetry is not None:
@@ -131,7 +129,7 @@ class ObserverTable:
         reads = recorder.reads
         self._read_of_itself |= {read.field: None for read in reads if read.part == "observer"}
         self._reads |= {read: None for read in reads if read.part != "observer"}
-        if self._tables.symmetry is not None and any(
+        if self._symmetry() is not None and any(
             read.part == "action" and (not read.field or read.field in WORDING_FIELDS) for read in self._reads
         ):
             raise NotSymmetricError(f"the observer {self._name} looks at {WORDING}")

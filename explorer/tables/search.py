@@ -10,41 +10,34 @@ from __future__ import annotations
 import heapq
 import itertools
 import math
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from pathlib import Path
+from typing import Any, Protocol
 
 import numpy as np
 
 from everyway.explorer.growth import Growth, growing_part
 from everyway.explorer.limits import Limits
-from everyway.explorer.memory import DiskFullError, MemoryBudget, release_freed_memory
-from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
+from everyway.explorer.memory import DiskFullError, release_freed_memory
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
-from everyway.explorer.verdict import Path, Verdict, Visit
+from everyway.explorer.verdict import Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import EverywayError, ModelError
 from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 from everyway.language.system import System
 
-from .arrays import NONE, distinct, equal, slices
+from .arrays import NONE, distinct, slices
 from .expansion import Expander
-from .kernel import Mask, Numbers, Rows
-from .layout import LayoutChange, RowOverflowError
-from .livelocks import on_cycles
+from .explored import ExploredStates
+from .kernel import Numbers
 from .order import Beam, BreadthFirst, DepthFirst
-from .properties import FOUND
 from .states import MemoryStore, Store, Successors
-from .steps import Steps
 from .symmetry import NotSymmetricError
-from .worker import PRUNED, EdgeBuffer, Edges, Tally, Worker
+from .verdicts import verdicts, violated_so_far
+from .worker import PRUNED, Tally, Worker
 
-if TYPE_CHECKING:
-    from .checkpoint import Checkpoints
-
-T = TypeVar("T")
 FIRST_BLOCK, MAX_BLOCK = 1 << 8, 1 << 13
 """Number of states expanded at once: as many as were before, within these bounds."""
 MIN_BLOCK = 32
@@ -55,7 +48,20 @@ MAX_STATES_BEYOND_DEPTH = 5_000
 """Number of states at and beyond a limit on depth among which rounds are looked for."""
 
 
-class TableSearch(BoundedSearch):
+class CheckpointWriter(Protocol):
+    """What a search needs of ``Checkpoints``."""
+
+    folder: Path
+
+    @property
+    def is_due(self) -> bool:
+        """Whether it is time for the next checkpoint."""
+
+    def save(self, search: TableSearch) -> None:
+        """Write a checkpoint."""
+
+
+class TableSearch(ExploredStates):
     """One search of one system.
 
     Args:
@@ -88,7 +94,7 @@ class TableSearch(BoundedSearch):
         block: int | None = None,
         symmetry: bool = False,
         store: Callable[..., Store] = MemoryStore,
-        checkpoints: Checkpoints | None = None,
+        checkpoints: CheckpointWriter | None = None,
         known: Worker | None = None,
     ) -> None:
         super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
@@ -112,13 +118,12 @@ class TableSearch(BoundedSearch):
         self.order = (
             Beam(self._width) if self._width else BreadthFirst() if self.is_shortest else DepthFirst()
         )
-        self.starts: list[Any] = []
+        self.starts = []
         self.judged = 0
         """How many of the states were judged; fewer than all only if there was no time for more."""
         self.tally = Tally()
         self.found: dict[Property, tuple[int, bool]] = {}
-        self.lassos: dict[Property, Verdict] = {}
-        """The promises over time that were found violated before all was explored."""
+        self.lassos = {}
         self.statistics.cut, self._looked_from = 0, FIRST_LASSO_SEARCH
 
     # The search.
@@ -236,38 +241,6 @@ class TableSearch(BoundedSearch):
             np.arange(some.start, some.stop), self.store.read("rows", some), self.tally.found
         )
 
-    def _retry_with_wider_rows(self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
-        """Return what some work gives, done again in a wider layout whenever a value has no room in a row.
-
-        If the model fails in one of the states of these numbers, the error tells the schedule that leads there.
-        """
-        while True:
-            try:
-                return work()
-            except RowOverflowError:
-                pass
-            except ModelError as error:
-                for number in numbers:
-                    if add_schedule_to_error(error, self.system, (Visit(None, self.world(number)),)):
-                        add_schedule_to_error(error, self.system, self.path_to(number))
-                        break
-                raise
-            self.change_layout(self.model.wider())
-
-    def change_layout(self, rewritten: LayoutChange) -> None:
-        """Write all rows in another layout."""
-        self.store.rewrite(rewritten)
-        self.model.change_layout(rewritten)
-
-    def _steps(self, numbers: Numbers) -> tuple[Rows, Steps, Rows]:
-        """Return the rows of some states, all steps out of them, and the rows by which what they lead to is known."""
-
-        def found() -> tuple[Rows, Steps, Rows]:
-            steps = self.worker.expander.steps(rows := self.store.read("rows", numbers))
-            return rows, steps, self.worker.canonical(steps.rows)
-
-        return self._retry_with_wider_rows(found, numbers)
-
     # Limits.
 
     def _expand_up_to_limit(self, numbers: Numbers, room: int) -> None:
@@ -377,18 +350,6 @@ class TableSearch(BoundedSearch):
 
         return self._retry_with_wider_rows(learn)
 
-    def _livelock_candidates(self) -> Numbers:
-        """Return states on ways that come to no end, if it is not known whether they are in rounds."""
-        if not self.tables.late:
-            return np.zeros(0, np.int64)
-        numbers = on_cycles(self.store)
-        return numbers.compress(~self.worker.expander.livelocks.knows(self.store.read("rows", numbers)))
-
-    @property
-    def finds_shortest(self) -> bool:
-        """Whether the way to each state is a shortest one: not if a late timeout may be due that was not looked at."""
-        return self.is_shortest and (self.is_complete or not len(self._livelock_candidates()))
-
     def _search_for_lassos(self) -> None:
         """See whether promises over time are violated in what was explored so far, if nothing else is left to decide.
 
@@ -401,33 +362,12 @@ class TableSearch(BoundedSearch):
         left = [prop for _, prop in self._awaited if prop not in self.found]
         if any(prop.kind is not PropertyKind.TEMPORAL for prop in left):
             return
-        from .verdicts import violated_so_far
-
         self._looked_from = self.store.count * LASSO_SEARCH_FACTOR
         with suppress(SearchAborted, MemoryError):  # the search stops, and is kept, where it always does
             for prop in left:
                 verdict = violated_so_far(self, prop)
                 if verdict is not None:
                     self.lassos[prop] = verdict
-
-    def missed_timeouts(self, among: Mask) -> Numbers:
-        """Return a state of each round among some that lead nowhere else, if late timeouts were missed in any.
-
-        That happens where a search stops before it has looked for rounds.
-        """
-        numbers = (
-            on_cycles(self.store)
-            if self.stopped_by == StopReason.LARGE_ROUND
-            else self._livelock_candidates()
-        )
-        numbers = numbers[among[numbers]]
-        rounds = Expander(
-            self.tables
-        ).livelocks  # not those of the search, whose steps must stay as they were
-        is_due = len(numbers) and self._retry_with_wider_rows(
-            lambda: rounds.learn(self.store.read("rows", numbers))
-        )
-        return numbers if is_due else numbers[:0]
 
     # Results.
 
@@ -464,8 +404,6 @@ class TableSearch(BoundedSearch):
 
     def verdicts(self) -> tuple[Verdict, ...]:
         """Return what is known about each property."""
-        from .verdicts import verdicts
-
         if self._verdicts is None:
             self._verdicts = verdicts(self)
         return self._verdicts
@@ -481,126 +419,3 @@ class TableSearch(BoundedSearch):
             for when, k, number in met
             for name, value in self.tables.pieces(k, number)
         )
-
-    # States and the ways to them.
-
-    def world(self, number: int) -> Any:
-        """Return the world of a state."""
-        return self.tables.world(self.store.read("rows", np.array([number]))[0])
-
-    def _rows_of(self, worlds: Sequence[Any]) -> Rows:
-        numbers = [self.tables.numbers_of(world) for world in worlds]
-        self.model.sync()
-        return self.worker.canonical(self.model.layout.packed(numbers))
-
-    def numbers_of(self, worlds: Sequence[Any]) -> list[int]:
-        """Return the numbers of some worlds' states; ``NONE`` for those that were not found."""
-        found: list[int] = self.store.find(
-            self._retry_with_wider_rows(partial(self._rows_of, worlds))
-        ).tolist()
-        return found
-
-    def path_to(self, number: int, prop: Property | None = None) -> Path:
-        """Return the way by which a state was first reached; with a property one step more, which breaks it."""
-        worlds = []
-        while number >= len(self.starts):
-            worlds.append(self.world(number))
-            number = self.store.read("parents", np.array([number])).item()
-        path = [Visit(None, self.starts[number])]
-        while worlds:
-            path.append(self._step_to(path[-1].state, worlds.pop()))
-        if prop is not None:
-            path.append(self._breaking(prop, path[-1].state))
-        return tuple(path)
-
-    def _step_to(self, before: Any, after: Any) -> Visit:
-        """Return the first step to a state, or to one that differs from it only in names."""
-        if self.symmetry is not None:
-            steps = list(self.system.steps(before))
-            for at in np.flatnonzero(self._are_alike(after, [reached for _, reached in steps])):
-                return Visit(*steps[at])
-            raise NotSymmetricError("what can happen in a state depends on what nodes are called")
-        for action, reached in self.system.steps(before):
-            if reached == after:
-                return Visit(action, reached)
-        raise EverywayError(
-            f"internal error: the tables have a step from {before} to {after}, but there is none."
-        )
-
-    def _are_alike(self, world: Any, others: Sequence[Any]) -> Mask:
-        """Return which worlds differ from one only in names. The store keeps its layout, as memory may be used up."""
-        layout, self.model.memory = self.model.layout, MemoryBudget()
-        try:
-            while True:
-                with suppress(RowOverflowError):
-                    rows = self._rows_of([world, *others])
-                    return equal(rows[1:], rows[:1])
-                self.model.change_layout(self.model.wider())
-        finally:
-            self.model.memory = self.memory
-            if self.model.layout is not layout:
-                self.model.change_layout(LayoutChange(self.model.layout, layout))
-
-    def _breaking(self, prop: Property, before: Any) -> Visit:
-        for action, after in self.system.steps(before):
-            if prop.is_premise_met(before, action, after) and prop.judge(before, action, after) is not None:
-                return Visit(action, after)
-        if self.symmetry is not None:
-            raise NotSymmetricError(f"'{prop.name}' depends on what nodes are called")
-        raise EverywayError(
-            f"internal error: no step from {before} breaks '{prop.name}', but the tables say so."
-        )
-
-    # The graph. Steps are not stored, but found again.
-
-    def expanded_numbers(self) -> Numbers:
-        """Return the numbers of the states whose steps were all taken over, in ascending order."""
-        is_expanded, boundary = self.order.is_expanded(), self.worker.property_tables.boundary
-        return np.flatnonzero(is_expanded if boundary is None else is_expanded & self.marked(boundary))
-
-    def marked(self, prop: Property) -> Mask:
-        """Return which states a goal or an atom is true in."""
-        found = np.empty(self.store.count, np.bool_)
-        for some in slices(self.store.count, self._judged_at_once):
-            self.time_limit.check()
-            found[some] = self._marked(prop, some)
-        return found
-
-    def _marked(self, prop: Property, some: slice) -> Mask:
-        return self.worker.property_tables.of_states(prop, self.store.read("rows", some)) & FOUND > 0
-
-    def edges_of(self, blocks: Iterable[Numbers], *, are_all: bool = False) -> Iterator[Edges]:
-        """Yield the steps out of each block of states; only those that change anything, unless ``are_all``."""
-        gathering = EdgeBuffer(self.model)
-        for block in blocks:
-            self.time_limit.check()
-            steps = self._retry_with_wider_rows(partial(self._canonical_steps, block, are_all), block)
-            if not self.store.flush_size:
-                yield Edges(block, block.take(steps.at), self.store.find(steps.rows), steps.moves)
-            elif gathering.add(block, steps) >= self.store.flush_size:
-                yield from gathering.looked_up(self.store.find)
-        yield from gathering.looked_up(self.store.find)
-
-    def _canonical_steps(self, numbers: Numbers, are_all: bool) -> Steps:
-        return self.worker.canonical_steps(self.store.read("rows", numbers), are_all=are_all)
-
-    def steps(self, numbers: Numbers, *, are_all: bool = False) -> Iterator[tuple[Numbers, Numbers, Numbers]]:
-        """Yield the steps out of some states, a block at a time: the states before and after each, and its move."""
-        blocks = (numbers[some] for some in slices(len(numbers), MAX_BLOCK))
-        return (edges[1:] for edges in self.edges_of(blocks, are_all=are_all))
-
-    def edges(self, numbers: Numbers) -> Iterator[tuple[Numbers, Numbers, Mask, Mask]]:
-        """Yield the same, with whether each step is a fault, or a repair; see ``danger.py``."""
-        for before, after, taken in self.steps(numbers):
-            moves = self.model.moves.read(taken)
-            yield before, after, moves["is_fault"].copy(), moves["is_repair"].copy()
-
-    def breaking(self, prop: Property) -> Numbers:
-        """Return the states out of which a step breaks a property."""
-        found, numbers = np.zeros(self.store.count, np.bool_), self.expanded_numbers()
-        for some in slices(len(numbers), MAX_BLOCK):
-            rows, steps, _ = self._steps(numbers[some])
-            found[
-                numbers[some][steps.at[self.worker.property_tables.of_steps(prop, rows, steps) & FOUND > 0]]
-            ] = True
-        return np.flatnonzero(found)

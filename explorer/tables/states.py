@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
+from typing import Literal, NamedTuple, Protocol
 
 import numpy as np
 
@@ -14,10 +14,7 @@ from .arrays import (
     RowSet,
 )
 from .kernel import Array, Mask, Numbers, Rows
-
-if TYPE_CHECKING:
-    from .layout import LayoutChange
-
+from .layout import LayoutChange
 
 Column = Literal["rows", "parents", "found_by", "onward"]
 """What is kept of a state: its row; the state and the source of steps that first led to it; and, where there are late

@@ -13,7 +13,7 @@ import random
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 from attrs import evolve
@@ -38,13 +38,11 @@ from everyway.language.shared import Act, Shared, State, groups_of
 from everyway.language.system import System
 from everyway.language.world import World
 
-from . import kernel
+from . import loops
 from .arrays import NONE, GrowingArray, distinct
 from .kernel import Numbers, Rows
 from .orbits import Orbit, find_orbit, generators_of
-
-if TYPE_CHECKING:
-    from .protocol import ProtocolTables
+from .parts import ProtocolParts
 
 Arguments = tuple[Any, ...]
 """The arguments of a handler, an action or an observer."""
@@ -89,7 +87,7 @@ class Symmetry:
         groups: the nodes that may swap names, by their positions.
     """
 
-    def __init__(self, tables: ProtocolTables, groups: Sequence[Sequence[int]]) -> None:
+    def __init__(self, tables: ProtocolParts, groups: Sequence[Sequence[int]]) -> None:
         self._tables, self._model = tables, tables.model
         self.groups = [list(group) for group in groups]
         self._columns = [i for group in self.groups for i in group]
@@ -100,7 +98,7 @@ class Symmetry:
         self._shown: list[GrowingArray] = []
         """For each part and each of its values what that adds to the signatures of these nodes."""
         self._swaps = np.zeros((len(self._columns), 0, 2), np.int64)
-        """What becomes of each part when a node and the next one swap names; see ``kernel.sort``."""
+        """What becomes of each part when a node and the next one swap names; see ``loops.sort``."""
         self._cover = self._model.journaled(lambda _: self._look_at_parts())
         others = {names[i]: f"other {self._group_of[k]}" for k, i in enumerate(self._columns)}
         self._hidden = [CachingSerializer(others | {names[i]: "self"}) for i in self._columns]
@@ -557,7 +555,7 @@ class Symmetry:
         self._settle()
         which, first = distinct(rows)
         rows = rows.take(first, 0)
-        rows, is_tied = kernel.sort(model, rows, self._signatures(rows), self._swaps)
+        rows, is_tied = loops.sort(model, rows, self._signatures(rows), self._swaps)
         if is_tied.any():
             tied = model.layout.unpacked(rows[is_tied])
             rows[is_tied] = model.layout.packed([self._resolved(tuple(values)) for values in tied])
@@ -699,7 +697,7 @@ class Symmetry:
     def _by_colour(self, values: tuple[int, ...], colours: Mapping[int, int]) -> tuple[int, ...]:
         """Return the values in which the nodes of each group stand in the order of their colours."""
         layout, keys = self._model.layout, np.array([[colours[column] for column in range(len(colours))]])
-        rows, _ = kernel.sort(self._model, layout.packed([values]), keys, self._swaps)
+        rows, _ = loops.sort(self._model, layout.packed([values]), keys, self._swaps)
         return tuple(layout.unpacked(rows)[0])
 
     def _refined(self, values: tuple[int, ...], colours: dict[int, int]) -> dict[int, int]:
@@ -734,7 +732,7 @@ def _identities(question: Arguments) -> Hashable:
     return tuple(map(id, question))
 
 
-def symmetry_of(tables: ProtocolTables) -> Symmetry | None:
+def symmetry_of(tables: ProtocolParts) -> Symmetry | None:
     """Return the symmetry that a protocol declares, as far as faults and networks treat its nodes alike, if any.
 
     Raises ``NotSymmetricError`` if the nodes cannot be interchangeable.
@@ -753,7 +751,6 @@ def symmetry_of(tables: ProtocolTables) -> Symmetry | None:
         return None
     made = Symmetry(tables, groups)
     made.check_starts()
-    tables.symmetry = made
     return made
 
 

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from everyway.explorer.liveness.graph import StateGraph
 
 from .arrays import MAX_ROWS, NONE, slices
+from .explored import MAX_READ_BLOCK, ExploredStates
 from .kernel import Mask, Numbers
-from .search import MAX_BLOCK, TableSearch
 from .symmetry import NotSymmetricError
 
 GRAPH_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
@@ -38,7 +38,7 @@ class _NoRoomError(MemoryError):
     """A promise over time cannot be decided; its text says what that would take."""
 
 
-def verdicts(search: TableSearch) -> tuple[Verdict, ...]:
+def verdicts(search: ExploredStates) -> tuple[Verdict, ...]:
     """Return what a search found out about each of its properties."""
     graph: list[StateGraph] = []
     # These come first: once a path has been traced, other processes may no longer be able to help.
@@ -49,7 +49,7 @@ def verdicts(search: TableSearch) -> tuple[Verdict, ...]:
     return tuple(found.get(prop) or _verdict(search, prop) for prop in search.properties)
 
 
-def _on_the_graph(search: TableSearch, prop: Property, graph: list[StateGraph]) -> Verdict:
+def _on_the_graph(search: ExploredStates, prop: Property, graph: list[StateGraph]) -> Verdict:
     """Return the verdict on a property that is decided when all is explored, if there is time."""
     try:
         if prop.kind is PropertyKind.RECOVERABLE:
@@ -63,7 +63,7 @@ def _on_the_graph(search: TableSearch, prop: Property, graph: list[StateGraph]) 
         )
 
 
-def _verdict(search: TableSearch, prop: Property) -> Verdict:
+def _verdict(search: ExploredStates, prop: Property) -> Verdict:
     if prop in search.found:
         number, is_step = search.found[prop]
         path = search.path_to(number, prop if is_step else None)
@@ -99,7 +99,7 @@ def _violation(prop: Property, path: Path, *, is_step: bool) -> Broken | None:
 class Trapped(Set[Hashable]):
     """The states from which a goal cannot be reached any more: a set that makes worlds of them only when asked."""
 
-    def __init__(self, search: TableSearch, is_trapped: Mask) -> None:
+    def __init__(self, search: ExploredStates, is_trapped: Mask) -> None:
         self._search, self._is_trapped = search, is_trapped
 
     @classmethod
@@ -117,7 +117,7 @@ class Trapped(Set[Hashable]):
         return number != NONE and bool(self._is_trapped[number])
 
 
-def trapped(search: TableSearch, prop: Property) -> Mask:
+def trapped(search: ExploredStates, prop: Property) -> Mask:
     """Return the states that a promise is about and from which its goal cannot be reached any more."""
     search.memory.claim(2 * search.store.count)
     is_trapped = search.order.is_expanded()  # a state that was not expanded may lead anywhere
@@ -133,7 +133,7 @@ def trapped(search: TableSearch, prop: Property) -> Mask:
     return is_trapped
 
 
-def _recoverability(search: TableSearch, prop: Property) -> Verdict:
+def _recoverability(search: ExploredStates, prop: Property) -> Verdict:
     is_trapped = trapped(search, prop)
     if not is_trapped.any():
         if search.is_complete:
@@ -151,19 +151,19 @@ def _recoverability(search: TableSearch, prop: Property) -> Verdict:
     )
 
 
-def _free(search: TableSearch, prop: Property, is_trapped: Mask) -> None:
+def _free(search: ExploredStates, prop: Property, is_trapped: Mask) -> None:
     while not _sweep(search, prop, is_trapped):
         pass
 
 
-def _sweep(search: TableSearch, prop: Property, is_trapped: Mask) -> bool:
+def _sweep(search: ExploredStates, prop: Property, is_trapped: Mask) -> bool:
     """Free the states that lead to one that is not trapped; return whether these were all.
 
     Most steps lead to states with greater numbers, so going backwards once frees nearly all. The steps between the
     others are kept, and followed until nothing changes. Where there is no memory for them, it takes more sweeps.
     """
     count, kept, are_all_kept = np.count_nonzero(is_trapped), [], True
-    backwards = reversed(list(slices(len(is_trapped), MAX_BLOCK)))
+    backwards = reversed(list(slices(len(is_trapped), MAX_READ_BLOCK)))
     for _, before, after, taken in search.edges_of(filter(len, _among(is_trapped, backwards))):
         moves = search.model.moves.read(taken)
         counts = ~moves["is_fault"] & (prop.repairs | ~moves["is_repair"])
@@ -192,7 +192,7 @@ def _among(chosen: Mask, blocks: Iterable[slice]) -> Iterator[Numbers]:
     return (some.start + np.flatnonzero(chosen[some]) for some in blocks)
 
 
-def _lasting_violation(search: TableSearch, prop: Property, trapped: Any) -> Broken | None:
+def _lasting_violation(search: ExploredStates, prop: Property, trapped: Any) -> Broken | None:
     """Return, of what can come after a trapped state, the violation that names the fewest nodes.
 
     Those are stuck whatever happens; others may still come to an end.
@@ -215,13 +215,15 @@ def _lasting_violation(search: TableSearch, prop: Property, trapped: Any) -> Bro
 # Promises over time.
 
 
-def violated_so_far(search: TableSearch, prop: Property) -> Verdict | None:
+def violated_so_far(search: ExploredStates, prop: Property) -> Verdict | None:
     """Return that a promise over time is violated, if what was explored so far shows it."""
     verdict = decide_temporal(search, prop, [], "the search goes on")
     return verdict if verdict.outcome is Outcome.VIOLATED else None
 
 
-def decide_temporal(search: TableSearch, prop: Property, graph: list[StateGraph], limit: str = "") -> Verdict:
+def decide_temporal(
+    search: ExploredStates, prop: Property, graph: list[StateGraph], limit: str = ""
+) -> Verdict:
     """Return the verdict on a promise over time; ``graph`` keeps the graph of the states for the next one.
 
     ``limit`` is why that graph is incomplete, if the search does not say so.
@@ -234,7 +236,7 @@ def decide_temporal(search: TableSearch, prop: Property, graph: list[StateGraph]
         return Verdict(prop, Outcome.UNKNOWN, why=search.limit_description or str(error))
 
 
-def _decided(search: TableSearch, prop: Property, graph: list[StateGraph], limit: str) -> Verdict:
+def _decided(search: ExploredStates, prop: Property, graph: list[StateGraph], limit: str) -> Verdict:
     from everyway.explorer.liveness.decision import decide  # small checks rarely need it
 
     class_of = fairness_classes(search.system)
@@ -255,7 +257,7 @@ def _decided(search: TableSearch, prop: Property, graph: list[StateGraph], limit
         )
 
 
-def _claim(search: TableSearch, more: int) -> None:
+def _claim(search: ExploredStates, more: int) -> None:
     """Raise ``_NoRoomError`` if a promise over time may not take so many bytes more."""
     memory = search.memory
     if memory.allows(more):
@@ -268,7 +270,7 @@ def _claim(search: TableSearch, more: int) -> None:
         )
 
 
-def _graph(search: TableSearch, class_of: ClassOf) -> StateGraph:
+def _graph(search: ExploredStates, class_of: ClassOf) -> StateGraph:
     """Return the graph of the states, by expanding them again."""
     from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 
@@ -276,7 +278,7 @@ def _graph(search: TableSearch, class_of: ClassOf) -> StateGraph:
         raise _NoRoomError(f"promises over time are decided on at most {MAX_ROWS:,} states")
     _claim(search, BYTES_PER_STEP * search.statistics.transitions + BYTES_PER_STATE * search.store.count)
     builder, classes = GraphBuilder(class_of), np.zeros(0, np.int32)
-    is_expanded, blocks = search.order.is_expanded(), list(slices(search.store.count, MAX_BLOCK))
+    is_expanded, blocks = search.order.is_expanded(), list(slices(search.store.count, MAX_READ_BLOCK))
     for some, (_, before, after, moves) in zip(
         blocks, search.edges_of(_among(is_expanded, blocks)), strict=True
     ):

@@ -158,6 +158,8 @@ class Worker:
         self.properties, self.model, self.tables.time_limit = properties, self.tables.model, time_limit
         self.expander = Expander(self.tables)
         self.symmetry = symmetry_of(self.tables) if symmetry else None
+        if self.symmetry is not None:
+            self.tables.symmetry = self.symmetry
         self._skips = SKIPS and not self.tables.observers and not self._asked(PropertyKind.EVERY_STEP)
 
     def _asked(self, *kinds: PropertyKind) -> list[tuple[int, Property]]:

@@ -113,7 +113,7 @@ def test_trapped_states_are_found_without_storing_the_edges(monkeypatch):
         return [set(verdict.trapped) for verdict in check(TwoPhaseCommit(), crashes=1, losses=1).verdicts]
 
     expected = trapped()
-    monkeypatch.setattr(deciding, "LARGEST_BLOCK", 7)
+    monkeypatch.setattr(deciding, "MAX_READ_BLOCK", 7)
     monkeypatch.setattr(memory.MemoryBudget, "allows", lambda allowance, more: False)
     monkeypatch.setattr(memory.MemoryBudget, "claim", lambda allowance, more: None)
     assert any(expected)

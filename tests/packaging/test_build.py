@@ -53,7 +53,7 @@ def test_a_missing_damaged_or_stale_kernel_is_reported(tmp_path):
     library.write_bytes(b"not a library")
     with pytest.raises(ImportError, match="cannot be loaded"):
         kernel._load_library(tmp_path)
-    shutil.copy(kernel._library._name, library)
+    shutil.copy(kernel.library._name, library)
     (tmp_path / "kernel.c").write_text("/* edited */")
     with pytest.raises(ImportError, match="has changed since it was compiled"):
         kernel._load_library(tmp_path)

@@ -31,7 +31,6 @@ from everyway.explorer import Check, explore, searching, sources, time_limit
 from everyway.explorer.provenance import Provenance
 from everyway.explorer.tables import checkpoint
 from everyway.explorer.tables import search as table_search
-from everyway.explorer.tables import verdicts as deciding
 from everyway.explorer.tables.checkpoint import Checkpoints
 from everyway.explorer.tables.states import MemoryStore
 from everyway.explorer.time_limit import SearchAborted, TimeLimit
@@ -248,7 +247,7 @@ def test_a_search_that_runs_out_of_time_while_it_looks_for_loops_is_kept(tmp_pat
         raise SearchAborted
 
     monkeypatch.setattr(table_search, "FIRST_LASSO_SEARCH", 1)
-    monkeypatch.setattr(deciding, "violated_so_far", run_out_of_time)
+    monkeypatch.setattr(table_search, "violated_so_far", run_out_of_time)
     promises = [prop for prop in Duel().promises() if prop.kind is PropertyKind.TEMPORAL]
     how = {"stop_when_decided": True, "limits": Limits(max_seconds=1e9), "checkpoints": tmp_path / "kept"}
     stopped = explored(System(Duel()), promises, **how)

@@ -1,0 +1,230 @@
+"""Doc."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import partial
+from itertools import repeat
+from typing import Any
+
+import numpy as np
+from attrs import frozen
+
+from everyway.explorer.growth import component_parts
+from everyway.explorer.reads import Parts, Read, messages_of
+from everyway.explorer.recording import Recorder
+from everyway.explorer.time_limit import TimeLimit
+from everyway.language.faults import FAULT_KINDS
+from everyway.language.message import Envelope
+from everyway.language.network import Mailbox
+from everyway.language.node import Node
+from everyway.language.system import System
+from everyway.language.world import World
+
+from .arrays import GrowingArray
+from .encoding import attribute
+from .kernel import Mask, Rows
+from .transitions import TransitionTables
+
+
+@frozen
+class NodeValue:
+    """A value of a node's part: its state, whether it is up, and what a crash would wipe it back to."""
+
+    state: Node
+    is_up: bool
+    initial: Node | None
+
+
+class ProtocolParts:
+    """Doc."""
+
+    def __init__(self, system: System, time_limit: TimeLimit) -> None:
+        self.system, self.time_limit, self.model = system, time_limit, TransitionTables()
+        self.names, self._behaviour = system.roster.names, system._behaviour
+        self._position, self.layout = system.roster.position, system.roster.layout
+        self.is_within: Callable[[Rows], Mask] | None = None
+        """Tells which states are within the model's boundary, if it has one; set by ``Promises``."""
+        self._is_down = [GrowingArray(np.bool_) for _ in self.names]
+        """For each node and each of its values whether it is down."""
+        self._mailboxes: dict[tuple[tuple[int, int, int], ...], Mailbox] = {}
+        faults, model = system.faults, self.model
+        self.can_crash = bool(faults.crashes)
+        first = next(iter(system.initial()))
+        values = self._node_values(first)
+        self.nodes = [
+            model.part(f"node {name}", value) for name, value in zip(self.names, values, strict=True)
+        ]
+        self.left = model.part("faults left", first.left, matters=False)
+        self.partition = model.part("partition", None, matters=False)
+        self.start = model.part("start", first.start, matters=False)
+        self.observers = [
+            model.part(f"observer {name}", memory, matters=False)
+            for name, memory in zip(system.roster.observers, first.memory, strict=True)
+        ]
+        self.cells = [
+            model.part(name, value)
+            for name, value in zip(system.roster.layout.names, first.cells, strict=True)
+        ]
+        self.clock = None if first.clock is None else model.part("timers", first.clock, matters=False)
+        self.channels: dict[tuple[int, int], int] = {}
+        """The part for what is in flight from one node to another."""
+
+    def _node_values(self, world: World) -> list[NodeValue]:
+        start = self.system._starts[world.start]
+        return [
+            NodeValue(state, is_up, start[name] if self.can_crash else None)
+            for name, state, is_up in zip(self.names, world.states, world.up, strict=True)
+        ]
+
+    def _strikes(self, kind: str, struck: int | Envelope) -> bool:
+        """Return whether a fault may strike a node or a message, as long as any is left."""
+        name = self.names[struck] if isinstance(struck, int) else struck
+        return self.system._concerns(getattr(self.system.faults, kind), name)
+
+    def _may_lose(self, sender: int, to: int) -> bool:
+        return self.system.may_lose(self.names[sender], self.names[to])
+
+    def channel(self, sender: int, to: int) -> int:
+        """Return the part for what is in flight between two nodes; a new one is empty wherever we have been."""
+        if (sender, to) not in self.channels:
+            ends = self.names[sender], self.names[to]
+            empty = self.system.network_between(*ends).empty_link
+            self.channels[sender, to] = self.model.part("messages from {} to {}".format(*ends), empty)
+        return self.channels[sender, to]
+
+    def numbers_of(self, world: World) -> list[int]:
+        """Return the numbers of a world's parts, giving new ones where it has to."""
+        model = self.model
+        numbers = [
+            model.number(part, value)
+            for part, value in zip(self.nodes, self._node_values(world), strict=True)
+        ]
+        numbers.append(model.number(self.left, world.left))
+        numbers.append(model.number(self.partition, world.cut_off))
+        numbers.append(model.number(self.start, world.start))
+        numbers += [
+            model.number(part, memory) for part, memory in zip(self.observers, world.memory, strict=True)
+        ]
+        numbers += [model.number(part, value) for part, value in zip(self.cells, world.cells, strict=True)]
+        if self.clock is not None:
+            numbers.append(model.number(self.clock, world.clock))
+        contents = {}
+        for to, mailbox in enumerate(world.mailboxes):
+            for sender, link in mailbox.links:
+                part = self.channel(self._position[sender], to)
+                contents[part] = model.number(part, link)
+        return numbers + [contents.get(part, 0) for part in range(len(numbers), len(model.parts))]
+
+    def world(self, row: Rows) -> World:
+        """Return the world of a row."""
+        return self.worlds_of(row[None])[0].world()
+
+    def worlds_of(self, rows: Rows) -> list[Parts]:
+        """Return worlds to ask properties about."""
+        numbers = self.model.layout.unpacked(rows)
+        columns = list(zip(*numbers, strict=True))
+
+        def values(part: int) -> list[Any]:
+            return list(map(self.model.parts[part].values.__getitem__, columns[part]))
+
+        def side_by_side(parts: Sequence[Iterable[Any]]) -> Iterator[tuple[Any, ...]]:
+            return zip(*parts, strict=True) if parts else repeat(())
+
+        nodes = [values(part) for part in self.nodes]
+        made = map(
+            Parts,
+            repeat(self.system.roster),
+            side_by_side([[value.state for value in node] for node in nodes]),
+            side_by_side([[value.is_up for value in node] for node in nodes]),
+            [partial(self._in_flight, some) for some in numbers],
+            values(self.partition),
+            values(self.left),
+            side_by_side([values(part) for part in self.observers]),
+            values(self.start),
+            side_by_side([values(part) for part in self.cells]),
+            repeat(None) if self.clock is None else values(self.clock),
+        )
+        return list(made)
+
+    def _in_flight(self, numbers: Sequence[int]) -> tuple[Mailbox, ...]:
+        boxes: list[list[tuple[int, int, int]]] = [[] for _ in self.names]
+        for (sender, to), part in self.channels.items():
+            if part < len(numbers) and numbers[part]:
+                boxes[to].append((sender, part, numbers[part]))
+        return tuple([self._mailbox(tuple(box)) for box in boxes])
+
+    def _mailbox(self, links: tuple[tuple[int, int, int], ...]) -> Mailbox:
+        """Return the mailbox of a node, given the sender, the part and the value's number of each link to it."""
+        if links not in self._mailboxes:
+            parts = self.model.parts
+            held = [(self.names[sender], parts[part].values[number]) for sender, part, number in links]
+            self._mailboxes[links] = Mailbox(frozenset(held))
+        return self._mailboxes[links]
+
+    def doomed_bits(self, rows: Rows) -> Rows:
+        """Return for each row the bits of the channels in which messages to a crashed node are dropped."""
+        found, layout = np.zeros_like(rows), self.model.layout
+        if not self.can_crash or not self.system.faults.restarts:
+            return found
+        place = FAULT_KINDS.index("restarts")
+        has_left = np.array([left[place] > 0 for left in self.model.parts[self.left].values])
+        may_restart = has_left[layout.column(rows, self.left)]
+        for i, (part, is_down) in enumerate(zip(self.nodes, self._is_down, strict=True)):
+            if self._strikes("restarts", i):
+                is_down.add([not value.is_up for value in self.model.parts[part].values[is_down.count :]])
+                channels = [
+                    one for ends, one in self.channels.items() if ends[1] == i and self._may_lose(*ends)
+                ]
+                found[may_restart & is_down.read(layout.column(rows, part))] |= layout.bits_of(channels)
+        return found
+
+    def spent(self, rows: Rows) -> Counter[str]:
+        """Return in how many of some states each fault budget is used up."""
+        found, budgets = Counter[str](), list(self.system._budgets())
+        counts = np.bincount(self.model.layout.column(rows, self.left)).tolist() if any(budgets) else []
+        for left, count in zip(self.model.parts[self.left].values, counts, strict=False):
+            for kind, budget, number in zip(FAULT_KINDS, budgets, left, strict=True):
+                if count and budget and not number:
+                    found[kind] += count
+        return found
+
+    def recorder(self) -> Recorder:
+        """Return what asks one question, and notes what it reads."""
+        return Recorder()
+
+    def shown(self, read: Read) -> Iterator[tuple[int, Callable[[Any], Hashable]]]:
+        """Yield the parts that a read is of, each with what is seen of its values."""
+        field, position = attribute(read.field), read.position
+        match read.part:
+            case "messages":
+                for (_, to), part in self.channels.items():
+                    if to == position:
+                        yield part, partial(messages_of, read.field) if read.field else field
+            case "node":
+                yield self.nodes[position], lambda value: field(value.state)
+            case "up":
+                yield self.nodes[position], attribute("is_up")
+            case "left" if read.field:
+                place = FAULT_KINDS.index(read.field)
+                yield self.left, lambda value: value[place]
+            case "left":
+                yield self.left, field
+            case "cut_off":
+                yield self.partition, field
+            case "clock" if self.clock is not None:
+                yield self.clock, field
+            case "start":
+                yield self.start, field
+            case "observer":
+                yield self.observers[position], field
+            case "variable":
+                yield self.cells[position], field
+
+    def pieces(self, part: int, number: int) -> Iterator[tuple[str, Any]]:
+        """Yield what a value of a part is made of, with names, for reports of growth."""
+        value = self.model.parts[part].values[number]
+        yield from component_parts(
+            self.model.parts[part].name, value.state if isinstance(value, NodeValue) else value
+        )
