@@ -1,6 +1,6 @@
-"""Searches that outgrow one process's memory. They are the search of ``tables/`` with another ``Store``.
+"""Searches that outgrow the memory of one process: the search of ``tables/`` with another ``Store``.
 
-``store.py`` keeps any number of states, in memory or in the files of ``disk.py``. ``team.py`` shares a search out among
-the processes of an MPI program, which talk through ``ranks.py`` and each keep their states in ``share.py``.
-``docs/big-searches.md`` says how to use them.
+``store.py`` holds any number of states, in memory or in the files of ``disk.py``. ``mpi_search.py`` distributes a
+search over MPI ranks, which communicate through ``ranks.py`` and each store a ``shard.py`` of the states.
+``docs/big-searches.md`` explains how to use them.
 """

@@ -1,7 +1,7 @@
-"""Arrays and sets of rows in files, which are gone when the process ends.
+"""Arrays and sets of rows in temporary files, with delayed duplicate detection.
 
-Breadth-first search is in no hurry to know which states are new. So what steps lead to is gathered in memory, and when
-a level is done or there is no more room, all earlier states are read once, in order, and struck from it (Stern & Dill,
+Breadth-first search does not need to know at once which states are new. Successors are buffered in memory. When a level
+ends or the buffer is full, all earlier states are read once, sequentially, and removed from the buffer (Stern & Dill,
 "Using magnetic disk instead of main memory in the Murφ verifier", CAV 1998). Nothing on disk is sorted or stored twice.
 """
 
@@ -26,18 +26,18 @@ from everyway.language.errors import UsageError
 MIN_FREE_BYTES = 16 << 20
 """Bytes that a search leaves free on a disk."""
 WINDOW_BYTES = 4 << 20
-"""So many bytes of a file are looked at at once: they count as memory meanwhile."""
+"""Size of the region of a file that is accessed at once; its pages count towards the process's memory."""
 
 
 class Disk:
     """A folder for the states of a search.
 
     Args:
-        folder: the folder; it is made if there is none.
-        checkpoints: where the search is kept. If that is on the same disk, room is left for the last checkpoint.
-        among: how many processes may have their states on this disk.
+        folder: the folder; it is created if necessary.
+        checkpoints: the checkpoint folder. If it is on the same disk, space is left for the final checkpoint.
+        among: the number of processes that may store states on this disk.
 
-    Raises ``UsageError`` if no files can be made there.
+    Raises ``UsageError`` if files cannot be created there.
     """
 
     def __init__(self, folder: Path, checkpoints: Path | None = None, among: int = 1) -> None:
@@ -48,12 +48,13 @@ class Disk:
             raise UsageError(f"cannot keep states in {folder}: {error.strerror}.") from error
         self.folder, self._taken = folder, 0
         is_shared = checkpoints and checkpoints.exists() and checkpoints.stat().st_dev == folder.stat().st_dev
-        self._copies = 2 * among if is_shared else 0  # a checkpoint takes less than twice what the states do
+        self._copies = 2 * among if is_shared else 0  # a checkpoint is less than twice the size of the states
 
     def reserve(self, file: int, size: int) -> None:
-        """Make a file so large, with room for all of it: a write without room would end the process.
+        """Extend a file to ``size`` bytes and allocate its blocks: a mapped write to a full disk would kill the
+        process.
 
-        Raises ``DiskFullError`` if there is none.
+        Raises ``DiskFullError`` if the space is not available.
         """
         try:
             more = size - os.fstat(file).st_size
@@ -71,7 +72,7 @@ class Disk:
 
 
 class FileArray(GrowingArray):
-    """An array that grows in a file on a disk; the other arguments are those of ``GrowingArray``."""
+    """A ``GrowingArray`` in a memory-mapped file on ``disk``."""
 
     def __init__(self, disk: Disk, dtype: Any, width: int = 0) -> None:
         super().__init__(dtype, width)
@@ -82,7 +83,7 @@ class FileArray(GrowingArray):
 
     @property
     def nbytes(self) -> int:
-        """The memory that it takes, which is none."""
+        """Allocated memory: none."""
         return 0
 
     def read(self, at: Numbers | slice) -> Array:
@@ -108,7 +109,7 @@ class FileArray(GrowingArray):
             self._release()
 
     def _by_window(self, at: Numbers) -> list[Any]:
-        """Return the positions of some numbers in groups whose items lie close together."""
+        """Group the positions in ``at`` by the window of the file that they access."""
         size = max(1, WINDOW_BYTES // (self._room.itemsize * max(1, self.width)))
         if not len(at) or at.max() - at.min() < size:
             return [slice(None)]
@@ -116,7 +117,7 @@ class FileArray(GrowingArray):
         return np.split(order, 1 + np.flatnonzero(np.diff(at[order] // size)))
 
     def _release(self) -> None:
-        """Take no memory for what was looked at; the system keeps it as long as it has room."""
+        """Unmap the accessed pages from the process; the operating system caches them while it has memory."""
         if self._map is not None and hasattr(self._map, "madvise"):
             self._map.madvise(mmap.MADV_DONTNEED)
 
@@ -127,27 +128,27 @@ class FileArray(GrowingArray):
 
 
 class FileRowSet:
-    """The same as ``RowSet`` on a disk, but rows are only gathered when they are added, until ``look_up``."""
+    """A ``RowSet`` on disk. Added rows stay in a buffer until ``look_up``."""
 
     def __init__(self, disk: Disk, words: int) -> None:
         self.column, self._gathered = FileArray(disk, np.int64, words), RowSet(words)
 
     @property
     def nbytes(self) -> int:
-        """The memory that they take, in bytes."""
+        """Memory of the buffer, in bytes."""
         return self._gathered.nbytes
 
     def make_room(self, more: int, memory: MemoryBudget, words: int = 0) -> None:
-        """See that there is room for this many rows more, and for all to get wider, even if all are new."""
+        """Reserve space for ``more`` rows, assuming that all are new, and for widening all rows to ``words``."""
         self._gathered.make_room(more, memory, words)
         self.column.make_room(self._gathered.count + more, width=words)
 
     def add(self, rows: Rows) -> tuple[Numbers, Numbers]:
-        """Gather some rows; return their numbers among those gathered, and the positions of the first of each."""
+        """Buffer some rows; return their numbers within the buffer, and the positions of those new to it."""
         return self._gathered.add(rows)
 
     def look_up(self, *, are_new: bool) -> Numbers:
-        """Add what was gathered and is new; return the numbers of all that was gathered."""
+        """Move the new rows from the buffer to the disk; return the numbers of all buffered rows."""
         gathered, self._gathered = self._gathered, RowSet(self.column.width)
         numbers = np.full(gathered.count, NONE) if are_new else self._numbers_of(gathered)
         for some in slices(gathered.count):
@@ -157,23 +158,23 @@ class FileRowSet:
         return numbers
 
     def find(self, rows: Rows) -> Numbers:
-        """Return the number of each row; ``NONE`` for unknown ones. It takes as long for few as for many."""
+        """Return the number of each row; ``NONE`` for unknown ones. It scans the file, however few the rows."""
         wanted = RowSet(self.column.width)
         which = wanted.add(rows)[0]
         return self._numbers_of(wanted).take(which)
 
     def _numbers_of(self, wanted: RowSet) -> Numbers:
-        numbers, lacking = np.full(wanted.count, NONE), wanted.count
+        numbers, missing = np.full(wanted.count, NONE), wanted.count
         for some in reversed(list(slices(self.column.count))):
-            if not lacking:
+            if not missing:
                 break
             which = wanted.find(self.column.read(some))
             met = np.flatnonzero(which != NONE)
             numbers[which.take(met)] = some.start + met
-            lacking -= len(met)
+            missing -= len(met)
         return numbers
 
     def rewrite(self, rewritten: LayoutChange) -> None:
-        """Replace all rows by the same in another layout."""
+        """Convert all rows to another layout."""
         self.column.rewrite(rewritten)
         self._gathered.rewrite(rewritten)

@@ -1,10 +1,10 @@
-"""One search on several processes.
+"""One search on several MPI ranks.
 
-The first rank runs the search of ``tables/``, with its limits, checkpoints and verdicts. Its store asks the owners of
-the states, and it has all ranks work on each block together. The others only do what they are told.
+Rank 0 runs the search of ``tables/``, with its limits, checkpoints and verdicts. Its store forwards requests to the
+ranks that own the states, and all ranks work on each block together. The other ranks only execute its commands.
 
-Rows must mean the same everywhere, so all ranks ask the model's handlers the same questions in the same order, and no
-value of the model is ever sent. Questions to properties are shared out, as their answers are only bits.
+Rows must mean the same on all ranks, so all evaluate the same queries in the same order, and no value of the model is
+ever sent. Evaluations of properties are divided among the ranks, as their results are only bits.
 """
 
 from __future__ import annotations
@@ -40,65 +40,65 @@ from .ranks import RankExitedError, Ranks
 from .shard import Shard, merged, round_robin
 
 WORDS_PER_BLOCK, MAX_RANK_BLOCK = 1 << 18, 1 << 15
-"""Each rank expands as many states at once as lead to rows of so many words, but at most so many states. With fewer the
-ranks meet too often, and more do not fit the processor's cache."""
+"""Each rank expands enough states at once to produce about this many words of rows, up to this many states. Smaller
+blocks synchronise too often, and larger ones do not fit the processor's cache."""
 TABLES = -1
-"""Who is asked, if it is not one of the properties."""
+"""Marks a request for the transition tables; other requests carry the position of a property."""
 
 
 class SyncState(NamedTuple):
-    """What a rank must know of the search before it works on a block."""
+    """What a rank needs to catch up with rank 0 before it works on a block."""
 
     journal: Sequence[tuple[int, int, int]]
-    """What the first rank has asked the model alone."""
-    rounds: Rows
-    """The states from which it has looked for rounds alone."""
+    """The queries that rank 0 has evaluated alone."""
+    livelocks: Rows
+    """The states that rank 0 has analysed for livelocks alone."""
     size: tuple[int, int]
-    """How large the tables are then; see ``_size``."""
+    """The expected size of the tables after catching up; see ``_size``."""
     decided: Collection[int]
     seconds: float
-    """How much time is left."""
+    """The time left, in seconds."""
 
 
 class RankWorker:
-    """What one rank does for a search. The first rank has all call the same method at once; see ``order``.
+    """One rank's part in a search. Rank 0 makes all ranks call the same method at once; see ``order``.
 
     Args:
-        ranks: all that take part.
-        check: what is asked.
+        ranks: the ranks of the search.
+        check: the check to run.
     """
 
     worker: Worker
     shard: Shard
-    _gathering: EdgeBuffer
+    _buffer: EdgeBuffer
     _edges: Iterator[Edges]
 
     def __init__(self, ranks: Ranks, check: Check) -> None:
-        self.ranks, self._check, ranks.on_calls = ranks, check, self._attend
+        self.ranks, self._check, ranks.on_calls = ranks, check, self._serve_requests
         self.memory = MemoryBudget(check.limits.max_memory, ranks.here)
         boundary = boundary_atom(check.system)
         self.asked = properties_to_evaluate([*check.properties, *([] if boundary is None else [boundary])])
-        """The properties that ranks can ask together; they name them by their positions here."""
+        """The properties that ranks can evaluate together. Requests identify them by position in this list."""
         self._is_dismissed = False
 
     def order(self, method: str, arguments: Sequence[Sequence[Any]]) -> list[Any]:
-        """Have each rank call one of these methods, or of ``share``, with its arguments. Only the first rank may.
+        """Make each rank call a method of this class or of its ``shard``, with its own arguments. Only for rank 0.
 
-        Returns for each what that gives, and its share's ``gathered``, ``batch`` and ``nbytes``.
+        Returns each rank's result, with its shard's ``gathered``, ``flush_size`` and ``nbytes``.
         """
-        return self.ranks.run(lambda: self._obey([(method, some) for some in arguments]))
+        return self.ranks.run(lambda: self._execute([(method, some) for some in arguments]))
 
     def serve(self) -> None:
-        """Do what the first rank orders, until it ends or dismisses the others."""
+        """Execute the commands of rank 0 until it exits or dismisses the others."""
         while not self._is_dismissed:
             try:
-                self.ranks.run(lambda: self._obey([None] * self.ranks.count))
+                self.ranks.run(lambda: self._execute([None] * self.ranks.count))
             except RankExitedError:
                 return
             except (Exception, SearchAborted):
-                continue  # the first rank has the same error, and decides how to go on
+                continue  # rank 0 has the same error, and decides how to continue
 
-    def _obey(self, orders: Sequence[Any]) -> Any:
+    def _execute(self, orders: Sequence[Any]) -> Any:
         method, arguments = self.ranks.exchange(orders)[0]
         owner, _, name = method.rpartition(".")
         given = getattr(self.shard if owner else self, name)(*arguments)
@@ -109,7 +109,7 @@ class RankWorker:
         self._is_dismissed = True
 
     def begin(self, symmetry: bool, layout: RowLayout, checkpoints: Path | None) -> None:
-        """Be as before the first state. Raises ``UsageError`` if the ranks have different models."""
+        """Start with an empty shard. Raises ``UsageError`` if the ranks have different models."""
         check, ranks = self._check, self.ranks
         mine = sorted(sources(check.system, check.properties).values())
         if any(theirs != mine for theirs in ranks.all(mine)):
@@ -124,64 +124,66 @@ class RankWorker:
         disk = Disk(check.spill, checkpoints, ranks.count) if check.spill else None
         self.shard = Shard(ranks, layout, self.memory, has_onward=bool(self.worker.tables.late), disk=disk)
 
-    def expand(self, briefing: SyncState, first: int, last: int, room: float) -> Tally | None:
-        """Expand this rank's stretch of some states; see ``TableSearch._expand``."""
+    def expand(self, sync: SyncState, first: int, last: int, room: float) -> Tally | None:
+        """Expand this rank's slice of a range of states; see ``TableSearch._expand``."""
         ends = [first + (last - first) * rank // self.ranks.count for rank in range(self.ranks.count + 1)]
-        with self._briefed(briefing):
+        with self._synchronised(sync):
             rows, found_by = self.shard.fetch(list(map(slice, ends, ends[1:])), "rows", "found_by")
             numbers = np.arange(ends[self.ranks.number], ends[self.ranks.number + 1])
-            tally, successors = self.worker.expand(numbers, rows, found_by, briefing.decided)
+            tally, successors = self.worker.expand(numbers, rows, found_by, sync.decided)
             return tally if self.shard.spread(successors, room) else None
 
-    def judge(self, briefing: SyncState, some: slice) -> Tally:
-        """Judge those of some states that this rank owns."""
+    def judge(self, sync: SyncState, some: slice) -> Tally:
+        """Evaluate the state properties on the states in a range that this rank owns."""
         mine = self.shard.owned(some)
-        with self._briefed(briefing):
+        with self._synchronised(sync):
             tally = self.worker.judge(
-                self.shard.numbers.read(mine), self.shard.read("rows", mine), briefing.decided
+                self.shard.numbers.read(mine), self.shard.read("rows", mine), sync.decided
             )
-            self.ranks.meet()  # others may still have questions
+            self.ranks.meet()  # other ranks may still have requests
         return tally
 
     def flush(self, are_new: bool) -> None:
-        """Number the states that are new."""
+        """Number the new states."""
         self.shard.flush(are_new=are_new)
 
-    def mark(self, briefing: SyncState, position: int, some: slice) -> Numbers:
-        """Return the numbers of those of some states that this rank owns, and that a goal or an atom is true in."""
+    def mark(self, sync: SyncState, position: int, some: slice) -> Numbers:
+        """Return the states in a range that this rank owns and in which a goal or an atom is true."""
         mine = self.shard.owned(some)
-        with self._briefed(briefing):
-            said = self.worker.property_tables.of_states(self.asked[position], self.shard.read("rows", mine))
-            self.ranks.meet()  # others may still have questions
-        return self.shard.numbers.read(mine).compress(said & FOUND)
+        with self._synchronised(sync):
+            results = self.worker.property_tables.of_states(
+                self.asked[position], self.shard.read("rows", mine)
+            )
+            self.ranks.meet()  # other ranks may still have requests
+        return self.shard.numbers.read(mine).compress(results & FOUND)
 
     def begin_gathering(self) -> None:
-        """Forget the steps that were gathered."""
-        self._gathering, self._edges = EdgeBuffer(self.worker.model), iter(())
+        """Empty the buffer of steps."""
+        self._buffer, self._edges = EdgeBuffer(self.worker.model), iter(())
 
-    def gather(self, briefing: SyncState, blocks: Sequence[Numbers], are_all: bool) -> bool:
-        """Find the steps out of this rank's block again; return whether it is time to ``look_up`` where they lead."""
-        with self._briefed(briefing):
+    def gather(self, sync: SyncState, blocks: Sequence[Numbers], are_all: bool) -> bool:
+        """Buffer the steps out of this rank's block; return whether the buffer is full enough for ``look_up``."""
+        with self._synchronised(sync):
             [rows] = self.shard.fetch(blocks, "rows")
             steps = self.worker.canonical_steps(rows, are_all=are_all)
-            self.ranks.meet()  # if any rank must do it again, all do
-        return self._gathering.add(blocks[self.ranks.number], steps) >= self.shard.flush_size
+            self.ranks.meet()  # if one rank must retry, all do
+        return self._buffer.add(blocks[self.ranks.number], steps) >= self.shard.flush_size
 
     def look_up(self) -> None:
-        """Look up where the steps lead that were gathered."""
-        self._edges = self._gathering.looked_up(self.shard.look_up)
+        """Look up the targets of the buffered steps."""
+        self._edges = self._buffer.looked_up(self.shard.look_up)
 
     def edges(self) -> Edges:
-        """Return the next block of them. The first rank would have no room for those of all ranks at once."""
+        """Return the next block of looked-up steps. Those of all ranks would not fit on rank 0 at once."""
         return next(self._edges)
 
     @contextmanager
-    def _briefed(self, briefing: SyncState) -> Iterator[None]:
-        """Catch up with the first rank; then ask the model nothing without the others."""
+    def _synchronised(self, sync: SyncState) -> Iterator[None]:
+        """Catch up with rank 0; within the context, all ranks evaluate queries together."""
         worker, model = self.worker, self.worker.model
-        with nullcontext() if self.ranks.is_first else self._caught_up(briefing):
+        with nullcontext() if self.ranks.is_first else self._caught_up(sync):
             model.visited, model.barrier = self.shard.total, self.ranks.meet
-            model.evaluate_together = lambda questions: self.ranks.call((TABLES, questions))
+            model.evaluate_together = lambda requests: self.ranks.call((TABLES, requests))
             worker.property_tables.evaluate_together = lambda prop, cases: self.ranks.call(
                 (self.asked.index(prop), cases)
             )
@@ -192,16 +194,16 @@ class RankWorker:
                 model.barrier = lambda: None
 
     @contextmanager
-    def _caught_up(self, briefing: SyncState) -> Iterator[None]:
+    def _caught_up(self, sync: SyncState) -> Iterator[None]:
         worker, model = self.worker, self.worker.model
-        worker.tables.time_limit = TimeLimit(briefing.seconds)
+        worker.tables.time_limit = TimeLimit(sync.seconds)
         with worker.tables.time_limit.running():
-            with suppress(LookupError):  # a question about a value that did not come up here
-                model.replay(briefing.journal)
+            with suppress(LookupError):  # a query refers to a value that did not occur on this rank
+                model.replay(sync.journal)
             if model.layout is not self.shard.layout:
                 model.change_layout(LayoutChange(model.layout, self.shard.layout))
-            worker.expander.livelocks.learn_again(briefing.rounds)
-            if _size(worker) != briefing.size:
+            worker.expander.livelocks.learn_again(sync.livelocks)
+            if _size(worker) != sync.size:
                 raise ModelError(
                     "the model answers differently in different processes: a handler depends on more than its state "
                     "and its message.",
@@ -209,38 +211,40 @@ class RankWorker:
                 )
             yield
 
-    def _attend(self, calls: list[tuple[int, Any]]) -> None:
-        """Answer the questions that some ranks have."""
+    def _serve_requests(self, calls: list[tuple[int, Any]]) -> None:
+        """Serve the requests of some ranks."""
         for asked in sorted({asked for asked, _ in calls}):
-            questions = [some for whom, some in calls if whom == asked]
+            requests = [some for whom, some in calls if whom == asked]
             if asked == TABLES:
-                self._ask_tables(questions)
+                self._evaluate_queries(requests)
             else:
-                self._ask_property(asked, questions)
+                self._evaluate_property(asked, requests)
 
-    def _ask_tables(self, questions: list[list[Query]]) -> None:
+    def _evaluate_queries(self, requests: list[list[Query]]) -> None:
         model = self.worker.model
-        model.replay(dict.fromkeys((*question, model.visited) for some in questions for question in some))
+        model.replay(dict.fromkeys((*query, model.visited) for some in requests for query in some))
         model.sync()
 
-    def _ask_property(self, position: int, questions: list[Cases]) -> None:
-        promises, prop = self.worker.property_tables, self.asked[position]
-        cases = [np.concatenate(column) for column in zip(*questions, strict=True)]
-        for answers in self.ranks.all(promises.share(prop, cases, self.ranks.number, self.ranks.count)):
-            promises.learn(prop, *answers)
+    def _evaluate_property(self, position: int, requests: list[Cases]) -> None:
+        property_tables, prop = self.worker.property_tables, self.asked[position]
+        cases = [np.concatenate(column) for column in zip(*requests, strict=True)]
+        for answers in self.ranks.all(
+            property_tables.share(prop, cases, self.ranks.number, self.ranks.count)
+        ):
+            property_tables.learn(prop, *answers)
 
 
 def _size(worker: Worker) -> tuple[int, int]:
-    """Return how many values and moves there are, to see that two ranks have the same tables."""
+    """Return the numbers of values and of moves, as a cheap test that two ranks have the same tables."""
     return sum(len(part.values) for part in worker.model.parts), len(worker.model.move_list)
 
 
 class MpiStore:
-    """A ``Store`` on the first rank, made of the shares of all.
+    """The ``Store`` of rank 0, which spans the shards of all ranks.
 
     Args:
-        member: the first rank.
-        time_limit: that of the search; it must not interrupt an exchange.
+        member: the worker of rank 0.
+        time_limit: the search's time limit, which must not interrupt an exchange.
     """
 
     def __init__(self, member: RankWorker, time_limit: TimeLimit) -> None:
@@ -248,7 +252,7 @@ class MpiStore:
         self.count = self.gathered = self.flush_size = self.nbytes = 0
 
     def each(self, method: str, arguments: Sequence[Sequence[Any]]) -> list[Any]:
-        """Have each rank do something with its own arguments; return what they give."""
+        """Make each rank call a method with its own arguments; return the results."""
         with self._time_limit.shielded():
             given, gathered, batches, sizes = zip(*self._member.order(method, arguments), strict=True)
         self.count, self.gathered, self.nbytes = self._member.shard.total, sum(gathered), sum(sizes)
@@ -256,11 +260,11 @@ class MpiStore:
         return list(given)
 
     def all(self, method: str, *arguments: Any) -> list[Any]:
-        """Have all ranks do the same; return what they give."""
+        """Make all ranks call a method with the same arguments; return the results."""
         return self.each(method, [arguments] * self._among)
 
     def read(self, column: Column, at: Numbers | slice) -> Array:
-        """Return what is kept of some states."""
+        """Return one column for the given states."""
         if column != "onward":
             found: Array = self.all("shard.fetch", [at, *[slice(0, 0)] * (self._among - 1)], column)[0][0]
             return found
@@ -270,36 +274,36 @@ class MpiStore:
         return merged(groups, came)[0]
 
     def find(self, rows: Rows) -> Numbers:
-        """Return the number of each row's state."""
+        """Return the state number of each row."""
         found: Numbers = self.each("shard.look_up", [(rows,), *[(rows[:0],)] * (self._among - 1)])[0]
         return found
 
     def add(self, successors: Successors) -> None:
-        """Give successors that the first rank has found alone to their owners."""
+        """Send successors that rank 0 has found alone to their owners."""
         nothing = successors.only(np.zeros(0, np.int64))
         self.each("shard.spread", [(some, math.inf) for some in (successors, *[nothing] * (self._among - 1))])
 
     def flush(self, *, are_new: bool = False) -> None:
-        """Number the states that are new."""
+        """Number the new states."""
         self.all("flush", are_new)
 
     def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
-        """Write ``onward`` of some states."""
+        """Set the ``onward`` column of the given states."""
         groups = round_robin(numbers, self._among)
         self.each("shard.note_onward", [(numbers[at] // self._among, onward[at]) for at in groups])
 
     def rewrite(self, rewritten: LayoutChange) -> None:
-        """Replace all rows by the same in another layout."""
+        """Convert all rows to another layout."""
         self.all("shard.rewrite", rewritten)
 
 
 class MpiSearch(TableSearch):
-    """The search of the first rank, while the others ``serve``.
+    """The search on rank 0, while the other ranks ``serve``.
 
     Args:
-        ranks: all that take part.
-        check: what is asked.
-        options: those of ``TableSearch``.
+        ranks: the ranks of the search.
+        check: the check to run.
+        options: the options of ``TableSearch``.
     """
 
     store: MpiStore
@@ -307,16 +311,16 @@ class MpiSearch(TableSearch):
     def __init__(self, ranks: Ranks, check: Check, **options: Any) -> None:
         self._member, self._among = RankWorker(ranks, check), ranks.count
         self._fan_out = 8.0
-        """How many rows were written for each state of the last block."""
-        self._has_strayed = False
-        """Whether the tables of this rank hold what the others cannot catch up with."""
-        super().__init__(check.system, check.properties, store=self._team_store, **options)
+        """The number of successor rows per state in the last block."""
+        self._has_diverged = False
+        """Whether this rank's tables have entries that the other ranks cannot reproduce."""
+        super().__init__(check.system, check.properties, store=self._mpi_store, **options)
         self.memory, self.statistics.processes = self._member.memory, ranks.count
 
-    def _team_store(self, *_: Any, **__: Any) -> MpiStore:
+    def _mpi_store(self, *_: Any, **__: Any) -> MpiStore:
         self._member.worker = self.worker
-        self._asked = self._rounds = 0
-        """How much of the journal, and of the states that were looked at for rounds, the others know."""
+        self._sent_queries = self._sent_livelock_states = 0
+        """How many journal entries, and how many states analysed for livelocks, the other ranks know."""
         store = MpiStore(self._member, self.time_limit)
         folder = self._checkpoints and self._checkpoints.folder
         store.all("begin", self.symmetry is not None, self.model.layout, folder)
@@ -361,7 +365,7 @@ class MpiSearch(TableSearch):
                 yield from self.store.all("edges")[:count]
 
     def _gathered(self, blocks: Iterator[Numbers], are_all: bool) -> list[int]:
-        """Have the ranks gather a batch of steps; return for each turn how many of them got a block."""
+        """Make the ranks buffer a batch of steps; return for each turn how many ranks got a block."""
         self.store.all("begin_gathering")
         turns, is_full = [], False
         while not is_full and (turn := list(islice(blocks, self._among))):
@@ -376,39 +380,39 @@ class MpiSearch(TableSearch):
         return any(self._together("gather", blocks, are_all))
 
     def _rows_of(self, worlds: Sequence[Any]) -> Rows:
-        """Return the rows of some worlds. Values that only get numbers here are in no journal."""
+        """Return the rows of some worlds. Values that are first numbered here are not in the journal."""
         size = _size(self.worker)
-        for world in worlds if self.starts else ():  # every rank knows the starts
+        for world in worlds if self.starts else ():  # every rank knows the initial states
             self.tables.numbers_of(world)
-        self._has_strayed |= size != _size(self.worker)
+        self._has_diverged |= size != _size(self.worker)
         return super()._rows_of(worlds)
 
     @property
     def _is_alone(self) -> bool:
-        """Whether the others can only look states up, as their tables may differ."""
-        return self._has_strayed or bool(self.stopped_by or self.time_limit.reason)
+        """Whether the other ranks' tables may differ, so that they can only look up states."""
+        return self._has_diverged or bool(self.stopped_by or self.time_limit.reason)
 
     def _together(self, method: str, *arguments: Any) -> list[Any]:
-        """Have all ranks do some work for which they need the same tables."""
-        journal, rounds = self.model.journal, self.worker.expander.livelocks
-        briefing = SyncState(
-            journal[self._asked :],
-            rounds.rows[self._rounds :],
+        """Make all ranks run a method that needs equal tables."""
+        journal, livelocks = self.model.journal, self.worker.expander.livelocks
+        sync = SyncState(
+            journal[self._sent_queries :],
+            livelocks.rows[self._sent_livelock_states :],
             _size(self.worker),
             set(self.tally.found),
             self.time_limit.left,
         )
         try:
-            return self.store.all(method, briefing, *arguments)
-        except SearchAborted:  # the ranks may have been interrupted in different questions
-            self._has_strayed = True
+            return self.store.all(method, sync, *arguments)
+        except SearchAborted:  # the ranks may have been interrupted in different queries
+            self._has_diverged = True
             raise
         finally:
-            self._asked, self._rounds = len(journal), len(rounds.rows)
+            self._sent_queries, self._sent_livelock_states = len(journal), len(livelocks.rows)
 
 
 def _summed(tallies: Sequence[Tally]) -> Tally:
-    """Return what all ranks have counted; of what several have found, that with the least number."""
+    """Merge the tallies of all ranks. If several decided a property, the lowest state number wins."""
     total = Tally()
     for tally in tallies:
         total.add(tally)

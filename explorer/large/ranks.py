@@ -1,7 +1,7 @@
-"""The processes of an MPI program, its *ranks*, and the one way in which they talk: each gives something to each.
+"""The processes of an MPI program, its *ranks*, and their only way to communicate: an all-to-all exchange.
 
-A rank that cannot go on, as it needs the others' help or has failed, *calls* instead. The others hear that at their
-next exchange, whichever it is. So nobody ever waits for a rank that will not come.
+A rank that needs the others' help, or has failed, sends a *call* instead of its data. The others receive it in their
+next exchange, whichever that is. So no rank waits for one that will never arrive.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ from everyway.language.errors import EverywayError, UsageError
 
 T = TypeVar("T")
 SPIN_SECONDS, POLL_SECONDS = 0.02, 0.001
-"""Seconds for which a rank keeps looking whether the others are there, and then seconds between two looks. MPI itself
-would keep a core busy for ever, also one that another rank needs."""
+"""A waiting rank spins for the first duration, then polls at the second interval. MPI's own wait would occupy a core
+indefinitely, even one that another rank needs."""
 
 
 class RankExitedError(EverywayError):
-    """A rank has ended."""
+    """A rank has exited."""
 
 
 class _Failed(BaseException):
-    """All ranks have heard that one has failed; its argument is the error."""
+    """Raised on all ranks after one has failed; its argument is the error."""
 
 
 class Ranks:
-    """All processes that MPI has started together.
+    """The processes of one MPI program.
 
     Raises ``UsageError`` if mpi4py is not installed.
     """
@@ -50,39 +50,39 @@ class Ranks:
         self.number: int = self._world.Get_rank()
         self.count: int = self._world.Get_size()
         self.on_calls: Callable[[list[Any]], None] = lambda calls: None
-        """What every rank does when some call; it gets what they ask for."""
+        """Runs on every rank when some ranks call; it receives their requests."""
         self._has_ended = False
         self.here = self.all(MPI.Get_processor_name()).count(MPI.Get_processor_name())
-        """How many are on this machine."""
+        """The number of ranks on this machine."""
         atexit.register(self._leave)
 
     @property
     def is_first(self) -> bool:
-        """Whether this is the rank that leads the search, and reports."""
+        """Whether this is rank 0, which leads the search and reports."""
         return self.number == 0
 
     def exchange(self, parcels: Sequence[T]) -> list[T]:
-        """Give each rank its parcel; return what each has for this one."""
+        """Send one parcel to each rank; return the parcel from each rank."""
         while True:
-            came, are_calls = self._swap(parcels, is_call=False)
+            received, are_calls = self._swap(parcels, is_call=False)
             if not are_calls:
-                return came
-            self._attend(came)
+                return received
+            self._serve_calls(received)
 
     def all(self, value: T) -> list[T]:
-        """Return what each rank gives."""
+        """Send a value to all ranks; return the value from each rank."""
         return self.exchange([value] * self.count)
 
     def meet(self) -> None:
-        """Wait for the others, and attend to their calls."""
+        """Wait for the other ranks, serving their calls."""
         self.all(None)
 
     def call(self, request: object) -> None:
-        """Have all ranks, this one too, attend to something."""
-        self._attend(self._swap([request] * self.count, is_call=True)[0])
+        """Make all ranks, including this one, serve a request."""
+        self._serve_calls(self._swap([request] * self.count, is_call=True)[0])
 
     def run(self, work: Callable[[], T]) -> list[T]:
-        """Do some work on every rank; return on the first what it gave on each. If it raises on one, it does on all."""
+        """Run a function on every rank; on rank 0, return all results. An exception on one rank is raised on all."""
         try:
             try:
                 parcels: list[Any] = [work(), *[None] * (self.count - 1)]
@@ -96,11 +96,11 @@ class Ranks:
             self._world.Abort(130)
             raise
 
-    def _attend(self, calls: list[Any]) -> None:
+    def _serve_calls(self, calls: list[Any]) -> None:
         errors = [call for call in calls if isinstance(call, BaseException)]
         self._has_ended = any(isinstance(error, RankExitedError) for error in errors)
         if errors:
-            # Rows that were outgrown are written anew, and the work is done again; that mends nothing else.
+            # A row overflow only causes a retry, so any other error takes precedence.
             raise _Failed(
                 min(
                     errors,
@@ -118,7 +118,7 @@ class Ranks:
                 )
 
     def _swap(self, parcels: Sequence[Any], *, is_call: bool) -> tuple[list[Any], bool]:
-        """Return the parcels for this rank, or the calls if there are any; and which of the two."""
+        """Do one exchange. Return the calls if any rank made one, else the parcels; and whether they are calls."""
         me, everyone = self.number, range(self.count)
         packed = [
             b"" if rank == me or one is None else pickle.dumps(one, 5) for rank, one in enumerate(parcels)
@@ -130,12 +130,12 @@ class Ranks:
         self._wait([self._world.Ialltoall(mine, heads)])
         sizes, calls = heads.T.tolist()
         senders = [rank for rank in everyone if calls[rank]] or everyone
-        came = {rank: np.empty(sizes[rank], np.uint8) for rank in senders if sizes[rank]}
-        requests = [self._world.Irecv(room, rank) for rank, room in came.items()]
+        received = {rank: np.empty(sizes[rank], np.uint8) for rank in senders if sizes[rank]}
+        requests = [self._world.Irecv(room, rank) for rank, room in received.items()]
         if me in senders:
             requests += [self._world.Isend(one, rank) for rank, one in enumerate(packed) if one]
         self._wait(requests)
-        unpacked = {me: parcels[me]} | {rank: pickle.loads(one.data) for rank, one in came.items()}
+        unpacked = {me: parcels[me]} | {rank: pickle.loads(one.data) for rank, one in received.items()}
         return [unpacked.get(rank) for rank in senders], any(calls)
 
     def _wait(self, requests: list[Any]) -> None:
@@ -148,7 +148,7 @@ class Ranks:
 
 
 def _sendable(error: BaseException) -> BaseException:
-    """Return an error, or its words if another process could not make it again."""
+    """Return an error, or an ``EverywayError`` with its text if it does not survive pickling."""
     try:
         pickle.loads(pickle.dumps(error))
     except Exception:

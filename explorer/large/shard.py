@@ -1,8 +1,8 @@
-"""One rank's share of the states: those whose hashes are its own.
+"""One rank's shard of the states: those whose hash maps to that rank.
 
-States get the numbers that they would get in one process. The ranks expand stretches of states that follow each other,
-so what the first finds comes before what the second does, and so on. An owner adds what it is sent in that order, and
-tells each finder which were new; the finders count them.
+States get the numbers that they would get in a single process. The ranks expand consecutive slices of states, so the
+successors from rank 0 precede those from rank 1, and so on. An owner adds the rows that it receives in that order and
+reports to each sender which were new; the senders then count them.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ from .ranks import Ranks
 from .store import LargeStore, SortedColumn
 
 DENSE = 64
-"""Where one state in so many is wanted, going through all of them is quicker than looking for each."""
+"""If at least one in this many states is wanted, a scan is faster than searching for each."""
 
 
 class Shard(LargeStore):
-    """The states of one rank. ``spread``, ``flush``, ``fetch``, ``look_up`` and ``rewrite`` are called by all at once.
+    """The states of one rank. All ranks call ``spread``, ``flush``, ``fetch``, ``look_up`` and ``rewrite`` together.
 
-    What it inherits goes by the positions of states in this share. Only ``onward`` is not kept by the owner of a state,
-    but dealt out by its number, as it is not known who owns a number.
+    Inherited methods address states by their position in this shard. ``onward`` is distributed round-robin by state
+    number instead of by owner, because a number does not reveal its owner.
 
     Args:
-        ranks: all that take part.
-        layout: that of the rows.
+        ranks: the ranks of the search.
+        layout: the row layout.
         memory, has_onward, disk: as for ``LargeStore``.
     """
 
@@ -46,18 +46,19 @@ class Shard(LargeStore):
         super().__init__(layout.words, memory, has_onward=has_onward, disk=disk)
         self._ranks, self.layout, self._hashes = ranks, layout, _hashes(layout)
         self.total = 0
-        """How many states have a number, on all ranks."""
+        """The number of numbered states on all ranks."""
         self.numbers = SortedColumn(self._column)
         self._arrays.append(self.numbers.lows)
         self._spread: list[int] = []
-        """How many successors this rank has sent each time since the last ``flush``."""
+        """The number of successors that this rank sent in each ``spread`` since the last ``flush``."""
 
     def by_owner(self, rows: Rows) -> list[Numbers]:
         """Return for each rank the positions of the rows that it owns."""
         return kernel.by_owner(rows, self._hashes, self._ranks.count)
 
     def spread(self, successors: Successors, room: float) -> bool:
-        """Give successors to their owners, unless those of all ranks are more than ``room``; return whether so."""
+        """Send successors to their owners, unless all ranks together have more than ``room``; return whether they were
+        sent."""
         groups = self.by_owner(successors.rows)
         counts = self._ranks.exchange(
             [(len(places), len(successors.rows), self.gathered) for places in groups]
@@ -65,7 +66,7 @@ class Shard(LargeStore):
         mine, found, gathered = np.sum(counts, 0).tolist()
         if found > room:
             return False
-        # Shares are nearly equal. If they grew in different rounds, all ranks would wait for each in turn.
+        # Shards are nearly equal in size. Grow them in the same batch, or all ranks wait for each in turn.
         even = (self.total + gathered + found) // self._ranks.count
         self.make_room(max(mine, even + 4 * math.isqrt(even) - self.count - self.gathered))
         if self._has_onward:
@@ -77,7 +78,7 @@ class Shard(LargeStore):
         self._spread.append(len(successors.rows))
         return True
 
-    def _file(self) -> None:
+    def _append_columns(self) -> None:
         ranks = self._ranks
         for turn, count in enumerate(self._spread):
             fresh = ranks.exchange([places for *_, places in self._gathered[self._of_turn(turn)]])
@@ -88,23 +89,23 @@ class Shard(LargeStore):
             for among_new, more in ranks.exchange([(counted.take(places), new) for places in fresh]):
                 self.numbers.add(np.add(among_new, self.total - 1, dtype=np.int64))
                 self.total += more
-        super()._file()
+        super()._append_columns()
         self._spread = []
 
     def _of_turn(self, turn: int) -> slice:
-        """Return which of the blocks that were gathered came with one ``spread``, one from each rank."""
+        """Return the buffered blocks that one ``spread`` delivered, one from each rank."""
         return slice(turn * self._ranks.count, (turn + 1) * self._ranks.count)
 
-    def _file_ways(self) -> None:
+    def _append_onward(self) -> None:
         among = self._ranks.count
         self._extend_onward(-(-self.total // among))
         for turn in range(len(self._spread)):
-            before, after = map(np.concatenate, zip(*self._ways[self._of_turn(turn)], strict=True))
+            before, after = map(np.concatenate, zip(*self._onward_pairs[self._of_turn(turn)], strict=True))
             after = self.numbers.read(after)
-            for way in self._ranks.exchange(
+            for pairs in self._ranks.exchange(
                 [(before[at] // among, after[at]) for at in round_robin(before, among)]
             ):
-                self.note_onward(*way)
+                self.note_onward(*pairs)
 
     def look_up(self, rows: Rows) -> Numbers:
         """Return the numbers of some states, from their owners; ``NONE`` for unknown ones."""
@@ -117,20 +118,20 @@ class Shard(LargeStore):
         return merged(groups, self._ranks.exchange(answers))[0]
 
     def owned(self, some: slice) -> slice:
-        """Return the positions in this share of its states among some."""
+        """Return the positions in this shard of its states within a range of state numbers."""
         return slice(*self.numbers.below(np.array([some.start, some.stop])).tolist())
 
     def fetch(self, wanted: Sequence[Numbers | slice], *columns: Column) -> list[Array]:
-        """Return what is kept of the states that this rank wants, given those that each does."""
+        """Return some columns of the states that this rank wants; ``wanted`` lists the wishes of all ranks."""
         parcels = [
             [places, *(self.read(column, mine) for column in columns)]
             for places, mine in map(self._among, wanted)
         ]
-        places, *came = zip(*self._ranks.exchange(parcels), strict=True)
-        return merged(places, *came)
+        places, *received = zip(*self._ranks.exchange(parcels), strict=True)
+        return merged(places, *received)
 
     def _among(self, numbers: Numbers | slice) -> tuple[Numbers, Numbers | slice]:
-        """Return which of some states are this rank's: their positions among these, and in this share."""
+        """Return which of some states this rank owns: their positions in ``numbers``, and in this shard."""
         if isinstance(numbers, slice):
             return self.numbers.read(owned := self.owned(numbers)) - numbers.start, owned
         if not len(numbers):
@@ -148,7 +149,7 @@ class Shard(LargeStore):
         return places, mine.take(places)
 
     def rewrite(self, rewritten: LayoutChange) -> None:
-        """Replace all rows by the same in another layout, if there is room on all ranks."""
+        """Convert all rows to another layout, if they fit on all ranks."""
         self.make_room(0, rewritten.new.words)
         self._ranks.meet()
         self._rows.rewrite(rewritten)
@@ -156,26 +157,26 @@ class Shard(LargeStore):
 
 
 def round_robin(numbers: Numbers, among: int) -> list[Numbers]:
-    """Return for each of so many ranks the positions of the numbers that it gets if they are dealt out in turn."""
+    """Assign numbers to ranks modulo ``among``; return the positions of each rank's numbers."""
     ranks = (numbers % among).astype(np.uint16)
     return np.split(np.argsort(ranks, kind="stable"), np.cumsum(np.bincount(ranks, minlength=among))[:-1])
 
 
 def merged(places: Sequence[Numbers], *columns: Sequence[Array]) -> list[Array]:
-    """Return whole columns, given from each rank some positions and what the columns have there."""
+    """Assemble whole columns from each rank's positions and the values at those positions."""
     found = [np.empty((sum(map(len, places)), *parts[0].shape[1:]), parts[0].dtype) for parts in columns]
     for whole, parts in zip(found, columns, strict=True):
         for at, part in zip(places, parts, strict=True):
             for line, values in zip(np.atleast_2d(whole.T), np.atleast_2d(part.T), strict=True):
-                line[at] = values  # word by word, as NumPy takes many times as long for rows
+                line[at] = values  # word by word: NumPy is many times slower on whole rows
     return found
 
 
 def _hashes(layout: RowLayout) -> Numbers:
-    """Return a hash for each value of each byte of a row; that of the row is all of these, combined by XOR.
+    """Return a hash for each value of each byte of a row; the row's hash is the XOR of these.
 
-    Each bit of each part has a hash of its own, wherever it lies (Zobrist, "A new hashing method with application for
-    game playing", 1970). So no state changes hands when the layout changes.
+    Each bit of each part has its own hash, independent of its position (Zobrist, "A new hashing method with application
+    for game playing", 1970). So a state keeps its owner when the layout changes.
     """
     of_bits = np.zeros((layout.words, 64), np.int64)
     for part in range(len(layout.word)):

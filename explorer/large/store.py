@@ -1,4 +1,4 @@
-"""A ``Store`` for breadth-first searches of any size: numbers have 64 bits, and states get them in batches."""
+"""A ``Store`` for breadth-first searches of any size: state numbers have 64 bits and are assigned in batches."""
 
 from __future__ import annotations
 
@@ -17,24 +17,24 @@ from everyway.explorer.tables.states import Column, Successors
 from .disk import Disk, FileArray, FileRowSet
 
 ROW_OVERHEAD_BYTES = 48
-"""Bytes that a row takes at most beside itself until it is looked up."""
+"""Maximum memory that a buffered row needs in addition to its own words."""
 BLOCK_RESERVE_BYTES = 16 << 20
-"""Bytes left for the work on a block of states."""
+"""Memory kept free for expanding a block of states."""
 MIN_BATCH, MAX_BATCH = 1 << 14, 1 << 27
-"""Number of rows that are gathered before the disk is read: as many as fit, within these bounds."""
+"""Bounds on the number of rows buffered before the disk is scanned. In between, as many as fit into memory."""
 MEMORY_BATCH = 100_000
-"""The same without a disk, where it only saves processes some meetings."""
+"""The buffer size without a disk, where buffering only saves MPI exchanges."""
 LOW_BITS = 8
 
 
 class SortedColumn:
-    """A column of numbers from -1 on, none less than the one before, in one byte each.
+    """A non-decreasing column of integers from -1 up, in one byte each.
 
-    Of each number the lowest bits are stored, and for each value of the others where it begins (Elias, "Efficient
+    It stores the low byte of each number, and the position where each value of the high bits begins (Elias, "Efficient
     storage and retrieval by content and address of static files", JACM 21(2), 1974).
 
     Args:
-        column: makes an empty array, given its type.
+        column: creates an empty array of a given type.
     """
 
     def __init__(self, column: Callable[[Any], GrowingArray]) -> None:
@@ -48,7 +48,7 @@ class SortedColumn:
             self.lows.add(numbers.astype(np.uint8))
 
     def read(self, at: Numbers | slice) -> Numbers:
-        """Return some of them."""
+        """Return the numbers at the given positions."""
         begins = self._begins.items
         if isinstance(at, slice):
             first, last = np.searchsorted(begins, [at.start, at.stop], "right")
@@ -60,7 +60,7 @@ class SortedColumn:
         return numbers
 
     def below(self, numbers: Numbers) -> Numbers:
-        """Return for each of some numbers from 0 on how many are less."""
+        """For each of some non-negative numbers, count the stored numbers that are smaller."""
         highs = (numbers >> LOW_BITS) + np.array([[0], [1]])
         bounds, is_known = np.full(highs.shape, self.lows.count), highs < self._begins.count
         bounds[is_known] = self._begins.read(highs[is_known])
@@ -73,7 +73,7 @@ class SortedColumn:
 
 
 class LargeStore:
-    """The states of a breadth-first search, on a disk if one is given. The rest is as for ``MemoryStore``."""
+    """The states of a breadth-first search, on disk if ``disk`` is given. Other arguments are as for ``MemoryStore``."""
 
     def __init__(self, words: int, memory: MemoryBudget, *, has_onward: bool, disk: Disk | None) -> None:
         self._memory, self._has_onward = memory, has_onward
@@ -83,19 +83,19 @@ class LargeStore:
         self._onward = self._column(np.int64)
         self._arrays = [self._parents.lows, self._found_by, *[self._onward] * has_onward]
         self._gathered: list[list[Array]] = []
-        """The columns beside the rows that were gathered, block by block."""
-        self._ways: list[tuple[Numbers, Numbers]] = []
-        """States, and which of the rows that were added is ``onward`` of each."""
+        """The other columns of the buffered rows, block by block."""
+        self._onward_pairs: list[tuple[Numbers, Numbers]] = []
+        """Pairs of arrays: states, and the index of each one's ``onward`` among the added rows."""
         self.gathered = self._waiting_bytes = 0
 
     @property
     def count(self) -> int:
-        """How many states have a number."""
+        """The number of states that have a number."""
         return self._found_by.count
 
     @property
     def flush_size(self) -> int:
-        """How many rows are worth gathering before they are looked up: on a disk, as many as there is memory for."""
+        """The number of rows to buffer before a ``flush``. With a disk, as many as fit into memory."""
         if isinstance(self._rows, RowSet):
             return min(MEMORY_BATCH, self.count // 8)
         room = self._memory.left + self._rows.nbytes + self._waiting_bytes - BLOCK_RESERVE_BYTES
@@ -103,11 +103,11 @@ class LargeStore:
 
     @property
     def nbytes(self) -> int:
-        """The memory that it takes, in bytes."""
+        """Allocated memory, in bytes."""
         return self._rows.nbytes + self._waiting_bytes + sum(array.nbytes for array in self._arrays)
 
     def read(self, column: Column, at: Numbers | slice) -> Array:
-        """Return what is kept of some states."""
+        """Return one column for the given states."""
         if column == "parents":
             return self._parents.read(at)
         return {"rows": self._rows.column, "found_by": self._found_by, "onward": self._onward}[column].read(
@@ -115,17 +115,17 @@ class LargeStore:
         )
 
     def find(self, rows: Rows) -> Numbers:
-        """Return the number of each row's state."""
+        """Return the state number of each row."""
         return self._rows.find(rows)
 
     def make_room(self, more: int, words: int = 0) -> None:
-        """See that so many rows can be added and flushed, and that all can get wider; else raise ``MemoryError``."""
+        """Reserve space to add and flush ``more`` rows, and to widen all rows to ``words``. May raise ``MemoryError``."""
         self._rows.make_room(more, self._memory, words)
         for array in self._arrays:
             array.make_room(self.gathered + more, self._memory)
 
     def add(self, successors: Successors) -> None:
-        """Gather what some steps lead to."""
+        """Buffer some successors."""
         self.make_room(len(successors.rows))
         self._gather(successors)
 
@@ -133,40 +133,40 @@ class LargeStore:
         rows, parents, found_by, is_onward = successors
         which, first = self._rows.add(rows)
         self._gathered.append([column.take(first) for column in (parents, found_by, *others)])
-        self._ways.append((parents.compress(is_onward), which.compress(is_onward)))
-        self.gathered += max(len(first), len(self._ways[-1][0]))
-        self._waiting_bytes += sum(column.nbytes for column in (*self._gathered[-1], *self._ways[-1]))
+        self._onward_pairs.append((parents.compress(is_onward), which.compress(is_onward)))
+        self.gathered += max(len(first), len(self._onward_pairs[-1][0]))
+        self._waiting_bytes += sum(column.nbytes for column in (*self._gathered[-1], *self._onward_pairs[-1]))
 
     def flush(self, *, are_new: bool = False) -> None:
-        """Look up what was gathered, unless it is known to be new, and number the new states."""
+        """Deduplicate the buffered rows, unless ``are_new``, and number the new states."""
         is_large = self.gathered > MIN_BATCH and isinstance(self._rows, FileRowSet) and not are_new
         if isinstance(self._rows, FileRowSet):
             self._keep_new(self._rows.look_up(are_new=are_new))
-        self._file()
-        self._gathered, self._ways, self.gathered, self._waiting_bytes = [], [], 0, 0
+        self._append_columns()
+        self._gathered, self._onward_pairs, self.gathered, self._waiting_bytes = [], [], 0, 0
         if is_large:
             release_freed_memory()
 
     def _keep_new(self, numbers: Numbers) -> None:
-        """Strike the states that were known from those gathered, given the numbers of all."""
+        """Drop the known states from the buffer, given the numbers of all buffered rows."""
         first = 0
-        for columns, (_, after) in zip(self._gathered, self._ways, strict=True):
+        for columns, (_, after) in zip(self._gathered, self._onward_pairs, strict=True):
             is_new = numbers[first : first + len(columns[0])] >= self.count
             columns[:] = [column.compress(is_new) for column in columns]
             after[:] = numbers.take(after)
             first += len(is_new)
 
-    def _file(self) -> None:
-        """Add the columns of the states that are new."""
+    def _append_columns(self) -> None:
+        """Append the columns of the new states."""
         for parents, found_by, *_ in self._gathered:
             self._parents.add(parents)
             self._found_by.add(found_by)
         if self._has_onward:
-            self._file_ways()
+            self._append_onward()
 
-    def _file_ways(self) -> None:
+    def _append_onward(self) -> None:
         self._extend_onward(self.count)
-        for before, after in self._ways:
+        for before, after in self._onward_pairs:
             self.note_onward(before, after)
 
     def _extend_onward(self, count: int) -> None:
@@ -174,10 +174,10 @@ class LargeStore:
             self._onward.add(np.full(some.stop - some.start, NONE))
 
     def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
-        """Write ``onward`` of some states."""
+        """Set the ``onward`` column of the given states."""
         self._onward.write(numbers, onward)
 
     def rewrite(self, rewritten: LayoutChange) -> None:
-        """Replace all rows by the same in another layout."""
+        """Convert all rows to another layout."""
         self.make_room(0, rewritten.new.words)
         self._rows.rewrite(rewritten)

@@ -1,4 +1,4 @@
-"""The arena: the part of the product that may contain accepting cycles."""
+"""The candidate graph: the part of the product that may contain accepting cycles."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from .product import Product
 MIN_DROPPED = 20
 """Sweeping stops once a sweep drops less than 1/20 of the remaining states."""
 BYTES_PER_STEP, BYTES_PER_PLACE = 22, 80
-"""A generous estimate of what an arena takes, with the search for a fair loop."""
+"""An upper estimate of the memory for a candidate graph and the search for a fair cycle in it."""
 BYTES_IN_PYTHON = 200
-"""What each of the first steps takes beside that: components are found with Python's lists, or SciPy is loaded."""
+"""Extra memory per step in small graphs, whose components are found with Python lists; it also covers loading SciPy."""
 
 
 @define(eq=False)
@@ -90,22 +90,22 @@ def candidate_graph(product: Product, group: list[int]) -> CandidateGraph:
     """Return the places that may lie on a cycle within a group of automaton states, with the steps between them."""
     graph, states = product.graph, product.graph.states
     is_reached = np.array([product.distance[q * states : (q + 1) * states] >= 0 for q in group])
-    # A cycle of the product goes round in the graph, too, or stays in a state where a run may end.
+    # A cycle of the product projects to a cycle of the graph, or to a state where a run may end.
     is_member = is_reached & (_may_cycle(graph, is_reached.any(0)) | product.rests)
-    aheads = [sorted(product.automaton.states[q].successors & frozenset(group)) for q in group]
-    product.claim(_bytes_of(graph, is_member, aheads))
+    successor_lists = [sorted(product.automaton.states[q].successors & frozenset(group)) for q in group]
+    product.claim(_bytes_of(graph, is_member, successor_lists))
     members = [q * states + np.flatnonzero(mine) for q, mine in zip(group, is_member, strict=True)]
     places = np.concatenate(members)
     position = np.full(states * len(product.automaton.states), -1, np.int32)
     position[places] = np.arange(len(places), dtype=np.int32)
     counts, targets, classes = [np.zeros(1, np.int64)], [], []
-    for q, mine, ahead in zip(group, members, aheads, strict=True):
+    for q, mine, successors in zip(group, members, successor_lists, strict=True):
         for first in range(0, len(mine), BLOCK_SIZE):
             state = mine[first : first + BLOCK_SIZE] - q * states
             steps, origins = graph.steps_of(state)
             resting = np.flatnonzero(product.rests[state])
             found = []
-            for after in ahead:
+            for after in successors:
                 to = position[after * states + graph.targets[steps]]
                 fits = to >= 0
                 found.append((origins[fits], to[fits], graph.classes[steps[fits]]))
@@ -130,12 +130,12 @@ def _concatenated(parts: list[Any]) -> Any:
     return whole
 
 
-def _bytes_of(graph: StateGraph, is_member: Any, aheads: list[list[int]]) -> int:
-    """Return what an arena takes at most, given for each automaton state its graph states and its successors."""
+def _bytes_of(graph: StateGraph, is_member: Any, successor_lists: list[list[int]]) -> int:
+    """Estimate the memory of a candidate graph, given each automaton state's graph states and successors."""
     degrees = np.diff(graph.begins)
     steps = sum(
-        len(ahead) * int(degrees.sum(where=mine) + mine.sum())
-        for mine, ahead in zip(is_member, aheads, strict=True)
+        len(successors) * int(degrees.sum(where=mine) + mine.sum())
+        for mine, successors in zip(is_member, successor_lists, strict=True)
     )
     return BYTES_PER_STEP * steps + BYTES_IN_PYTHON * min(steps, FEW) + BYTES_PER_PLACE * int(is_member.sum())
 

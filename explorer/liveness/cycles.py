@@ -24,7 +24,7 @@ from .graph import BLOCK_SIZE
 from .product import Product
 
 BYTES_PER_PAIR = 80
-"""What a pair of a component and a fairness class takes at most, while all are counted and compared."""
+"""Peak memory for each pair of a component and a fairness class."""
 
 
 @define(eq=False)
@@ -33,7 +33,7 @@ class Component:
 
     arena: CandidateGraph
     is_member: Any
-    """Whether each place of the arena is a member."""
+    """Whether each place of the candidate graph is a member."""
     entry: int
     """The position of the member nearest to an initial state."""
 
@@ -46,7 +46,7 @@ class Component:
 def fair_component(product: Product) -> Component | None:
     """Return a fair accepting component close to an initial state; None if there is none.
 
-    Strong fairness may take several rounds of decomposition; the first round that finds a component ends the search, so
+    Strong fairness may take several passes of decomposition; the first pass that finds a component ends the search, so
     a nearer one may exist.
     """
     best: Component | None = None
@@ -83,12 +83,12 @@ def _fair_component(product: Product, group: list[int]) -> Component | None:
             return None
         rejected = _unaccepted(product, arena.places, labels, cyclic)
         pairs, times = _enabled_pairs(arena, labels, kinds)
-        is_put_off = ~np.isin(pairs, taken)
+        is_never_taken = ~np.isin(pairs, taken)
         size = np.bincount(labels[labels >= 0], minlength=cyclic)
         where, which = pairs // kinds, pairs % kinds
-        never_breaks = is_put_off & (times == size[where])
-        rejected[where[never_breaks & is_weak[which]]] = True
-        unfair = pairs[is_put_off & is_strong[which]]
+        is_always_enabled = is_never_taken & (times == size[where])
+        rejected[where[is_always_enabled & is_weak[which]]] = True
+        unfair = pairs[is_never_taken & is_strong[which]]
         must_shrink = np.zeros(cyclic, np.bool_)
         must_shrink[unfair // kinds] = True
         good = ~rejected & ~must_shrink

@@ -1,4 +1,4 @@
-"""The verdict on a promise over time, once the graph is explored."""
+"""The verdict on a temporal property, given the explored graph."""
 
 from __future__ import annotations
 
@@ -29,20 +29,20 @@ def decide(
     limit: str = "",
     claim: Callable[[int], None] = lambda more: None,
 ) -> Verdict:
-    """Decide a promise over time.
+    """Decide a temporal property.
 
     Args:
-        prop: the promise.
+        prop: the property.
         graph: the explored graph.
         letter_of: returns for an atom whether it is true in each state.
         state_of: returns the state with a number.
         system: the system, to replay the lasso.
         class_of: returns the fairness class of an action.
         limit: why the graph is incomplete, as text; empty if it is complete.
-        claim: is told how many bytes are about to be taken, and raises ``MemoryError`` if they are too many.
+        claim: reserves a number of bytes, or raises ``MemoryError``.
 
     Raises:
-        EverywayError: if the lasso found is impossible, unfair or satisfies the promise, which is an internal error.
+        EverywayError: if the lasso found is impossible, unfair or satisfies the property, which is an internal error.
     """
     formula: Formula = prop.formula
     automaton = automaton_of(negated(formula))
@@ -53,7 +53,7 @@ def decide(
     path, loop = _run(lasso_of(component), graph, state_of, system, class_of)
     path, loop = _shortened(path, loop)
     if limit and unfairness(system, [(visit.action, visit.state) for visit in path], loop, class_of):
-        return Verdict(prop, Outcome.UNKNOWN, why=limit)  # late timeouts in rounds are found last
+        return Verdict(prop, Outcome.UNKNOWN, why=limit)  # late timeouts in livelocks are found last
     return violated(prop, path, loop, system, class_of)
 
 
@@ -79,7 +79,7 @@ def _step(before: Any, after: Any, key: Any, system: Any, class_of: ClassOf) -> 
             if key is None or (kind is not None and kind.key == key):
                 return Visit(action, reached)
     raise EverywayError(
-        f"internal error: the explored graph has a step from {before} to {after}, but there is none."
+        f"internal error: the explored graph has a step from {before} to {after}, but the model does not."
     )
 
 
@@ -91,16 +91,16 @@ def _shortened(path: list[Visit], loop: int) -> tuple[list[Visit], int]:
 
 
 def violated(prop: Property, path: Sequence[Visit], loop: int, system: Any, class_of: ClassOf) -> Verdict:
-    """Return the verdict for a lasso that violates a promise, after validating it independently of the search.
+    """Return the verdict for a lasso that violates a property, after validating it independently of the search.
 
-    Raises ``EverywayError`` if the lasso is unfair or satisfies the promise.
+    Raises ``EverywayError`` if the lasso is unfair or satisfies the property.
     """
     run = [(visit.action, visit.state) for visit in path]
     unfair = unfairness(system, run, loop, class_of)
     if unfair:
-        raise EverywayError(f"internal error: the run that was to break '{prop.name}' is not fair: {unfair}.")
+        raise EverywayError(f"internal error: the counterexample to '{prop.name}' is not fair: {unfair}.")
     if lasso_satisfies(prop.formula, run, loop):
-        raise EverywayError(f"internal error: the run that was to break '{prop.name}' does not.")
+        raise EverywayError(f"internal error: the counterexample to '{prop.name}' satisfies it.")
     return Verdict(
         prop, Outcome.VIOLATED, tuple(path), _violation(prop, path, loop), is_shortest=False, loop=loop
     )

@@ -38,10 +38,10 @@ def lasso_of(component: Component) -> Lasso:
 
 
 def _stem(product: Product, place: int) -> list[int]:
-    way = [place]
-    while product.parents[way[-1]] >= 0:
-        way.append(int(product.parents[way[-1]]))
-    return way[::-1]
+    path = [place]
+    while product.parents[path[-1]] >= 0:
+        path.append(int(product.parents[path[-1]]))
+    return path[::-1]
 
 
 def _without_repeats(states: list[int]) -> list[int]:
@@ -50,7 +50,7 @@ def _without_repeats(states: list[int]) -> list[int]:
 
 
 class _LoopSearch:
-    """Finds a fair accepting loop in a component; places are given by their position in the arena."""
+    """Finds a fair accepting loop in a component; places are given by their position in the candidate graph."""
 
     def __init__(self, component: Component) -> None:
         self.arena, self._is_member, self.entry = component.arena, component.is_member, component.entry
@@ -62,22 +62,22 @@ class _LoopSearch:
     def walk(self) -> list[tuple[int, int]]:
         """Return the steps of a fair accepting loop from the entry, each as fairness class and target state."""
         here = self.entry
-        way: list[tuple[int, int]] = []
-        while not way or here != self.entry or self._next_goal(way) is not None:
-            goal = self._next_goal(way) or Goal(is_met=lambda positions: positions == self.entry)
-            way += self._shortest(here, goal)
-            here = way[-1][1]
-        return [(cls, int(self.arena.states(position))) for cls, position in way]
+        path: list[tuple[int, int]] = []
+        while not path or here != self.entry or self._next_goal(path) is not None:
+            goal = self._next_goal(path) or Goal(is_met=lambda positions: positions == self.entry)
+            path += self._shortest(here, goal)
+            here = path[-1][1]
+        return [(cls, int(self.arena.states(position))) for cls, position in path]
 
-    def _next_goal(self, way: list[tuple[int, int]]) -> Goal | None:
+    def _next_goal(self, path: list[tuple[int, int]]) -> Goal | None:
         """Return the next goal that makes the loop fair and accepting; None if it is already."""
         automaton, states, places = self.product.automaton, self.product.graph.states, self.arena.places
-        met = list(dict.fromkeys([self.entry, *(position for _, position in way)]))
+        met = list(dict.fromkeys([self.entry, *(position for _, position in path)]))
         for one in range(automaton.acceptance_sets):
             accepts = np.array([one in state.accepting for state in automaton.states], np.bool_)
             if not accepts[places[met] // states].any():
                 return Goal(is_met=lambda positions: accepts[places[positions] // states])  # noqa: B023  called before the next iteration
-        taken = {cls for cls, _ in way}
+        taken = {cls for cls, _ in path}
         for cls in sorted(frozenset().union(*map(self._enabled_at, met)) - taken):
             strength = self.product.graph.kinds[cls].strength
             if strength is Strength.STRONG:
@@ -118,27 +118,27 @@ class _LoopSearch:
             if goal.is_met is not None:
                 hits |= goal.is_met(reached)
             if hits.any():
-                way = self._way(start, int(steps[np.argmax(hits)]))
+                path = self._path_ending_with(start, int(steps[np.argmax(hits)]))
                 arrivals[np.concatenate([frontier, *met])] = -1
-                return way
+                return path
             is_new = (arrivals[reached] < 0) & (reached != start)
             steps, reached = steps[is_new], reached[is_new]
             # NumPy keeps the last assignment, so reverse the order to keep the first step to each place.
             arrivals[reached[::-1]] = steps[::-1]
             met.append(reached)
             frontier = reached[arrivals[reached] == steps]
-        raise AssertionError("a strongly connected component leads everywhere")
+        raise AssertionError("every place of a strongly connected component is reachable")
 
-    def _way(self, start: int, step: int) -> list[tuple[int, int]]:
+    def _path_ending_with(self, start: int, step: int) -> list[tuple[int, int]]:
         """Return the path from ``start`` whose last step is ``step``, as classes and positions."""
-        way: list[tuple[int, int]] = []
+        path: list[tuple[int, int]] = []
         while True:
             source = int(np.searchsorted(self.arena.begins, step, side="right")) - 1
             target = int(self.arena.targets[step])
             stays = self.arena.states(source) == self.arena.states(target)
-            way.append((STAYS if stays else int(self.arena.classes[step]), target))
+            path.append((STAYS if stays else int(self.arena.classes[step]), target))
             if source == start:
-                return way[::-1]
+                return path[::-1]
             step = int(self._arrivals[source])
 
 

@@ -12,7 +12,7 @@ from everyway.invariants.automaton import Automaton
 from .graph import BLOCK_SIZE, StateGraph
 
 BYTES_PER_PLACE = 24
-"""What the product takes at most, with a search through it."""
+"""Peak memory per place for the product and a search through it."""
 
 
 class Product:
@@ -24,7 +24,7 @@ class Product:
         graph: the state graph.
         automaton: the automaton.
         letters: for each atom of the automaton, whether it is true in each graph state.
-        claim: is told how many bytes are about to be taken, and raises ``MemoryError`` if they are too many.
+        claim: reserves a number of bytes, or raises ``MemoryError``.
     """
 
     def __init__(
@@ -33,7 +33,9 @@ class Product:
         self.graph, self.automaton, self.claim = graph, automaton, claim
         count = graph.states * len(automaton.states)
         claim(BYTES_PER_PLACE * count)
-        letters = [np.asarray(letter, np.bool_) for letter in letters]  # of an empty list NumPy makes numbers
+        letters = [
+            np.asarray(letter, np.bool_) for letter in letters
+        ]  # NumPy would convert an empty list to floats
         self.rests = graph.may_rest()
         self.allowed = []
         """For each automaton state, whether it allows each graph state."""
@@ -68,7 +70,7 @@ class Product:
             depth += 1
             found = []
             for first in range(0, len(frontier), BLOCK_SIZE):
-                for source, place in self._ahead(frontier[first : first + BLOCK_SIZE]):
+                for source, place in self._successors(frontier[first : first + BLOCK_SIZE]):
                     is_new = self.distance[place] < 0
                     place, source = place[is_new], source[is_new]
                     # NumPy keeps the last assignment, so reverse the order to keep the first step to each place.
@@ -88,7 +90,7 @@ class Product:
             is_allowed[here] = mask[s[here]]
         return is_allowed
 
-    def _ahead(self, places: Any) -> Any:
+    def _successors(self, places: Any) -> Any:
         """Yield arrays of predecessors and successors."""
         q, s = self.split(places)
         for number, state in enumerate(self.automaton.states):

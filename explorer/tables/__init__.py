@@ -1,15 +1,16 @@
-"""The table engine: states as rows of integers, and answers of the model as tables. ``docs/engine.md`` explains it.
+"""The table engine: states are rows of integers, and the model's results are cached in tables; see ``docs/engine.md``.
 
-What is known of a model:
-    ``model.py`` has parts, looks at them, moves, and the layout of rows; start there. ``protocol.py`` says which looks
-    and moves a protocol has under its faults, ``shared.py`` those of a model with shared variables.
+The tables:
+    Start with ``transitions.py``: parts, lookups and moves. ``layout.py`` packs parts into rows. ``parts.py`` and
+    ``protocol.py`` encode a protocol under its faults, ``shared.py`` a model with shared variables.
 
-The work on a block of states:
-    ``worker.py`` does it. ``expansion.py`` finds the steps, with ``observing.py`` for observers and ``rounds.py`` for
-    late timeouts. ``symmetry.py`` finds the rows that stand for others, ``promises.py`` what properties say. The loops
-    that run for every state are in ``kernel.c``.
+The work on a block of states (``worker.py``):
+    ``steps.py`` and ``expansion.py`` find the steps, with ``observers.py`` for observers, and ``timeouts.py`` and
+    ``livelocks.py`` for late timeouts. ``symmetry.py`` checks symmetry, ``canonical.py`` computes representatives, and
+    ``properties.py`` evaluates properties. The inner loops are in ``kernel.c``.
 
 The search:
-    ``search.py`` takes block after block in some ``order.py``, and keeps what is new in ``states.py``. ``deciding.py``
-    gives the verdicts, and ``checkpoint.py`` keeps a search on disk. ``walks.py`` goes at random instead.
+    ``search.py`` expands blocks in an ``order.py`` and stores new states in ``states.py``. ``explored.py`` recovers
+    paths and edges, ``verdicts.py`` builds the verdicts, and ``checkpoint.py`` saves and resumes a search. ``walks.py``
+    takes random walks instead.
 """

@@ -1,4 +1,4 @@
-"""The table engine: arrays."""
+"""Growing arrays, and hash sets of integer rows."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from .kernel import Array, Mask, Numbers, Rows
 from .layout import LayoutChange
 
 MAX_LOAD_FACTOR = 0.7
-"""How full a hash table may get; beyond it, chains of taken slots become long."""
+"""Maximum load of a hash table; above it, probe sequences become long."""
 MAX_ROWS = 2**31 - 1
-"""In memory, numbers of rows have 32 bits."""
+"""Row numbers in memory have 32 bits."""
 SLICE_SIZE = 1 << 16
-"""Number of states read or written at once where all are gone through."""
+"""Number of states read or written at once in a pass over all states."""
 MAX_COPIED_BYTES = 32 << 20
-"""An array of so many bytes may be copied to grow, so it is there twice; glibc gives larger ones more pages."""
+"""An array up to this size may be copied when it grows, and then exists twice. glibc extends larger ones in place."""
 NONE = -1
-"""The number of no state."""
+"""Stands for "no state" in arrays of state numbers."""
 
 
 def equal(rows: Rows, others: Rows) -> Mask:
-    """Return which rows are equal, one by one; a comparison along the rows would take many times as long."""
+    """Compare two arrays of rows pairwise. This is much faster than NumPy's ``all(axis=1)``."""
     found: Mask = rows[:, 0] == others[:, 0]
     for word in range(1, rows.shape[1]):
         found &= rows[:, word] == others[:, word]
@@ -34,16 +34,16 @@ def equal(rows: Rows, others: Rows) -> Mask:
 
 
 def slices(count: int, size: int = SLICE_SIZE, first: int = 0) -> Iterator[slice]:
-    """Yield the numbers below a count, some at a time."""
+    """Yield consecutive slices of at most ``size`` items that cover ``range(first, count)``."""
     return (slice(start, min(start + size, count)) for start in range(first, count, size))
 
 
 class GrowingArray:
-    """An array that grows as it is filled.
+    """A NumPy array that can be appended to.
 
     Args:
-        dtype: the type of its values.
-        width: how many values an item has; 0 if it is one value.
+        dtype: the element type.
+        width: the number of elements per item; 0 for scalar items.
     """
 
     def __init__(self, dtype: Any, width: int = 0) -> None:
@@ -52,14 +52,14 @@ class GrowingArray:
 
     @property
     def items(self) -> Array:
-        """What it was filled with; whoever keeps this view makes it grow by copying."""
+        """A view of the items. While a view is alive, the array can only grow by copying."""
         if self.width:
             return self._room[: self.count * self.width].reshape(-1, self.width)
         return self._room[: self.count]
 
     @property
     def nbytes(self) -> int:
-        """The memory that it takes, in bytes."""
+        """Allocated memory, in bytes."""
         return self._room.nbytes
 
     def read(self, at: Numbers | slice) -> Array:
@@ -77,9 +77,9 @@ class GrowingArray:
         self.write(slice(self.count - len(items), None), items)
 
     def make_room(self, more: int, memory: MemoryBudget | None = None, width: int = 0) -> None:
-        """See that there is room for this many items more, and for all to get wider.
+        """Reserve space for ``more`` items, and for widening all items to ``width``.
 
-        Raises ``MemoryError`` if that is not allowed.
+        Raises ``MemoryError`` if that exceeds the memory allowance.
         """
         needed, size = (self.count + more) * max(1, width, self.width), len(self._room)
         if needed > size:
@@ -90,11 +90,11 @@ class GrowingArray:
             memory.claim(size * self._room.itemsize - (self.nbytes if self.nbytes > MAX_COPIED_BYTES else 0))
         try:
             self._room.resize(size)
-        except ValueError:  # somebody still looks at it
+        except ValueError:  # a view of the array is still alive
             self._room = np.concatenate([self._room, np.zeros(size, self._room.dtype)])
 
     def rewrite(self, rewritten: LayoutChange) -> None:
-        """Replace all rows by the same in another layout: in place, from the end, as they may get wider."""
+        """Convert all rows to another layout in place. It starts at the end, because rows may become wider."""
         old, new = self.width, rewritten.new.words
         self.make_room(0, width=new)
         for some in reversed(list(slices(self.count))):
@@ -106,12 +106,12 @@ class GrowingArray:
 
 
 class RowSet:
-    """Rows of integers, numbered in the order in which they were added.
+    """A set of integer rows, numbered in insertion order.
 
-    The hash table holds numbers, so each row is stored once.
+    The hash table holds only row numbers, so each row is stored once.
 
     Args:
-        words: how many integers a row has.
+        words: the number of integers in a row.
     """
 
     def __init__(self, words: int) -> None:
@@ -120,12 +120,12 @@ class RowSet:
 
     @property
     def count(self) -> int:
-        """How many rows there are."""
+        """The number of rows."""
         return self.column.count
 
     @property
     def words(self) -> int:
-        """How many integers a row has."""
+        """The number of integers in a row."""
         return self.column.width
 
     @property
@@ -135,27 +135,27 @@ class RowSet:
 
     @property
     def nbytes(self) -> int:
-        """The memory that they take, in bytes."""
+        """Allocated memory, in bytes."""
         return self.column.nbytes + self.slots.nbytes
 
     def add(self, rows: Rows) -> tuple[Numbers, Numbers]:
-        """Add those rows that are new; return the number of each row, and the positions of the new ones."""
+        """Add rows; return the number of each row, and the positions of those that were new."""
         self.make_room(len(rows))
         numbers, fresh = kernel.add(self, rows)
         self.column.count += len(fresh)
         return numbers, fresh
 
     def find(self, rows: Rows) -> Numbers:
-        """Return the number of each row; ``NONE`` for those that are not there."""
+        """Return the number of each row; ``NONE`` for rows that are not in the set."""
         return kernel.find(self, rows)
 
     def rewrite(self, rewritten: LayoutChange) -> None:
-        """Replace all rows by the same in another layout."""
+        """Convert all rows to another layout."""
         self.column.rewrite(rewritten)
         self._fill_slots(len(self.slots))
 
     def make_room(self, more: int, memory: MemoryBudget | None = None, words: int = 0) -> None:
-        """See that there is room for this many rows more, and for all to get wider; else raise ``MemoryError``."""
+        """Reserve space for ``more`` rows, and for widening all rows to ``words``. May raise ``MemoryError``."""
         count, size = self.count + more, len(self.slots)
         if count > MAX_ROWS:
             raise MemoryError
@@ -168,12 +168,12 @@ class RowSet:
             self._fill_slots(size)
 
     def _fill_slots(self, size: int) -> None:
-        self.slots = np.zeros(size, np.uint32)  # the old ones are freed before these are touched
+        self.slots = np.zeros(size, np.uint32)  # the old table is freed before the new pages are touched
         if size > 16 * SLICE_SIZE:
             release_freed_memory()
         kernel.fill(self)
 
 
 def distinct(rows: Rows) -> tuple[Numbers, Numbers]:
-    """Return for each row which of the distinct ones it is, and where each of these comes first."""
+    """Deduplicate rows: return each row's index among the distinct rows, and the first position of each distinct row."""
     return RowSet(rows.shape[1]).add(rows)

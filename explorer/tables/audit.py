@@ -1,7 +1,7 @@
 """Compares a restored search with the model's present behaviour.
 
-``TableDigest`` shows whether replaying a journal of questions gave the same answers. ``audit`` covers what the tables
-do not hold, such as when late timeouts fire and what the properties say, and needs nothing but the stored states.
+``TableDigest`` shows whether replaying the journal gave the same tables. ``audit`` covers what the tables do not hold,
+such as when late timeouts fire and the results of properties. It needs only the stored states.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ from .transitions import SPARSE, TransitionTables
 from .worker import Tally
 
 MAX_AUDITED_STATES = 200_000
-"""In a larger search, the steps out of about this many states are taken again, in blocks spread over all states."""
+"""In a larger search, about this many states are expanded again, in blocks spread over all states."""
 _BLOCK = 1 << 10
 
 
 class TableDigest:
-    """The digest of a model's values, moves and answers. The tables only grow, so each entry is digested once."""
+    """The digest of the values, moves and entries of the tables. They only grow, so each item is hashed once."""
 
     def __init__(self, model: TransitionTables) -> None:
         self.model = model
@@ -48,30 +48,30 @@ class TableDigest:
                     running.update("".join(map(str, moves)).encode())
                 self._counts[number], fingerprint = some.stop, Fingerprints()
         digests = b"".join(running.digest() for running in self._hashes.values())
-        return hashlib.blake2b(digests + _answers(model).astype("<i8").tobytes(), digest_size=16).hexdigest()
+        return hashlib.blake2b(digests + _entries(model).astype("<i8").tobytes(), digest_size=16).hexdigest()
 
 
-def _answers(model: TransitionTables) -> Numbers:
-    """Return the answer to each look in the journal."""
-    looks, values, _ = np.array(model.journal, np.int64).reshape(-1, 3).T
-    looks, values = looks[looks >= 0], values[looks >= 0]
-    firsts = np.array(model._firsts, np.int64)[looks]
-    answers, is_sparse = np.zeros(len(looks), np.int64), firsts == SPARSE
-    answers[~is_sparse] = model.entries.items[(firsts + values)[~is_sparse]]
+def _entries(model: TransitionTables) -> Numbers:
+    """Return the table entry for each query in the journal."""
+    lookups, values, _ = np.array(model.journal, np.int64).reshape(-1, 3).T
+    lookups, values = lookups[lookups >= 0], values[lookups >= 0]
+    firsts = np.array(model._firsts, np.int64)[lookups]
+    entries, is_sparse = np.zeros(len(lookups), np.int64), firsts == SPARSE
+    entries[~is_sparse] = model.entries.items[(firsts + values)[~is_sparse]]
     if is_sparse.any():
         pairs = dict(
             zip(model.sparse_keys.rows[:, 0].tolist(), model.sparse_entries.items.tolist(), strict=True)
         )
         pairs |= model._new_sparse_entries
-        answers[is_sparse] = [pairs[pair] for pair in (looks << 32 | values)[is_sparse].tolist()]
-    return answers
+        entries[is_sparse] = [pairs[pair] for pair in (lookups << 32 | values)[is_sparse].tolist()]
+    return entries
 
 
 def audit(search: TableSearch, *, is_exhaustive: bool) -> None:
-    """Check that a restored search is one that this version could have made.
+    """Check that this version could have produced a restored search.
 
-    All stored states are judged again. Expanded states must lead to stored states only, and to all those that name
-    them as their parent; unless ``is_exhaustive``, this is checked on a sample of a large search.
+    The properties are evaluated again on all stored states. Expanded states must lead only to stored states, and to all
+    states that name them as their parent. Unless ``is_exhaustive``, this is checked on a sample of a large search.
 
     Raises ``OutdatedError`` if anything differs.
     """
@@ -103,7 +103,7 @@ def audit(search: TableSearch, *, is_exhaustive: bool) -> None:
 
 
 def _successors(search: TableSearch, numbers: Numbers, tally: Tally) -> Numbers:
-    """Return the states that some lead to, and note in the tally which properties their steps break."""
+    """Return the successors of some states, and record in the tally which properties their steps violate."""
     rows, _, reached = search._steps(numbers)
     successors = search.store.find(reached)
     if (successors == NONE).any():

@@ -1,12 +1,9 @@
-"""Checkpoints: a search on disk, from which it goes on after Ctrl-C, a kill or a power cut.
+"""Checkpoints: saving a search, and resuming it after Ctrl-C, a kill or a power cut.
 
-A checkpoint holds no object of the model: the tables are a function of what was asked, in its order
-(``Model.journal``), and are made again by asking the protocol the same. The rest is arrays of integers.
+The two newest checkpoints are kept, so a kill during a write loses nothing, and a damaged checkpoint has a fallback.
+``checkpoint_format.py`` describes the files.
 
-The newest two are kept, each in a folder of its own. The file that makes one count is written last; so a kill in
-between loses nothing, and if the newest is damaged there is the one before.
-
-A checkpoint of another version of everyway continues if it passes ``audit.py``. Otherwise its files stay as they are,
+A checkpoint of another version of everyway is resumed if it passes ``audit.py``. Otherwise its files stay untouched,
 and the search starts again in a subfolder.
 """
 
@@ -60,38 +57,38 @@ POINTER = "latest.json"
 """A file that only folders of format 1 have."""
 LOCK = "lock"
 MIN_INTERVAL_SECONDS, MAX_INTERVAL_SECONDS = 10.0, 120.0
-"""Seconds between two checkpoints: as long as the search has taken, within these bounds."""
+"""Bounds on the time between two checkpoints. In between, it equals the duration of the search so far."""
 INTERVAL_PER_WRITE_TIME = 20
-"""Writing them takes at most a twentieth of the time."""
+"""The interval is at least this many times the duration of the last write."""
 
 
 def current_folder(folder: Path) -> Path:
-    """Return where the search of a folder continues: in a subfolder, if it had to start again."""
+    """Return the folder in which a search continues: a subfolder, if it had to start again."""
     while any((folder / RESTARTED / name / CONTENTS).exists() for name in FOLDERS):
         folder /= RESTARTED
     return folder
 
 
 def stored_request(folder: Path) -> Mapping[str, Any]:
-    """Return how the check was asked for that is kept in a folder.
+    """Return the command line or arguments of the check stored in a folder.
 
-    Raises ``UsageError`` if there is none, or it is damaged.
+    Raises ``UsageError`` if there is no checkpoint, or it is damaged.
     """
     found, damage = checkpoints_in(current_folder(folder))
     if not found:
-        raise _nothing_in(folder, damage)
+        raise _no_checkpoint_error(folder, damage)
     request: Mapping[str, Any] = found[0].contents.get("request", {})
     return request
 
 
 @define
 class Checkpoints:
-    """Where a search is kept, and when it was last. Nobody else keeps one there until it is closed.
+    """Writes and restores the checkpoints of one search. It locks the folder until ``close``.
 
     Args:
-        folder: the folder; it is made if there is none.
-        every: how many seconds to search between two checkpoints, once it has gone on for a while.
-        request: how the check was asked for, in the words of whoever did; given back by ``stored_request``.
+        folder: the folder; it is created if necessary.
+        every: the maximum interval between checkpoints, in seconds.
+        request: the caller's description of the check; ``stored_request`` returns it.
     """
 
     folder: Path
@@ -101,9 +98,9 @@ class Checkpoints:
     """Whether ``restore`` found a checkpoint that cannot be continued; a new search then starts from the beginning."""
     _due: float = field(init=False, default=0.0)
     _number: int = field(init=False, default=0)
-    """How many checkpoints there were."""
+    """The number of checkpoints written."""
     _newest: str = field(init=False, default=FOLDERS[1])
-    """The folder of the newest one that is whole."""
+    """The subfolder of the newest intact checkpoint."""
     _damage: str = field(init=False, default="")
     _failure: str = field(init=False, default="")
     _lock: FileLock | None = field(init=False, default=None)
@@ -111,13 +108,13 @@ class Checkpoints:
     _provenance: Provenance | None = field(init=False, default=None)
     """What the search depended on when it began; the model may be edited while it runs."""
     _inputs: Inputs = field(init=False, factory=dict)
-    """What the model has read since."""
+    """The files and environment variables that the model has read since."""
     _recording: ExitStack = field(init=False, factory=ExitStack)
     _tables: TableDigest | None = field(init=False, default=None)
 
     @property
     def problem(self) -> str:
-        """What went wrong with the checkpoints, in words; empty if nothing did."""
+        """A description of any problems with the checkpoints; empty if there were none."""
         return "; ".join(filter(None, (self._restart, self._damage, self._failure)))
 
     def note_sources(self, system: System | Shared, properties: Sequence[Property]) -> None:
@@ -136,9 +133,9 @@ class Checkpoints:
         return self._tables()
 
     def prepare(self) -> None:
-        """Take the folder for a new search.
+        """Lock the folder for a new search.
 
-        Raises ``UsageError`` if it cannot be written to, or keeps another search.
+        Raises ``UsageError`` if it is not writable, or holds another search.
         """
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
@@ -150,23 +147,23 @@ class Checkpoints:
             raise UsageError(f"cannot keep checkpoints in {self.folder}: {error.strerror}.") from error
         self._lock = lock_folder(self.folder)
         found, damage = checkpoints_in(self.folder)
-        is_foreign = any(kept.contents.get("format") not in READABLE for kept in found)
+        is_foreign = any(stored.contents.get("format") not in READABLE for stored in found)
         if (
             damage
             or is_foreign
             or (self.folder / RESTARTED).exists()
-            or any(kept.has_begun for kept in found)
+            or any(stored.has_begun for stored in found)
         ):
             self.close()
             raise UsageError(
                 f"{self.folder} holds a checkpoint already. Go on with it by `everyway resume {self.folder}`, or "
                 f"choose another folder."
             )
-        for kept in found:
-            shutil.rmtree(kept.folder)
+        for stored in found:
+            shutil.rmtree(stored.folder)
 
     def close(self) -> None:
-        """Let others have the folder."""
+        """Stop recording inputs and unlock the folder."""
         self._recording.close()
         self._unlock()
 
@@ -177,17 +174,17 @@ class Checkpoints:
 
     @property
     def is_due(self) -> bool:
-        """Whether a search has gone on long enough since the last time."""
+        """Whether it is time for the next checkpoint."""
         return time.monotonic() >= self._due
 
     def save(self, search: TableSearch) -> None:
-        """Save a search. If it cannot be written, the checkpoint before remains, and ``problem`` says why."""
+        """Write a checkpoint. If that fails, the previous one remains, and ``problem`` says why."""
         begun = time.monotonic()
         try:
             self._write(search)
         except (OSError, MemoryError) as error:
             self._failure = f"no checkpoint could be written to {self.folder}: {_reason(error)}"
-            shutil.rmtree(self._next, ignore_errors=True)  # a part of it would only take up room
+            shutil.rmtree(self._next, ignore_errors=True)  # a partial checkpoint would only waste space
         else:
             self._newest, self._failure = self._next.name, ""
         took = time.monotonic() - begun
@@ -196,14 +193,14 @@ class Checkpoints:
 
     @property
     def _next(self) -> Path:
-        """Where the next one goes: not where the newest is."""
+        """The subfolder for the next checkpoint: the one that does not hold the newest."""
         return self.folder / FOLDERS[self._newest == FOLDERS[0]]
 
     def _write(self, search: TableSearch) -> None:
         target = self._next
         shutil.rmtree(target, ignore_errors=True)
         target.mkdir()
-        arrays, values = _described(search)
+        arrays, values = _snapshot(search)
         digests = {}
         for key, (count, read) in arrays.items():
             with open(target / f"{key}.npy", "wb") as file:
@@ -226,24 +223,24 @@ class Checkpoints:
         write_contents(target, contents)
 
     def restore(self, search: TableSearch) -> None:
-        """Bring a search that has not begun to where the one in the folder was, and keep it there from now on.
+        """Load the newest checkpoint into a new search, which then saves to the same folder.
 
-        If the newest checkpoint is damaged, the one before is taken. If it is outdated, ``is_restarted`` is set, and
+        If the newest checkpoint is damaged, the previous one is used. If it is outdated, ``is_restarted`` is set, and
         the caller begins a new search. ``problem`` reports both.
 
         Raises:
-            UsageError: if there is no whole checkpoint, it is of another check, or its model has changed since.
-            NotSymmetricError: if the search that was kept told interchangeable nodes apart, and this one would not.
+            UsageError: if there is no intact checkpoint, it belongs to another check, or the model has changed.
+            NotSymmetricError: if the stored search ran without symmetry, and this one uses it.
         """
         self.folder = current_folder(self.folder)
         found, damage = checkpoints_in(self.folder)
         if not found:
-            raise _nothing_in(self.folder, damage)
+            raise _no_checkpoint_error(self.folder, damage)
         if self._lock is None:
             self._lock = lock_folder(self.folder)
-        for kept in found:
+        for stored in found:
             try:
-                self._continue(kept, search)
+                self._continue(stored, search)
             except DamagedError as error:
                 damage.append(str(error))
                 continue
@@ -252,10 +249,10 @@ class Checkpoints:
                 return
             except MemoryError:
                 raise UsageError(
-                    f"there is no room for the {kept.contents['values']['states']:,} states in {self.folder}. Allow "
+                    f"there is no room for the {stored.contents['values']['states']:,} states in {self.folder}. Allow "
                     f"more --memory, or name a folder with room for them by --spill."
                 ) from None
-            self._newest, self._number = kept.folder.name, kept.number
+            self._newest, self._number = stored.folder.name, stored.number
             if damage:
                 self._damage = (
                     f"the newest checkpoint in {self.folder} was damaged ({damage[0]}); the search went on from the "
@@ -263,7 +260,7 @@ class Checkpoints:
                 )
             self._due = time.monotonic() + self.every
             return
-        raise _nothing_in(self.folder, damage)
+        raise _no_checkpoint_error(self.folder, damage)
 
     def _start_again(self, reason: OutdatedError) -> None:
         self._unlock()
@@ -271,9 +268,9 @@ class Checkpoints:
         self.prepare()
         self._restart, self.is_restarted = announce_restart(outdated, reason), True
 
-    def _continue(self, kept: StoredCheckpoint, search: TableSearch) -> None:
+    def _continue(self, stored: StoredCheckpoint, search: TableSearch) -> None:
         """Restore one checkpoint. Raises what ``restore`` does, ``DamagedError`` or ``OutdatedError``."""
-        contents = kept.contents
+        contents = stored.contents
         if contents.get("format") not in READABLE:
             raise OutdatedError(f"it has the format {contents.get('format')} of another version of everyway")
         then, now = Provenance.read(contents), self._provenance_of(search)
@@ -292,12 +289,12 @@ class Checkpoints:
                 "an earlier version of everyway wrote it, and only sampled the model's symmetry"
             )
         require_same_search(self.folder, contents, search, is_upgraded=is_upgraded)
-        if kept.has_begun:
-            kept.verify()
+        if stored.has_begun:
+            stored.verify()
             if is_upgraded:
-                self._restore_after_upgrade(kept, search)
-            elif self._replay(kept, search):
-                _put_back(search, kept)
+                self._restore_after_upgrade(stored, search)
+            elif self._replay(stored, search):
+                _restore_search(search, stored)
             else:
                 raise model_changed(
                     self.folder, "its files are the same, but its handlers answer differently"
@@ -305,31 +302,33 @@ class Checkpoints:
         if now.has_user_code:
             now.add_inputs(then.moved_inputs(now))
 
-    def _replay(self, kept: StoredCheckpoint, search: TableSearch) -> bool:
-        """Ask the stored questions again; return whether the answers are the same."""
+    def _replay(self, stored: StoredCheckpoint, search: TableSearch) -> bool:
+        """Replay the stored queries; return whether the tables come out the same."""
         search.begin()
         model = search.model
         try:
-            model.replay(kept.array("journal")[len(model.journal) :].tolist())
-        except LookupError:  # a question about a value that did not come up this time
+            model.replay(stored.array("journal")[len(model.journal) :].tolist())
+        except LookupError:  # a query refers to a value that did not occur this time
             return False
-        if [len(part.values) for part in model.parts] != kept.contents["values"]["sizes"]:
+        if [len(part.values) for part in model.parts] != stored.contents["values"]["sizes"]:
             return False
-        return "answers" not in kept.contents or kept.contents["answers"] == self._digest_tables(search)
+        return "answers" not in stored.contents or stored.contents["answers"] == self._digest_tables(search)
 
-    def _restore_after_upgrade(self, kept: StoredCheckpoint, search: TableSearch) -> None:
+    def _restore_after_upgrade(self, stored: StoredCheckpoint, search: TableSearch) -> None:
         try:
-            if not self._replay(kept, search):
+            if not self._replay(stored, search):
                 raise OutdatedError("the model answers differently")
-            _put_back(search, kept)
+            _restore_search(search, stored)
             now = self._provenance_of(search)
             # Format 6 does not say what the model read, and is older than the corrected premises and symmetry.
             doubtful = {PropertyKind.EVERY_STEP, *([PropertyKind.NO_DEADLOCK] if search.symmetry else [])}
             is_doubtful = bool(now.inputs) or any(prop.kind in doubtful for prop in search.properties)
-            audit(search, is_exhaustive="answers" not in kept.contents and now.has_user_code and is_doubtful)
+            audit(
+                search, is_exhaustive="answers" not in stored.contents and now.has_user_code and is_doubtful
+            )
         except (MemoryError, OSError):
             raise
-        except Exception as error:  # the questions of another version may make no sense to this one
+        except Exception as error:  # another version's queries may be meaningless here
             reason = (
                 error if isinstance(error, (OutdatedError, NotSymmetricError)) else "it cannot be replayed"
             )
@@ -337,9 +336,9 @@ class Checkpoints:
 
 
 def lock_folder(folder: Path) -> FileLock:
-    """See that nobody else keeps a check in a folder; the system lets go of the lock when the process ends, however.
+    """Lock a checkpoint folder. The operating system releases the lock when the process ends.
 
-    Raises ``UsageError`` if somebody does.
+    Raises ``UsageError`` if another process holds the lock.
     """
     lock = FileLock(folder / LOCK)
     try:
@@ -354,8 +353,8 @@ def lock_folder(folder: Path) -> FileLock:
     return lock
 
 
-def _described(search: TableSearch) -> tuple[dict[str, tuple[int, Callable[[slice], Array]]], dict[str, Any]]:
-    """Return what to keep of a search: arrays, by their length and what reads them; and values that JSON can hold."""
+def _snapshot(search: TableSearch) -> tuple[dict[str, tuple[int, Callable[[slice], Array]]], dict[str, Any]]:
+    """Return the data of a checkpoint: arrays, each as its length and a reader of slices, and JSON values."""
     model, store, tally = search.model, search.store, search.tally
     small = {
         "journal": np.array(model.journal, np.int64).reshape(-1, 3),
@@ -383,7 +382,7 @@ def _described(search: TableSearch) -> tuple[dict[str, tuple[int, Callable[[slic
 
 
 def _write_array(file: BinaryIO, count: int, read: Callable[[slice], Array]) -> None:
-    """Write an array as ``np.save`` does, but a part after the other."""
+    """Write an array in the format of ``np.save``, slice by slice."""
     empty = read(slice(0, 0))
     header = {"descr": empty.dtype.str, "fortran_order": False, "shape": (count, *empty.shape[1:])}
     np.lib.format.write_array_header_1_0(file, header)
@@ -391,39 +390,39 @@ def _write_array(file: BinaryIO, count: int, read: Callable[[slice], Array]) -> 
         file.write(read(some).tobytes())
 
 
-def _put_back(search: TableSearch, kept: StoredCheckpoint) -> None:
+def _restore_search(search: TableSearch, stored: StoredCheckpoint) -> None:
     """Restore the states and counts of a search whose tables are those of the checkpoint."""
-    model, values = search.model, kept.contents["values"]
+    model, values = search.model, stored.contents["values"]
     search.change_layout(model.wider())
-    rewritten = LayoutChange(kept.layout, model.layout)
+    rewritten = LayoutChange(stored.layout, model.layout)
     starts = search.store.read("rows", slice(0, min(search.store.count, values["states"])))
-    if not np.array_equal(starts, rewritten(np.array(kept.array("rows")[: len(starts)]))):
+    if not np.array_equal(starts, rewritten(np.array(stored.array("rows")[: len(starts)]))):
         raise OutdatedError("the initial states differ")
-    _put_states_back(search, kept, rewritten)
-    search.worker.expander.livelocks.learn_again(rewritten(kept.array("rounds")))
-    search.order.restore({name: kept.array(name) for name in search.order.arrays()})
+    _restore_states(search, stored, rewritten)
+    search.worker.expander.livelocks.learn_again(rewritten(stored.array("rounds")))
+    search.order.restore({name: stored.array(name) for name in search.order.arrays()})
     found = {position: (number, is_step) for position, (number, is_step) in values["found"]}
     search.tally = Tally(ends=values["ends"], premises=Counter(dict(values["premises"])), found=found)
     search.tally.spent.update(values["spent"])
-    search.tally.count(np.array(kept.array("moves")))
+    search.tally.count(np.array(stored.array("moves")))
     search.judged, search.statistics.cut = values["judged"], values["cut"]
     search.started -= values["seconds"]
 
 
-def _put_states_back(search: TableSearch, kept: StoredCheckpoint, rewritten: LayoutChange) -> None:
-    """Fill the store, which has the starts; it need not be of the kind that they were in."""
-    store, count = search.store, kept.contents["values"]["states"]
+def _restore_states(search: TableSearch, stored: StoredCheckpoint, rewritten: LayoutChange) -> None:
+    """Fill the store, which already holds the initial states. It may be of another kind than the one saved."""
+    store, count = search.store, stored.contents["values"]["states"]
     for some in slices(count, first=store.count):
-        rows, parents, found_by = (np.array(kept.array(name)[some]) for name in COLUMNS[:3])
+        rows, parents, found_by = (np.array(stored.array(name)[some]) for name in COLUMNS[:3])
         store.add(
             Successors(rewritten(rows), parents.astype(np.int64), found_by, np.zeros(len(rows), np.bool_))
         )
         store.flush(are_new=True)
     for some in slices(count) if search.tables.late else ():
-        store.note_onward(np.arange(some.start, some.stop), np.array(kept.array("onward")[some]))
+        store.note_onward(np.arange(some.start, some.stop), np.array(stored.array("onward")[some]))
 
 
-def _nothing_in(folder: Path, damage: Sequence[str]) -> UsageError:
+def _no_checkpoint_error(folder: Path, damage: Sequence[str]) -> UsageError:
     if damage:
         return UsageError(f"the checkpoint in {folder} is damaged: {damage[0]}.")
     return UsageError(f"there is no checkpoint in {folder}.")
@@ -432,4 +431,4 @@ def _nothing_in(folder: Path, damage: Sequence[str]) -> UsageError:
 def _reason(error: OSError | MemoryError) -> str:
     if isinstance(error, MemoryError):
         return "there was no memory left for it"
-    return error.strerror or "the disk may be full"  # NumPy only says how much was written
+    return error.strerror or "the disk may be full"  # NumPy reports only the number of bytes written

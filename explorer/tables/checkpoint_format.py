@@ -1,4 +1,9 @@
-"""Doc."""
+"""The format of checkpoints on disk: reading, verifying and committing them.
+
+A checkpoint is a folder of integer arrays and one JSON file. It holds no object of the model: the tables are rebuilt by
+replaying the journal of queries (``TransitionTables.journal``). The JSON file is written last and commits the
+checkpoint.
+"""
 
 from __future__ import annotations
 
@@ -25,28 +30,28 @@ READABLE = (FORMAT, "everyway-checkpoint/6")
 FIRST_FORMAT = "everyway-checkpoint/1"
 """The format of another engine. Its searches can only be restarted."""
 FOLDERS = ("a", "b")
-"""Where the newest two are, in turn."""
+"""The subfolders that hold the two newest checkpoints, written alternately."""
 CONTENTS = "contents.json"
-"""What a checkpoint says of itself, with the digests of its arrays; without it, it does not count."""
+"""The metadata, with the digests of the arrays. A checkpoint without this file is ignored."""
 COLUMNS: tuple[Column, ...] = ("rows", "parents", "found_by", "onward")
 
 
 class DamagedError(Exception):
-    """What is wrong with a checkpoint, in words."""
+    """A checkpoint is corrupt; the message says how."""
 
 
 @frozen
 class StoredCheckpoint:
-    """A checkpoint on disk, whose arrays were not read yet."""
+    """A checkpoint on disk. Its arrays are loaded on demand."""
 
     folder: Path
     contents: Mapping[str, Any]
 
     @classmethod
     def read(cls, folder: Path) -> StoredCheckpoint:
-        """Read what a checkpoint says of itself.
+        """Read a checkpoint's metadata.
 
-        Raises ``DamagedError`` if that is not what was written.
+        Raises ``DamagedError`` if it is unreadable or does not match its digest.
         """
         try:
             written = json.loads((folder / CONTENTS).read_text(encoding="utf-8"))
@@ -63,21 +68,21 @@ class StoredCheckpoint:
 
     @property
     def number(self) -> int:
-        """Its number: of two checkpoints, the newer one has the greater."""
+        """The sequence number; a newer checkpoint has a greater one."""
         return int(self.contents.get("number", 0))
 
     @property
     def has_begun(self) -> bool:
-        """Whether the search had visited anything yet."""
+        """Whether the search had visited any state."""
         return bool(self.contents["values"]["states"])
 
     def array(self, name: str) -> Array:
-        """Return one of its arrays; it is read where it is looked at, and takes no memory once it is let go."""
+        """Return one of the arrays, memory-mapped."""
         found: Array = np.load(self.folder / f"{name}.npy", mmap_mode="r", allow_pickle=False)
         return found
 
     def verify(self) -> None:
-        """Raise ``DamagedError`` if the arrays are not what was written."""
+        """Raise ``DamagedError`` if the arrays do not match their digests, or are inconsistent."""
         for name, written in self.contents["arrays"].items():
             path = self.folder / f"{name}.npy"
             try:
@@ -90,7 +95,7 @@ class StoredCheckpoint:
             raise DamagedError(f"the arrays in {self.folder.name} do not fit together")
 
     def _fits(self) -> bool:
-        """Return whether the arrays hold no number of a state or a value that there is not: the kernel trusts them."""
+        """Return whether all state and value numbers are in range. The kernel does not check them."""
         count, sizes = self.contents["values"]["states"], self.contents["values"]["sizes"]
         columns, layout = [name for name in COLUMNS if name in self.contents["arrays"]], self.layout
 
@@ -119,7 +124,7 @@ class StoredCheckpoint:
 
 
 def checkpoints_in(folder: Path) -> tuple[list[StoredCheckpoint], list[str]]:
-    """Return the checkpoints in a folder, the newest first, and what is wrong with those that are damaged."""
+    """Return the checkpoints in a folder, newest first, and an error message for each damaged one."""
     found, damage = [], []
     for place in (folder / name for name in FOLDERS):
         if (place / CONTENTS).exists():
@@ -127,7 +132,7 @@ def checkpoints_in(folder: Path) -> tuple[list[StoredCheckpoint], list[str]]:
                 found.append(StoredCheckpoint.read(place))
             except DamagedError as error:
                 damage.append(str(error))
-    return sorted(found, key=lambda kept: -kept.number), damage
+    return sorted(found, key=lambda stored: -stored.number), damage
 
 
 def _digest(contents: Any) -> str:
@@ -135,7 +140,7 @@ def _digest(contents: Any) -> str:
 
 
 def write_contents(folder: Path, contents: Mapping[str, Any]) -> None:
-    """Write what a checkpoint says of itself, so that it is there whole or not at all, also after a power cut."""
+    """Write a checkpoint's metadata atomically and durably."""
     part = folder / "contents.part"
     with open(part, "w", encoding="utf-8") as file:
         json.dump({"digest": _digest(contents), "contents": contents}, file)

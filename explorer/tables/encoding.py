@@ -1,4 +1,4 @@
-"""The table engine: encoding."""
+"""Definitions shared by the encodings of protocols (``protocol.py``) and of shared variables (``shared.py``)."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ NOBODY = -1
 
 @frozen
 class Source:
-    """Where steps come from: all those that begin with the same look."""
+    """A source of steps: all steps that begin with the same lookup."""
 
     lookup: int
     actor: int = NOBODY
-    """The node that acts, if its steps may sleep, or put others to sleep (``expansion.py``); else ``NOBODY``."""
+    """The acting node, if its steps take part in sleep sets (``steps.py``); otherwise ``NOBODY``."""
     sender: int = NOBODY
     """The node whose messages it delivers, if any."""
 
 
 def attribute(name: str) -> Callable[[Any], Hashable]:
-    """Return what gives an attribute of a value, None of None; without a name, the value."""
+    """Return a getter for an attribute. It maps None to None, and is the identity if ``name`` is empty."""
     return lambda value: getattr(value, name) if name and value is not None else value

@@ -1,4 +1,4 @@
-"""Doc."""
+"""Access to the states of a table search: their worlds, the paths to them, and the steps between them."""
 
 from __future__ import annotations
 
@@ -37,7 +37,10 @@ MAX_READ_BLOCK = 1 << 13
 
 
 class ExploredStates(BoundedSearch):
-    """Doc."""
+    """The stored states of a search, as seen by the code that builds verdicts and explanations.
+
+    Steps are not stored. Methods that need them expand the states again. ``TableSearch`` sets the attributes.
+    """
 
     system: System
     worker: Worker
@@ -54,9 +57,9 @@ class ExploredStates(BoundedSearch):
     """The temporal properties that were found violated before the search ended."""
 
     def _retry_with_wider_rows(self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
-        """Return what some work gives, done again in a wider layout whenever a value has no room in a row.
+        """Return the result of ``work``, repeating it in a wider layout whenever a value does not fit.
 
-        If the model fails in one of the states of these numbers, the error tells the schedule that leads there.
+        If the model raises an error in one of the states ``numbers``, the schedule that leads there is added to it.
         """
         while True:
             try:
@@ -72,12 +75,12 @@ class ExploredStates(BoundedSearch):
             self.change_layout(self.model.wider())
 
     def change_layout(self, rewritten: LayoutChange) -> None:
-        """Write all rows in another layout."""
+        """Convert all stored rows to another layout."""
         self.store.rewrite(rewritten)
         self.model.change_layout(rewritten)
 
     def _steps(self, numbers: Numbers) -> tuple[Rows, Steps, Rows]:
-        """Return the rows of some states, all steps out of them, and the rows by which what they lead to is known."""
+        """Return the rows of some states, all steps out of them, and the canonical target rows."""
 
         def found() -> tuple[Rows, Steps, Rows]:
             steps = self.worker.expander.steps(rows := self.store.read("rows", numbers))
@@ -86,7 +89,7 @@ class ExploredStates(BoundedSearch):
         return self._retry_with_wider_rows(found, numbers)
 
     def _livelock_candidates(self) -> Numbers:
-        """Return states on ways that come to no end, if it is not known whether they are in rounds."""
+        """Return one state of each ``onward`` cycle that has not been analysed for livelocks yet."""
         if not self.tables.late:
             return np.zeros(0, np.int64)
         numbers = on_cycles(self.store)
@@ -94,13 +97,13 @@ class ExploredStates(BoundedSearch):
 
     @property
     def finds_shortest(self) -> bool:
-        """Whether the way to each state is a shortest one: not if a late timeout may be due that was not looked at."""
+        """Whether paths are shortest. They may not be if a late timeout was missed in an unanalysed livelock."""
         return self.is_shortest and (self.is_complete or not len(self._livelock_candidates()))
 
     def missed_timeouts(self, among: Mask) -> Numbers:
-        """Return a state of each round among some that lead nowhere else, if late timeouts were missed in any.
+        """Return a state of each livelock within the closed set ``among``, if a late timeout was missed in any of them.
 
-        That happens where a search stops before it has looked for rounds.
+        That happens when a search stops before its final search for livelocks.
         """
         numbers = (
             on_cycles(self.store)
@@ -108,11 +111,9 @@ class ExploredStates(BoundedSearch):
             else self._livelock_candidates()
         )
         numbers = numbers[among[numbers]]
-        rounds = Expander(
-            self.tables
-        ).livelocks  # not those of the search, whose steps must stay as they were
+        livelocks = Expander(self.tables).livelocks  # a separate table: the search's steps must not change
         is_due = len(numbers) and self._retry_with_wider_rows(
-            lambda: rounds.learn(self.store.read("rows", numbers))
+            lambda: livelocks.learn(self.store.read("rows", numbers))
         )
         return numbers if is_due else numbers[:0]
 
@@ -126,14 +127,14 @@ class ExploredStates(BoundedSearch):
         return self.worker.canonical(self.model.layout.packed(numbers))
 
     def numbers_of(self, worlds: Sequence[Any]) -> list[int]:
-        """Return the numbers of some worlds' states; ``NONE`` for those that were not found."""
+        """Return the state number of each world; ``NONE`` for worlds that were not visited."""
         found: list[int] = self.store.find(
             self._retry_with_wider_rows(partial(self._rows_of, worlds))
         ).tolist()
         return found
 
     def path_to(self, number: int, prop: Property | None = None) -> Path:
-        """Return the way by which a state was first reached; with a property one step more, which breaks it."""
+        """Return the path on which a state was first reached. With ``prop``, append a step that violates it."""
         worlds = []
         while number >= len(self.starts):
             worlds.append(self.world(number))
@@ -146,21 +147,21 @@ class ExploredStates(BoundedSearch):
         return tuple(path)
 
     def _step_to(self, before: Any, after: Any) -> Visit:
-        """Return the first step to a state, or to one that differs from it only in names."""
+        """Return the first step from ``before`` to ``after``, or to a state symmetric to it."""
         if self.symmetry is not None:
             steps = list(self.system.steps(before))
             for at in np.flatnonzero(self._are_alike(after, [reached for _, reached in steps])):
                 return Visit(*steps[at])
-            raise NotSymmetricError("what can happen in a state depends on what nodes are called")
+            raise NotSymmetricError("the steps out of a state depend on the names of nodes")
         for action, reached in self.system.steps(before):
             if reached == after:
                 return Visit(action, reached)
         raise EverywayError(
-            f"internal error: the tables have a step from {before} to {after}, but there is none."
+            f"internal error: the tables have a step from {before} to {after}, but the model does not."
         )
 
     def _are_alike(self, world: Any, others: Sequence[Any]) -> Mask:
-        """Return which worlds differ from one only in names. The store keeps its layout, as memory may be used up."""
+        """Return which of ``others`` are symmetric to ``world``. The store is not widened, as memory may be exhausted."""
         layout, self.model.memory = self.model.layout, MemoryBudget()
         try:
             while True:
@@ -178,18 +179,18 @@ class ExploredStates(BoundedSearch):
             if prop.is_premise_met(before, action, after) and prop.judge(before, action, after) is not None:
                 return Visit(action, after)
         if self.symmetry is not None:
-            raise NotSymmetricError(f"'{prop.name}' depends on what nodes are called")
+            raise NotSymmetricError(f"'{prop.name}' depends on the names of nodes")
         raise EverywayError(
-            f"internal error: no step from {before} breaks '{prop.name}', but the tables say so."
+            f"internal error: no step from {before} violates '{prop.name}', but the tables have one."
         )
 
     def expanded_numbers(self) -> Numbers:
-        """Return the numbers of the states whose steps were all taken over, in ascending order."""
+        """Return the numbers of the fully expanded states, in ascending order."""
         is_expanded, boundary = self.order.is_expanded(), self.worker.property_tables.boundary
         return np.flatnonzero(is_expanded if boundary is None else is_expanded & self.marked(boundary))
 
     def marked(self, prop: Property) -> Mask:
-        """Return which states a goal or an atom is true in."""
+        """Return for each state whether a goal or an atom is true there, or an invariant is violated."""
         found = np.empty(self.store.count, np.bool_)
         for some in slices(self.store.count, 4 * MAX_READ_BLOCK):
             self.time_limit.check()
@@ -200,7 +201,7 @@ class ExploredStates(BoundedSearch):
         return self.worker.property_tables.of_states(prop, self.store.read("rows", some)) & FOUND > 0
 
     def edges_of(self, blocks: Iterable[Numbers], *, are_all: bool = False) -> Iterator[Edges]:
-        """Yield the steps out of each block of states; only those that change anything, unless ``are_all``."""
+        """Yield the steps out of each block of states. Self-loops are omitted unless ``are_all``."""
         gathering = EdgeBuffer(self.model)
         for block in blocks:
             self.time_limit.check()
@@ -215,18 +216,18 @@ class ExploredStates(BoundedSearch):
         return self.worker.canonical_steps(self.store.read("rows", numbers), are_all=are_all)
 
     def steps(self, numbers: Numbers, *, are_all: bool = False) -> Iterator[tuple[Numbers, Numbers, Numbers]]:
-        """Yield the steps out of some states, a block at a time: the states before and after each, and its move."""
+        """Yield the steps out of some states in blocks, as arrays of sources, targets and moves."""
         blocks = (numbers[some] for some in slices(len(numbers), MAX_READ_BLOCK))
         return (edges[1:] for edges in self.edges_of(blocks, are_all=are_all))
 
     def edges(self, numbers: Numbers) -> Iterator[tuple[Numbers, Numbers, Mask, Mask]]:
-        """Yield the same, with whether each step is a fault, or a repair; see ``danger.py``."""
+        """Like ``steps``, but with two masks instead of the moves: whether each step is a fault, and whether a repair."""
         for before, after, taken in self.steps(numbers):
             moves = self.model.moves.read(taken)
             yield before, after, moves["is_fault"].copy(), moves["is_repair"].copy()
 
     def breaking(self, prop: Property) -> Numbers:
-        """Return the states out of which a step breaks a property."""
+        """Return the states with an outgoing step that violates a step property."""
         found, numbers = np.zeros(self.store.count, np.bool_), self.expanded_numbers()
         for some in slices(len(numbers), MAX_READ_BLOCK):
             rows, steps, _ = self._steps(numbers[some])

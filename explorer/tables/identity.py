@@ -18,7 +18,7 @@ from .symmetry import NotSymmetricError, interchangeable
 
 
 def identity(search: TableSearch) -> dict[str, Any]:
-    """Return what must be the same when a search goes on: the model, its bounds, what is decided, depth and order."""
+    """Return what must not change when a search is resumed: the model, bounds, properties, depth limit and order."""
     system = search.system
     asked = Check(system, search.properties, limits=search.limits).as_json()
     kind = type(system.protocol if isinstance(system, System) else system)
@@ -59,7 +59,7 @@ def require_same_search(
     if difference := changed_setting(then, now):
         raise OutdatedError(f"another version of everyway wrote it, with {difference}")
     if now["alike"] and not then["alike"]:
-        raise NotSymmetricError(contents["asymmetry"] or "the search that was kept went without")
+        raise NotSymmetricError(contents["asymmetry"] or "the stored search did not use symmetry")
     if then["alike"] != now["alike"]:
         if not is_upgraded:
             raise _another_check(folder, contents)

@@ -1,7 +1,7 @@
-/* The loops of the table engine that run for every state: sets of rows, steps, symmetry, and what properties see.
+/* The loops of the table engine that run for every state: row sets, steps, symmetry, and cache keys of properties.
 
-   kernel.py calls them and says what goes in and out; model.py describes looks, moves and answers. It is a plain
-   library without Python's headers, compiled when everyway is installed. */
+   kernel.py and loops.py call them and document the arguments; transitions.py describes lookups, moves and entries.
+   This is a plain shared library without Python's headers, compiled when everyway is installed. */
 
 #include <stdint.h>
 
@@ -12,7 +12,7 @@
 #define BY_WIDTH(words, function, ...) \
   ((words) == 1 ? function(__VA_ARGS__, 1) : (words) == 2 ? function(__VA_ARGS__, 2) : function(__VA_ARGS__, words))
 
-/* The source that this was compiled from, so that kernel.py does not load an old one. */
+/* The checksum of the source, so that kernel.py can detect a stale library. */
 int64_t everyway_source(void) { return SOURCE; }
 
 INLINE int is_equal(const int64_t *one, const int64_t *other, int64_t words) {
@@ -27,14 +27,14 @@ INLINE void copy(int64_t *to, const int64_t *row, int64_t words) {
 
 /* Sets of rows. */
 
-#define AHEAD 16 /* A slot is fetched this many rows before it is needed: waiting for it would take most of the time. */
+#define AHEAD 16 /* Slots are prefetched this many rows ahead; cache misses would otherwise dominate. */
 
-/* A slot is 0 if it is free. Else its lower bits, those of `last`, are the number of a row plus 1. The others are bits
-   of the row's hash, so that few rows are fetched only to see that they differ. */
+/* A free slot is 0. Otherwise its lower bits, those of `last`, hold a row number plus 1. The upper bits come from the
+   row's hash, so that most mismatches are detected without fetching the row. */
 typedef struct {
   int64_t *rows;
   uint32_t *slots;
-  int64_t last; /* The last slot; their number is a power of two. */
+  int64_t last; /* The index of the last slot; the number of slots is a power of two. */
   int64_t words, count;
 } RowSet;
 
@@ -47,7 +47,7 @@ INLINE uint64_t hash_of(const int64_t *row, int64_t words) {
   return mixed * 0xBF58476D1CE4E5B9u;
 }
 
-/* Return the slot of a row, or the free one where it would be put. */
+/* Return the slot that holds a row, or the free slot where it belongs. */
 INLINE uint32_t *slot_of(RowSet set, const int64_t *row, int64_t words) {
   uint64_t hash = hash_of(row, words);
   for (uint64_t at = hash >> 32;; at++) {
@@ -69,7 +69,7 @@ INLINE void find(RowSet set, const int64_t *rows, int64_t count, int64_t *number
   }
 }
 
-/* Write the number of each row; -1 for those that are not there. */
+/* Write the number of each row; -1 for rows that are not in the set. */
 void everyway_find(const RowSet *set, const int64_t *rows, int64_t count, int64_t *numbers) {
   BY_WIDTH(set->words, find, *set, rows, count, numbers);
 }
@@ -90,8 +90,8 @@ INLINE int64_t add(RowSet set, const int64_t *rows, int64_t count, int64_t *numb
   return added;
 }
 
-/* Add those rows that are new, for which there must be room. Write the number of each row and the positions of the new
-   ones; return how many these are. */
+/* Add rows to a set that has space for them. Write the number of each row and the positions of the new ones; return
+   how many are new. */
 int64_t everyway_add(const RowSet *set, const int64_t *rows, int64_t count, int64_t *numbers, int64_t *fresh) {
   return BY_WIDTH(set->words, add, *set, rows, count, numbers, fresh);
 }
@@ -105,120 +105,120 @@ INLINE void fill(RowSet set, int64_t words) {
   }
 }
 
-/* Put all rows into the slots, which are free. */
+/* Insert all rows into the empty hash table. */
 void everyway_fill(const RowSet *set) { BY_WIDTH(set->words, fill, *set); }
 
-/* The tables of model.py. */
+/* The arrays of transitions.py. */
 
 typedef struct {
   int32_t number, part, word, shift;
   int64_t mask, first;
-} Look;
+} Lookup;
 
 typedef struct {
   int32_t run, then, put, puts, awaits;
   _Bool is_fault, is_repair, is_cut, writes, may_sleep;
-  _Bool is_skipped[2]; /* Whether its list is only counted, where the source is awake and where it sleeps. */
+  _Bool is_skipped[2]; /* Whether its list is only counted: [0] if the source is awake, [1] if it sleeps. */
 } Move;
 
-/* Questions that the model has not answered yet; the same one may be there many times. */
+/* The table entries that a loop found missing, possibly with duplicates. */
 typedef struct {
   int64_t room, count;
-  int64_t *questions; /* The look, and in the lower half the value. */
-  _Bool *rows;        /* For which rows any is lacking. */
-} Lacking;
+  int64_t *queries; /* The lookup in the upper 32 bits, the value number in the lower. */
+  _Bool *rows;        /* Whether each row misses an entry. */
+} Misses;
 
 typedef struct {
-  const Look *looks;
+  const Lookup *lookups;
   const Move *moves;
-  const int32_t *puts, *answers;
+  const int32_t *puts, *entries;
   const int64_t *deltas;
   int64_t words;
-  const RowSet *pairs; /* The questions about sparse parts, and their answers. */
-  const int32_t *of_pairs;
-  Lacking *lacking;
+  const RowSet *sparse_keys; /* The evaluated queries about sparse parts, and their entries. */
+  const int32_t *sparse_entries;
+  Misses *misses;
 } Tables;
 
-#define UNKNOWN INT32_MIN /* Answers are stored with this bit flipped, so that fresh memory says "unknown". */
+#define UNKNOWN INT32_MIN /* Entries are stored with this bit flipped, so that zeroed memory means "unknown". */
 
-__attribute__((noinline)) static int32_t rare_answer(const Tables *tables, int64_t look, int64_t value, int64_t at) {
-  int64_t question = look << 32 | value, found = -1;
-  if (tables->looks[look].first < 0) find(*tables->pairs, &question, 1, &found, 1);
-  if (found >= 0) return tables->of_pairs[found] ^ UNKNOWN;
-  Lacking *lacking = tables->lacking;
-  if (lacking->count < lacking->room) lacking->questions[lacking->count] = question;
-  lacking->count++, lacking->rows[at] = 1;
+__attribute__((noinline)) static int32_t rare_entry(const Tables *tables, int64_t lookup, int64_t value, int64_t at) {
+  int64_t query = lookup << 32 | value, found = -1;
+  if (tables->lookups[lookup].first < 0) find(*tables->sparse_keys, &query, 1, &found, 1);
+  if (found >= 0) return tables->sparse_entries[found] ^ UNKNOWN;
+  Misses *misses = tables->misses;
+  if (misses->count < misses->room) misses->queries[misses->count] = query;
+  misses->count++, misses->rows[at] = 1;
   return 0;
 }
 
-/* Return the answer to a look at a row. If there is none yet, note that for the position `at`, and return 0. */
-INLINE int32_t answer(const Tables *tables, const Look *look, const int64_t *row, int64_t at, int64_t words) {
-  int64_t value = row[words == 1 ? 0 : look->word] >> look->shift & look->mask;
-  int32_t stored = __builtin_expect(look->first >= 0, 1) ? tables->answers[look->first + value] : 0;
-  return __builtin_expect(stored != 0, 1) ? stored ^ UNKNOWN : rare_answer(tables, look->number, value, at);
+/* Return a lookup's entry for a row. If it is missing, record that for position `at`, and return 0. */
+INLINE int32_t entry(const Tables *tables, const Lookup *lookup, const int64_t *row, int64_t at, int64_t words) {
+  int64_t value = row[words == 1 ? 0 : lookup->word] >> lookup->shift & lookup->mask;
+  int32_t stored = __builtin_expect(lookup->first >= 0, 1) ? tables->entries[lookup->first + value] : 0;
+  return __builtin_expect(stored != 0, 1) ? stored ^ UNKNOWN : rare_entry(tables, lookup->number, value, at);
 }
 
 /* Steps. */
 
 typedef struct {
-  int64_t room, count; /* How many steps there is room for, and how many there are. */
+  int64_t room, count; /* The capacity, and the number of steps found, which may exceed it. */
   int64_t *at, *rows, *moves, *sources;
-  int64_t *skipped; /* How often each move was made by steps that are only counted; null if all are written. */
-  _Bool *busy;      /* In which states one of these changes anything. */
+  int64_t *skipped; /* For each move, the number of skipped steps; null if no step may be skipped. */
+  _Bool *busy;      /* For each state, whether a skipped step changes it. */
 } Steps;
 
-/* A state, and the source of the steps that are looked for. */
+/* A state, and the source whose steps are being followed. */
 typedef struct {
   const int64_t *row;
   int64_t at, source;
   _Bool sleeps;
-  int counts; /* What a step that is skipped counts for: 1, or -1 to take it back. */
+  int counts; /* The weight of a skipped step: 1, or -1 to undo its count. */
 } Origin;
 
-/* Return the list of moves that a look leads to, through those that only look further; 0 if there is none. */
-INLINE int32_t list_of(const Tables *tables, const Look *look, const int64_t *row, int64_t at, int64_t words) {
-  int32_t list = answer(tables, look, row, at, words);
-  while (list < 0) list = answer(tables, tables->looks - list, row, at, words);
+/* Return the list of moves that a lookup leads to, following `continue_with` entries; 0 if there is none. */
+INLINE int32_t list_of(const Tables *tables, const Lookup *lookup, const int64_t *row, int64_t at, int64_t words) {
+  int32_t list = entry(tables, lookup, row, at, words);
+  while (list < 0) list = entry(tables, tables->lookups - list, row, at, words);
   return list;
 }
 
-/* The first of some puts lacks its answer; note what the first put into each other part lacks, too. Else a new
-   broadcast would have all rows rewritten once for each of its channels. */
+/* The first of some puts misses its entry. Also record the misses of the first put into each other part; otherwise a
+   new broadcast would widen all rows once per channel. */
 static void note_others(const Tables *tables, const int32_t *puts, int32_t count, const int64_t *row, int64_t at) {
   for (int32_t k = 1; k < count; k++) {
     int32_t first = 0;
-    while (tables->looks[puts[first]].part != tables->looks[puts[k]].part) first++;
-    if (first == k) answer(tables, tables->looks + puts[k], row, at, tables->words);
+    while (tables->lookups[puts[first]].part != tables->lookups[puts[k]].part) first++;
+    if (first == k) entry(tables, tables->lookups + puts[k], row, at, tables->words);
   }
 }
 
-/* Write the row after a move; return whether all answers for it are known. */
+/* Write the row after a move; return whether all entries that it needs are known. */
 INLINE int make(const Tables *tables, int32_t number, const int64_t *before, int64_t at, int64_t *row, int64_t words) {
   const Move *move = tables->moves + number;
   for (int64_t word = 0; word < words; word++) row[word] = before[word] + tables->deltas[number * words + word];
   for (int32_t k = 0; k < move->puts; k++) {
-    const Look *look = tables->looks + tables->puts[move->put + k];
-    int64_t lacked = tables->lacking->count, value = answer(tables, look, row, at, words);
-    if (tables->lacking->count > lacked) {
+    const Lookup *lookup = tables->lookups + tables->puts[move->put + k];
+    int64_t missed = tables->misses->count, value = entry(tables, lookup, row, at, words);
+    if (tables->misses->count > missed) {
       note_others(tables, tables->puts + move->put + k, move->puts - k, row, at);
       return 0;
     }
-    int64_t *word = row + (words == 1 ? 0 : look->word);
-    *word = (*word & ~(look->mask << look->shift)) | value << look->shift;
+    int64_t *word = row + (words == 1 ? 0 : lookup->word);
+    *word = (*word & ~(lookup->mask << lookup->shift)) | value << lookup->shift;
   }
   return 1;
 }
 
 static void follow_further(const Tables *tables, Steps *steps, const Origin *from, const int64_t *before, int32_t list);
 
-/* Take every move of a list, and look further until each is done. `row` is room for one row. */
+/* Take every move of a list, following further lookups until each step is complete. `row` is scratch space. */
 INLINE void follow(const Tables *restrict tables, Steps *restrict steps, Origin from, const int64_t *before,
                    int32_t list, int64_t *restrict row, int64_t words) {
   for (int32_t number = list, end = list + tables->moves[list].run; number < end; number++) {
     const Move *move = tables->moves + number;
     if (!make(tables, number, before, from.at, row, words)) continue;
     if (move->then) {
-      int32_t next = list_of(tables, tables->looks + move->then, row, from.at, words);
+      int32_t next = list_of(tables, tables->lookups + move->then, row, from.at, words);
       if (next) follow_further(tables, steps, &from, row, next);
       continue;
     }
@@ -239,7 +239,7 @@ static void follow_further(const Tables *tables, Steps *steps, const Origin *fro
   BY_WIDTH(tables->words, follow, tables, steps, *from, before, list, row);
 }
 
-/* Take the lists of moves that the sources offer in a state. Most are only counted, where `asleep` is given. */
+/* Take the lists of moves that the sources offer in a state. If `asleep` is given, most are only counted. */
 INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin from, const int32_t *lists,
                  int64_t sources, const _Bool *asleep, int64_t *after, int64_t words) {
   _Bool is_busy = 0;
@@ -258,103 +258,103 @@ INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin fr
 }
 
 INLINE void expand(const Tables *restrict tables, Steps *restrict steps, const int64_t *rows, int64_t count,
-                   const int64_t *looks, int64_t sources, const uint16_t *by, const _Bool *sleeps, int64_t words) {
+                   const int64_t *lookups, int64_t sources, const uint16_t *by, const _Bool *sleeps, int64_t words) {
   int64_t after[words];
   int32_t lists[sources + 1];
   for (int64_t at = 0; at < count; at++) {
     const int64_t *row = rows + at * words, written = steps->count;
     const _Bool *asleep = by ? sleeps + by[at] * sources : 0;
     for (int64_t source = 0; source < sources; source++)
-      lists[source] = list_of(tables, tables->looks + looks[source], row, at, words);
+      lists[source] = list_of(tables, tables->lookups + lookups[source], row, at, words);
     take(tables, steps, (Origin){.row = row, .at = at, .counts = 1}, lists, sources, asleep, after, words);
-    if (__builtin_expect(tables->lacking->rows[at], 0)) {
+    if (__builtin_expect(tables->misses->rows[at], 0)) {
       if (by) take(tables, steps, (Origin){.row = row, .at = at, .counts = -1}, lists, sources, asleep, after, words);
       steps->count = written;
     }
   }
 }
 
-/* Write all steps that some sources, each given by its look, offer in some states; none of a state that lacks answers.
+/* Write all steps that some sources offer in some states, except in states that miss an entry.
 
-   `sleeps` has a line for each way to find a state, which is `by` for each of these, and there whether each source
-   sleeps. `by` is null if no step is skipped. */
-void everyway_steps(const Tables *tables, const int64_t *rows, int64_t count, Steps *steps, const int64_t *looks,
+   `lookups` holds the first lookup of each source. `sleeps` is the sleep table, and `by` holds each state's line in it;
+   `by` is null if no step may be skipped. */
+void everyway_steps(const Tables *tables, const int64_t *rows, int64_t count, Steps *steps, const int64_t *lookups,
                     int64_t sources, const uint16_t *by, const _Bool *sleeps) {
-  BY_WIDTH(tables->words, expand, tables, steps, rows, count, looks, sources, by, sleeps);
+  BY_WIDTH(tables->words, expand, tables, steps, rows, count, lookups, sources, by, sleeps);
 }
 
 /* Symmetry. */
 
-/* What becomes of a part when two nodes swap names: the look that tells its new value, and the part that gets it. */
+/* The effect of swapping two nodes on a part: the lookup of its new value, and the part that receives it. */
 typedef struct {
-  int64_t look, to;
+  int64_t lookup, to;
 } Swap;
 
 INLINE void swap(const Tables *tables, const Swap *swaps, int64_t parts, const int64_t *row, int64_t at, int64_t *after) {
   for (int64_t word = 0; word < tables->words; word++) after[word] = 0;
   for (int64_t part = 0; part < parts; part++) {
-    const Look *to = tables->looks + swaps[swaps[part].to].look;
-    after[to->word] |= (int64_t)answer(tables, tables->looks + swaps[part].look, row, at, tables->words) << to->shift;
+    const Lookup *to = tables->lookups + swaps[swaps[part].to].lookup;
+    after[to->word] |= (int64_t)entry(tables, tables->lookups + swaps[part].lookup, row, at, tables->words) << to->shift;
   }
 }
 
-/* Sort the nodes of each row by their keys, in place, by swapping neighbours. Write where two with equal keys differ.
+/* Sort the nodes of each row by key, in place, by swapping neighbours. Flag rows in which tied nodes differ.
 
-   `swaps` has a line for each node and the next one, with looks of 0 if they may not swap. A row that lacks an answer
-   is left half sorted, and so are its keys. */
+   `swaps` has a line for each node and its successor, with lookups of 0 if they are not interchangeable. A row that
+   misses an entry is left partly sorted, and so are its keys. */
 void everyway_sort(const Tables *tables, int64_t *rows, int64_t count, int64_t *keys, int64_t nodes, const Swap *swaps,
                    int64_t parts, _Bool *is_tied) {
   int64_t words = tables->words, after[words];
   for (int64_t at = 0; at < count; at++) {
     int64_t *row = rows + at * words, *key = keys + at * nodes;
-    const _Bool *lacks = tables->lacking->rows + at;
-    for (int64_t sorted = 1; sorted < nodes && !*lacks; sorted++)
-      for (int64_t k = sorted - 1; k >= 0 && swaps[k * parts].look && key[k] > key[k + 1]; k--) {
+    const _Bool *is_missing = tables->misses->rows + at;
+    for (int64_t sorted = 1; sorted < nodes && !*is_missing; sorted++)
+      for (int64_t k = sorted - 1; k >= 0 && swaps[k * parts].lookup && key[k] > key[k + 1]; k--) {
         swap(tables, swaps + k * parts, parts, row, at, after);
-        if (*lacks) break;
+        if (*is_missing) break;
         int64_t greater = key[k];
         key[k] = key[k + 1], key[k + 1] = greater;
         copy(row, after, words);
       }
-    if (*lacks) continue;
+    if (*is_missing) continue;
     for (int64_t k = 0; k + 1 < nodes; k++)
-      if (swaps[k * parts].look && key[k] == key[k + 1]) {
+      if (swaps[k * parts].lookup && key[k] == key[k + 1]) {
         swap(tables, swaps + k * parts, parts, row, at, after);
         is_tied[at] |= !is_equal(row, after, words);
       }
   }
 }
 
-/* What properties see. */
+/* Cache keys of properties. */
 
-/* What is seen of a part of some rows. */
+/* One field of a key: the projection of one part of some rows. */
 typedef struct {
   const int64_t *rows;
   int64_t words, word, shift, mask;
-  int64_t column, left; /* Where it goes in a key. */
-  const int64_t *codes; /* What is seen of each value, as a number; -1 if that is not known yet. */
-} Sight;
+  int64_t column, left; /* The field's word and shift in a key. */
+  const int64_t *codes; /* The code of each value's projection; -1 if it has not been computed. */
+} KeyField;
 
-/* Write a key for each state or step, equal for those that look alike, and which sights lack a code. */
-void everyway_keys(const Sight *sights, int64_t seen, int64_t *restrict keys, int64_t count, int64_t columns,
-                   _Bool *lacks) {
+/* Write the key of each state or step, and flag the fields for which a code is missing. */
+void everyway_keys(const KeyField *fields, int64_t seen, int64_t *restrict keys, int64_t count, int64_t columns,
+                   _Bool *is_missing) {
   for (int64_t k = 0; k < seen; k++) {
-    Sight sight = sights[k];
+    KeyField field = fields[k];
     int64_t all = 0;
     for (int64_t at = 0; at < count; at++) {
-      int64_t code = sight.codes[sight.rows[at * sight.words + sight.word] >> sight.shift & sight.mask];
-      keys[at * columns + sight.column] |= (uint64_t)code << sight.left;
+      int64_t code = field.codes[field.rows[at * field.words + field.word] >> field.shift & field.mask];
+      keys[at * columns + field.column] |= (uint64_t)code << field.left;
       all |= code;
     }
-    lacks[k] = all < 0;
+    is_missing[k] = all < 0;
   }
 }
 
-/* Searches on several processes. */
+/* MPI searches. */
 
-/* Write the positions of some rows in the order of their owners, and into `ends`, all 0, where those of each end.
+/* Write the positions of some rows sorted by owner, and the end of each owner's range into `ends`, which must be 0.
 
-   `hashes` has a hash for each value of each byte of a row; `owners` is room for the owner of each row. */
+   `hashes` has a hash for each value of each byte of a row; `owners` is scratch space with one item per row. */
 void everyway_by_owner(const uint8_t *rows, int64_t count, int64_t words, const int64_t *hashes, int64_t among,
                        uint16_t *owners, int64_t *ends, int64_t *positions) {
   for (int64_t at = 0; at < count; at++) {

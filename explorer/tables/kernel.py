@@ -1,7 +1,7 @@
-"""The loops that run for every state, ``kernel.c``, and the types of the arrays that go in and out.
+"""Bindings for ``kernel.c``, the loops that run for every state, and the array types that they use.
 
-They are compiled when everyway is installed (``setup.py``). It is a plain library without Python's headers, so any C
-compiler will do. Every argument, and every field of a struct that is made here, has 64 bits.
+``setup.py`` compiles the kernel at installation. It is a plain shared library without Python's headers, so any C
+compiler works. Every argument, and every field of a struct built here, has 64 bits.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ import numpy as np
 
 Array: TypeAlias = np.ndarray[Any, Any]
 Rows: TypeAlias = Array
-"""States, each a line of ``int64`` words; see ``Layout``."""
+"""States, one row of ``int64`` words each; see ``RowLayout``."""
 Numbers: TypeAlias = Array
 """Numbers or positions of states, steps, moves or values."""
 Mask: TypeAlias = Array
-"""A truth value for each of some states or steps."""
+"""One boolean for each state or step."""
 
 
 def _load_library(folder: Path) -> ctypes.CDLL:
@@ -48,14 +48,14 @@ _Start = ctypes.c_char * 0
 
 
 def _as_int(value: Any) -> int:
-    """Return a number as it is, None as a null pointer, and else the address of a contiguous array or a struct."""
+    """Convert an argument: an integer stays, None becomes a null pointer, an array or struct becomes its address."""
     if value is None or type(value) is int:
         return value or 0
     return ctypes.addressof(_Start.from_buffer(value))
 
 
 def struct(*fields: Any) -> Any:
-    """Return a struct of numbers and pointers; it keeps alive what they point to."""
+    """Return a C struct of integers and pointers. It keeps the objects that it points to alive."""
     made: Any = (ctypes.c_int64 * len(fields))(*map(_as_int, fields))
     made.fields = fields
     return made
@@ -87,37 +87,37 @@ class HashedRows(Protocol):
         """The number of rows."""
 
 
-def row_set_struct(held: HashedRows) -> Any:
+def row_set_struct(row_set: HashedRows) -> Any:
     """Return the kernel's view of a set of rows."""
-    return struct(held.rows, held.slots, len(held.slots) - 1, held.words, held.count)
+    return struct(row_set.rows, row_set.slots, len(row_set.slots) - 1, row_set.words, row_set.count)
 
 
-def find(held: HashedRows, rows: Rows) -> Numbers:
-    """Return the number of each row; -1 for those that are not there."""
+def find(row_set: HashedRows, rows: Rows) -> Numbers:
+    """Return the number of each row; -1 for rows that are not in the set."""
     numbers = np.empty(len(rows), np.int64)
-    call(library.everyway_find, row_set_struct(held), np.ascontiguousarray(rows), len(rows), numbers)
+    call(library.everyway_find, row_set_struct(row_set), np.ascontiguousarray(rows), len(rows), numbers)
     return numbers
 
 
-def add(held: HashedRows, rows: Rows) -> tuple[Numbers, Numbers]:
-    """Add those rows that are new, for which there must be room; return all numbers, and the positions of these."""
+def add(row_set: HashedRows, rows: Rows) -> tuple[Numbers, Numbers]:
+    """Add rows to a set that has space for them; return the number of each row, and the positions of the new ones."""
     numbers, fresh = np.empty(len(rows), np.int64), np.empty(len(rows), np.int64)
     added = call(
-        library.everyway_add, row_set_struct(held), np.ascontiguousarray(rows), len(rows), numbers, fresh
+        library.everyway_add, row_set_struct(row_set), np.ascontiguousarray(rows), len(rows), numbers, fresh
     )
     return numbers, fresh[:added]
 
 
-def fill(held: HashedRows) -> None:
-    """Put all rows into the slots, which are free."""
-    call(library.everyway_fill, row_set_struct(held))
+def fill(row_set: HashedRows) -> None:
+    """Insert all rows into the empty hash table."""
+    call(library.everyway_fill, row_set_struct(row_set))
 
 
-# What properties see.
+# Cache keys of properties.
 
 
 class KeyField(NamedTuple):
-    """What a property sees of one part of some rows."""
+    """One field of a property's cache key: the projection of one part of some rows."""
 
     rows: Rows
     words: int
@@ -125,26 +125,29 @@ class KeyField(NamedTuple):
     shift: int
     mask: int
     column: int
-    """The word of a key in which it goes."""
+    """The word of the key that holds the field."""
     left: int
-    """Its shift there."""
+    """The field's shift in that word."""
     codes: Numbers
-    """What is seen of each value; -1 if that is not known yet."""
+    """The code of each value's projection; -1 if it has not been computed."""
 
 
-def keys(sights: Sequence[KeyField], count: int, columns: int) -> tuple[Rows, list[int]]:
-    """Return a key for each of so many rows, equal for those that look alike; and which sights lack a code."""
-    found, lacks = np.zeros((count, columns), np.int64), np.zeros(len(sights), np.bool_)
-    seen = np.array([(_as_int(sight.rows), *sight[1:-1], _as_int(sight.codes)) for sight in sights], np.int64)
-    call(library.everyway_keys, seen, len(sights), found, count, columns, lacks)
-    return found, lacks.nonzero()[0].tolist()
+def keys(key_fields: Sequence[KeyField], count: int, columns: int) -> tuple[Rows, list[int]]:
+    """Return the cache key of each of ``count`` rows, and the indices of the fields for which a code is missing."""
+    found, is_missing = np.zeros((count, columns), np.int64), np.zeros(len(key_fields), np.bool_)
+    seen = np.array(
+        [(_as_int(key_field.rows), *key_field[1:-1], _as_int(key_field.codes)) for key_field in key_fields],
+        np.int64,
+    )
+    call(library.everyway_keys, seen, len(key_fields), found, count, columns, is_missing)
+    return found, is_missing.nonzero()[0].tolist()
 
 
-# Searches on several processes.
+# MPI searches.
 
 
 def by_owner(rows: Rows, hashes: Numbers, among: int) -> list[Numbers]:
-    """Return for each of so many owners the positions of its rows, given a hash for each value of each byte."""
+    """Partition rows among ``among`` ranks by a tabulation hash; return the positions of each rank's rows."""
     owners, positions = np.empty(len(rows), np.uint16), np.empty(len(rows), np.int64)
     ends = np.zeros(among, np.int64)
     rows = np.ascontiguousarray(rows, "<i8")

@@ -1,4 +1,4 @@
-"""Doc."""
+"""Runs the kernel loops that read the transition tables, and fills in the entries that they find missing."""
 
 from __future__ import annotations
 
@@ -10,68 +10,73 @@ from .kernel import Array, Mask, Numbers, Rows, call, library, row_set_struct, s
 from .transitions import TransitionTables
 
 MAX_MISSES = 1 << 14
-"""Number of answers that may be lacking, the same one many times, before the model is asked for them."""
+"""Number of missing entries, counting duplicates, that one kernel call can report."""
 MAX_FAN_OUT = 32
-"""For more steps out of each state there is only room once it is known that they are there."""
+"""Upper limit on the steps per state for which output buffers are allocated in advance."""
 UNCHECKED_STEPS, COPIES = 1 << 14, 4
-"""For more steps than these, memory is claimed: for so many copies, which are made on their way into the store."""
+"""With more steps than this, memory is claimed for the ``COPIES`` copies made on their way into the store."""
 
 
-def _tried(function: Any, model: TransitionTables, rows: Rows, *arguments: Any) -> Numbers:
-    """Run a loop over some rows; return the positions of those that lacked answers, for which the model was asked."""
-    questions, lacks = np.empty(MAX_MISSES, np.int64), np.zeros(len(rows), np.bool_)
-    lacking = struct(MAX_MISSES, 0, questions, lacks)
+def _run_loop(function: Any, model: TransitionTables, rows: Rows, *arguments: Any) -> Numbers:
+    """Run a kernel loop and evaluate the entries that it missed; return the positions of the rows that must be redone."""
+    queries, is_missing = np.empty(MAX_MISSES, np.int64), np.zeros(len(rows), np.bool_)
+    missing = struct(MAX_MISSES, 0, queries, is_missing)
     tables = struct(
         *(model.lookups.items, model.moves.items, model.puts.items, model.entries.items, model.deltas.items),
-        *(model.layout.words, row_set_struct(model.sparse_keys), model.sparse_entries.items, lacking),
+        *(model.layout.words, row_set_struct(model.sparse_keys), model.sparse_entries.items, missing),
     )
     call(function, tables, rows, len(rows), *arguments)
-    del tables  # so that they can grow in place
-    if count := lacking[1]:
-        model.evaluate([divmod(question, 1 << 32) for question in sorted(set(questions[:count].tolist()))])
-    return lacks.nonzero()[0]
+    del tables  # releases the views, so that the arrays can grow in place
+    if count := missing[1]:
+        model.evaluate([divmod(query, 1 << 32) for query in sorted(set(queries[:count].tolist()))])
+    return is_missing.nonzero()[0]
 
 
 class Skipped(NamedTuple):
-    """Steps that are only counted, as they lead to a known state: they change nothing, or sleep."""
+    """Steps that are only counted because their target is known: self-loops and sleeping steps."""
 
     moves: Numbers
-    """How often each move was made."""
+    """The number of times each move was taken."""
     busy: Mask
-    """In which states one of them changes anything."""
+    """For each state, whether one of its skipped steps changes the state."""
 
 
 def steps(
-    model: TransitionTables, rows: Rows, looks: Numbers, by: Numbers | None = None, sleeps: Mask | None = None
+    model: TransitionTables,
+    rows: Rows,
+    lookups: Numbers,
+    by: Numbers | None = None,
+    sleeps: Mask | None = None,
 ) -> tuple[list[Array], Skipped | None]:
-    """Return the steps that some looks lead to.
+    """Return the steps that some sources offer in some states.
 
     Args:
-        model: has the answers, and is asked for those that are lacking.
+        model: the tables; missing entries are added.
         rows: the states.
-        looks: one for each source.
-        by: for each state a line of ``sleeps``, as ``uint16``; None if no step may be skipped.
-        sleeps: in each line which sources sleep.
+        lookups: the first lookup of each source.
+        by: for each state, its line in ``sleeps``, as ``uint16``; None if no step may be skipped.
+        sleeps: for each line, which sources sleep.
 
-    Returns as columns the position of the state before each step, the row after it, its move, and the position of its
-    source; and the steps that are skipped.
+    Returns four columns (each step's position in ``rows``, target row, move and source index), and the skipped steps.
 
-    Raises ``OutgrownError`` if an answer that is new has no room in a row.
+    Raises ``RowOverflowError`` if a new value does not fit into the row layout.
     """
     if by is not None and sleeps is not None and by.max(initial=0) >= len(sleeps):
-        raise IndexError("a state was found by a source that there is not")  # it may come from a file
-    columns, skipped, lacking = _known_steps(model, np.ascontiguousarray(rows), looks, by, sleeps)
+        raise IndexError(
+            "a state refers to a source of steps that does not exist"
+        )  # ``by`` may come from a checkpoint
+    columns, skipped, missing = _known_steps(model, np.ascontiguousarray(rows), lookups, by, sleeps)
     found = [columns]
-    while len(lacking):  # one answer leads to the next question, mostly in few of the states
+    while len(missing):  # a new entry may lead to another missing one, usually in few states
         (at, *others), more, left = _known_steps(
-            model, rows[lacking], looks, None if by is None else by[lacking], sleeps
+            model, rows[missing], lookups, None if by is None else by[missing], sleeps
         )
-        found.append([lacking.take(at), *others])
+        found.append([missing.take(at), *others])
         if skipped is not None and more is not None:
             more.moves[: len(skipped.moves)] += skipped.moves
-            skipped.busy[lacking] = more.busy
+            skipped.busy[missing] = more.busy
             skipped = Skipped(more.moves, skipped.busy)
-        lacking = lacking[left]
+        missing = missing[left]
     if len(found) > 1:
         columns = [np.concatenate(column) for column in zip(*found, strict=True)]
         order = np.argsort(columns[0], kind="stable")
@@ -80,9 +85,9 @@ def steps(
 
 
 def _known_steps(
-    model: TransitionTables, rows: Rows, looks: Numbers, by: Numbers | None, sleeps: Mask | None
+    model: TransitionTables, rows: Rows, lookups: Numbers, by: Numbers | None, sleeps: Mask | None
 ) -> tuple[list[Array], Skipped | None, Numbers]:
-    """Return the same of the states that lack no answer, and the positions of the others."""
+    """Like ``steps``, for the states that miss no entry; also return the positions of the other states."""
     room = model.fan_out * len(rows) + 64
     while True:
         at, moves, sources = np.empty((3, room), np.int64)
@@ -90,30 +95,30 @@ def _known_steps(
         if by is not None:
             skipped = Skipped(np.zeros(model.moves.count, np.int64), np.zeros(len(rows), np.bool_))
         made = struct(room, 0, *columns, *(skipped or (None, None)))
-        lacking = _tried(library.everyway_steps, model, rows, made, looks, len(looks), by, sleeps)
+        missing = _run_loop(library.everyway_steps, model, rows, made, lookups, len(lookups), by, sleeps)
         if (count := made[1]) > UNCHECKED_STEPS:
             model.memory.claim(count * COPIES * 8 * (3 + model.layout.words))
         if count <= room:
-            return [column[:count] for column in columns], skipped, lacking
+            return [column[:count] for column in columns], skipped, missing
         room, model.fan_out = count, min(1 + count // len(rows), MAX_FAN_OUT)
 
 
 def sort(model: TransitionTables, rows: Rows, keys: Numbers, swaps: Numbers) -> tuple[Rows, Mask]:
-    """Return rows in which nodes have swapped names until they are sorted, and in which two with equal keys differ.
+    """Sort the nodes of each row by swapping their names; return the rows, and which have ties between unequal nodes.
 
     Args:
-        model: has the answers, and is asked for those that are lacking.
+        model: the tables; missing entries are added.
         rows: the states.
-        keys: for each state and node what to sort by.
-        swaps: for each node and part what happens if the node swaps names with the next one: the look that tells the
-            part's new value, and the part that gets it. All 0 if they may not swap.
+        keys: the sort key of each state and node.
+        swaps: for each node and part, the effect of swapping the node with the next one: the lookup of the new value,
+            and the part that receives it. All 0 if the two are not interchangeable.
 
-    Raises ``OutgrownError`` if an answer that is new has no room in a row.
+    Raises ``RowOverflowError`` if a new value does not fit into the row layout.
     """
     found, is_tied = np.empty_like(rows), np.empty(len(rows), np.bool_)
     at = left = np.arange(len(rows))
     while len(left):
         at, rows, keys, ties = at[left], rows.take(left, 0), keys.take(left, 0), np.zeros(len(left), np.bool_)
-        left = _tried(library.everyway_sort, model, rows, keys, len(swaps), swaps, swaps.shape[1], ties)
+        left = _run_loop(library.everyway_sort, model, rows, keys, len(swaps), swaps, swaps.shape[1], ties)
         found[at], is_tied[at] = rows, ties
     return found, is_tied

@@ -1,4 +1,4 @@
-"""What observers remember, asked once for all steps that look alike to them."""
+"""Observer updates on tables: an observer is called once for all steps that agree on what it reads."""
 
 from __future__ import annotations
 
@@ -20,47 +20,49 @@ UNKNOWN = -1
 
 
 class ObserverTable:
-    """One observer of a protocol, and its answers by what it read of the steps.
+    """The cached updates of one observer.
 
     Args:
-        tables: the tables of the protocol.
-        number: the observer's position among all.
+        tables: the parts of the protocol.
+        number: the observer's position in the roster.
+        symmetry: returns the symmetry reduction in use, if any.
     """
 
     def __init__(self, tables: ProtocolParts, number: int, symmetry: Callable[[], Symmetry | None]) -> None:
         self._symmetry = symmetry
         self._tables, self._model, self.part = tables, tables.model, tables.observers[number]
         self._name = tables.system.roster.observers[number]
-        self._reads = {Read(0, "action", 0, "node"): None}  # tells the node's class and name, too
-        self._learn = tables.model.journaled(self._ask)
-        self._forget()
+        self._reads = {Read(0, "action", 0, "node"): None}  # also determines the node's class and name
+        self._learn = tables.model.journaled(self._evaluate)
+        self._clear()
 
-    def _forget(self) -> None:
+    def _clear(self) -> None:
         self._kinds: dict[Hashable, int] = {}
-        """The steps that it can tell apart, by what it reads of them."""
+        """Numbers the kinds of steps, which are told apart by the values that the observer reads."""
         self._kind_of = GrowingArray(np.int64)
         """The kind of each move."""
         self._known: dict[int, int] = {}
-        """What it remembers after a step, by what it did before and in the lower half the kind of the step."""
+        """The observer's next value, by its previous value (upper 32 bits) and the kind of step (lower 32 bits)."""
         self._ignored: dict[int, tuple[tuple[str, ...], Hashable]] = {}
-        """For each kind of step that it ignored what it read of itself for that: if that is the same, it does again."""
+        """For each kind of step that the observer ignored, its own fields that it read and their values. It ignores
+        that kind again whenever these values are the same."""
 
     def see(self, rows: Rows, moves: Numbers) -> None:
-        """Write into the rows after some steps what it remembers then."""
+        """Update the observer's part in the target rows of some steps, in place."""
         memory = self._model.layout.column(rows, self.part)
         while True:
             keys = memory << 32 | self._kinds_of(moves)
             which, first = distinct(keys[:, None])
             after = np.array([self._after(key) for key in keys.take(first).tolist()], np.int64)
-            lacking = first[after == UNKNOWN]
-            if not len(lacking):
+            missing = first[after == UNKNOWN]
+            if not len(missing):
                 break
-            self._learn(*(memory[lacking] << 32 | moves[lacking]).tolist())
+            self._learn(*(memory[missing] << 32 | moves[missing]).tolist())
         word, shift, _ = self._model.layout.place(self.part)
         rows[:, word] += after.take(which) - memory << shift
 
     def _after(self, key: int) -> int:
-        """Return what it remembers after a kind of step, if that is known."""
+        """Return the observer's next value for a key of ``_known``, or ``UNKNOWN``."""
         if key not in self._known:
             fields, values = self._ignored.get(key & 0xFFFFFFFF, ((), None))
             if values != _values(self._model.parts[self.part].values[key >> 32], fields):
@@ -94,49 +96,47 @@ class ObserverTable:
                 before, after = values[was].state, values[now].state
         return Event(self._model.actions[move], before, after)
 
-    def _ask(self, seen: int) -> None:
-        """Ask what it remembers after a step, given what it did before, and in the lower half the move."""
+    def _evaluate(self, seen: int) -> None:
+        """Compute the observer's next value, given its previous value (upper 32 bits) and a move (lower 32 bits)."""
         memory, event = self._model.parts[self.part].values[seen >> 32], self._event(seen & 0xFFFFFFFF)
-        if self._after(seen >> 32 << 32 | self._kind(event)) != UNKNOWN:  # by an answer just before
+        if self._after(seen >> 32 << 32 | self._kind(event)) != UNKNOWN:  # an earlier query computed it
             return
         before, symmetry, is_asked = len(self._reads), self._symmetry(), True
-        self._read_of_itself: dict[str, None] = {}
+        self._own_reads: dict[str, None] = {}
         with self._tables.time_limit:
             if symmetry is not None:
                 is_asked = symmetry.check_observation(self._name, memory, event, self._observed)
             (remembered,) = self._observed([(memory, event)], is_kept=True)
         if len(self._reads) > before:
-            self._forget()
+            self._clear()
         kind = self._kind(event)
         self._known[seen >> 32 << 32 | kind] = self._model.number(self.part, remembered)
         if remembered is memory and is_asked:
-            fields = tuple(self._read_of_itself)
+            fields = tuple(self._own_reads)
             self._ignored[kind] = fields, _values(memory, fields)
 
-    def _observed(
-        self, questions: Sequence[tuple[Observer, Event]], *, is_kept: bool = False
-    ) -> list[Observer]:
-        """Return what it remembers after some steps, given what it did before each, and note what it read for that."""
+    def _observed(self, calls: Sequence[tuple[Observer, Event]], *, is_kept: bool = False) -> list[Observer]:
+        """Return the observer's next values for pairs of a previous value and an event, and record its reads."""
         system, recorder = self._tables.system, Recorder()
-        for memory, event in questions:
+        for memory, event in calls:
             nodes = [
                 None if node is None else recorder.copy(number, "node", 0, node)
                 for number, node in enumerate((event.before, event.after))
             ]
             watched = Event(recorder.copy(0, "action", 0, event.action), *nodes)
-            # What it keeps is read, for its hash.
+            # Not stored, because hashing the result would count as reading all of it.
             system.observed(self._name, recorder.copy(0, "observer", 0, memory), watched, is_kept=False)
         reads = recorder.reads
-        self._read_of_itself |= {read.field: None for read in reads if read.part == "observer"}
+        self._own_reads |= {read.field: None for read in reads if read.part == "observer"}
         self._reads |= {read: None for read in reads if read.part != "observer"}
         if self._symmetry() is not None and any(
             read.part == "action" and (not read.field or read.field in WORDING_FIELDS) for read in self._reads
         ):
             raise NotSymmetricError(f"the observer {self._name} looks at {WORDING}")
-        # Asked once more, as it must not keep anything of what was watched.
-        return [system.observed(self._name, *question, is_kept=is_kept) for question in questions]
+        # Call again with the originals: the stored result must not contain recording copies.
+        return [system.observed(self._name, *one_call, is_kept=is_kept) for one_call in calls]
 
 
 def _values(memory: Observer, fields: Sequence[str]) -> Hashable:
-    """Return what an observer holds in some fields; without a name, all of it."""
+    """Return some fields of an observer; an empty field name stands for the whole observer."""
     return tuple([getattr(memory, field) if field else memory for field in fields])

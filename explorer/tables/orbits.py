@@ -1,4 +1,4 @@
-"""Orbits: everything that permuting the names of interchangeable nodes makes of a question.
+"""Orbits under the permutations of interchangeable nodes.
 
 A function is symmetric on an orbit if it commutes with each generator of the group at every member. That takes two
 renamings per member and group, however many permutations there are.
@@ -26,7 +26,7 @@ class Orbit(NamedTuple, Generic[T]):
 
 
 def generators_of(groups: Sequence[Sequence[str]]) -> list[dict[str, str]]:
-    """Return permutations that generate all others: for each group a swap, and a rotation if it has more than two."""
+    """Return generators of the symmetry group: for each set of nodes a swap, and a rotation if it has more than two."""
     found = [{one: other, other: one} for one, other, *_ in groups]
     return found + [
         dict(zip(group, [*group[1:], group[0]], strict=True)) for group in groups if len(group) > 2

@@ -1,4 +1,4 @@
-"""The order in which a search expands states: breadth-first, depth-first, or a sample of each level."""
+"""Search orders: breadth-first, depth-first, and beam search."""
 
 from __future__ import annotations
 
@@ -11,24 +11,24 @@ from .kernel import Array, Mask, Numbers
 from .states import Store
 
 DEEP_BLOCK = 32
-"""Number of states expanded at once depth-first, from the top of the stack."""
+"""Number of states that depth-first search takes from the top of its stack at once."""
 
 
 class BreadthFirst:
-    """One level after the other, so that the way to each state is a shortest one."""
+    """Expands level by level, so that the path to each state is a shortest one."""
 
     is_by_number = True
-    """Whether all states are expanded, in the order of their numbers."""
+    """Whether all states are expanded in the order of their numbers, as sleep sets require."""
 
     def __init__(self) -> None:
         self.passed = 0
         """How many states were expanded or left out: the first ones."""
         self.level = -1
-        """The depth of those that are expanded now."""
+        """The depth of the level being expanded."""
         self._end = self._count = 0
-        """Where this level ends, and the next one so far."""
+        """The end of the current level, and of the next level so far."""
         self._left_out = GrowingArray(np.int64, 2)
-        """The stretches of numbers that were left out."""
+        """The ranges of state numbers that were left out."""
 
     @property
     def depth(self) -> int:
@@ -37,25 +37,25 @@ class BreadthFirst:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether it can only go on when all states that were found have numbers."""
+        """Whether the level is finished, so that the store must be flushed before the search can continue."""
         return self.passed == self._end
 
     def add(self, store: Store) -> None:
-        """Note the states that are new."""
+        """Take note of the store's new states."""
         self._count = store.count
 
-    def next(self, most: int) -> Numbers:
-        """Return the numbers of the states to expand next, in ascending order; none if all were."""
+    def next(self, limit: int) -> Numbers:
+        """Return the numbers of up to ``limit`` states to expand next, in ascending order; none at the end."""
         if self.passed == self._end < self._count:
             self.level, self._end = self.level + 1, self._count
-        return np.arange(self.passed, min(self.passed + most, self._end))
+        return np.arange(self.passed, min(self.passed + limit, self._end))
 
     def done(self, numbers: Numbers) -> int:
-        """Note that some of these were expanded; return how many before them were left out."""
+        """Mark some states as expanded; return how many earlier ones were left out."""
         return self.pass_over(numbers, int(numbers[-1]) + 1)
 
     def pass_over(self, expanded: Numbers, end: int) -> int:
-        """Note that of the states before one only some were expanded; return how many were left out."""
+        """Advance to state ``end``, with only ``expanded`` expanded on the way; return how many states were left out."""
         if left_out := end - self.passed - len(expanded):
             gaps = np.stack([np.append(self.passed, expanded + 1), np.append(expanded, end)], 1)
             self._left_out.add(gaps[gaps[:, 0] < gaps[:, 1]])
@@ -68,33 +68,33 @@ class BreadthFirst:
         return np.repeat(np.arange(len(turns) - 1) % 2 == 0, np.diff(turns))
 
     def nearest(self, among: Mask) -> int:
-        """Return the one of some states that the shortest way leads to."""
+        """Return the selected state with the least depth."""
         return int(among.argmax())
 
     def arrays(self) -> dict[str, Array]:
-        """Return what a checkpoint keeps of it."""
+        """Return the arrays to store in a checkpoint."""
         return {
             "order": np.array([self.passed, self.level, self._end, self._count]),
             "left_out": self._left_out.items,
         }
 
     def restore(self, arrays: Mapping[str, Array]) -> None:
-        """Go back to what a checkpoint kept."""
+        """Restore the order from a checkpoint's arrays."""
         self.passed, self.level, self._end, self._count = arrays["order"].tolist()
         self._left_out.add(arrays["left_out"])
 
 
 class Beam(BreadthFirst):
-    """Breadth-first through a sample of each level.
+    """Breadth-first search through a random sample of each level.
 
-    A mistake that shows in a large space mostly shows on many ways, and some hundred states of each level lead to one
-    of them. Where no level has more, all states are visited, and the result is that of the whole search.
+    A bug in a large state space is usually reachable on many paths, and a few hundred states per level tend to include
+    one of them. If no level exceeds the width, the search is exhaustive.
 
-    Torabi Dashti & Wijs, "Pruning state spaces with extended beam search" (2007). They keep the states that a measure
-    calls the best; for any promise of any model there is none, so here they are drawn.
+    See Torabi Dashti & Wijs, "Pruning state spaces with extended beam search" (2007). They rank states by a heuristic;
+    no heuristic fits every model and property, so the sample is random here.
 
     Args:
-        width: how many states of each level are expanded at most. The same ones are drawn in every search.
+        width: the maximum number of states expanded per level. The sample is deterministic.
     """
 
     is_by_number = False
@@ -102,30 +102,29 @@ class Beam(BreadthFirst):
     def __init__(self, width: int) -> None:
         super().__init__()
         self.first_cut: int | None = None
-        """The first level of which states were left out. What is found up to the next one is found in the fewest
-        steps."""
+        """The first level with states left out. Paths that end at most one level deeper are shortest paths."""
         self._width, self._random = width, np.random.default_rng(width)
         self._drawn: Numbers = np.zeros(0, np.int64)
 
-    def next(self, most: int) -> Numbers:
+    def next(self, limit: int) -> Numbers:
         """Return the numbers of the states to expand next."""
         if not len(self._drawn):
             self._drawn = super().next(self._count)
             if len(self._drawn) > self._width:
                 self.first_cut = self.level if self.first_cut is None else self.first_cut
-                # One of each stretch, as neighbours are much alike.
+                # Stratified sampling, because states with adjacent numbers are similar.
                 ends = np.arange(self._width + 1) * len(self._drawn) // self._width
                 self._drawn = self._drawn[self._random.integers(ends[:-1], ends[1:])]
-        return self._drawn[:most]
+        return self._drawn[:limit]
 
     def done(self, numbers: Numbers) -> int:
-        """Note that the first of these were expanded; return how many were left out around them."""
+        """Mark a prefix of the last ``next`` result as expanded; return how many states were left out in between."""
         self._drawn = self._drawn[len(numbers) :]
         return self.pass_over(numbers, int(self._drawn[0]) if len(self._drawn) else self._end)
 
 
 class DepthFirst:
-    """The states that were found last come first. It offers what ``BreadthFirst`` does."""
+    """Expands the most recently found states first. It has the interface of ``BreadthFirst``."""
 
     is_by_number = False
     is_waiting = True
@@ -136,11 +135,11 @@ class DepthFirst:
 
     @property
     def passed(self) -> int:
-        """How many states were expanded."""
+        """The number of expanded states."""
         return self._depths.count - self._stack.count
 
     def add(self, store: Store) -> None:
-        """Note the states that are new."""
+        """Take note of the store's new states."""
         first = self._depths.count
         parents = store.read("parents", slice(first, store.count))
         depths = self._depths.read(parents) + 1 if first else np.zeros_like(parents)
@@ -148,14 +147,14 @@ class DepthFirst:
         self._stack.add(np.arange(first, store.count)[::-1])
         self.depth = int(depths.max(initial=self.depth))
 
-    def next(self, most: int) -> Numbers:
+    def next(self, limit: int) -> Numbers:
         """Return the numbers of the states to expand next."""
-        top = self._stack.items[-min(most, DEEP_BLOCK) :][::-1]
+        top = self._stack.items[-min(limit, DEEP_BLOCK) :][::-1]
         top.sort()
         return top.copy()
 
     def done(self, numbers: Numbers) -> int:
-        """Note that the first of these were expanded; none is ever left out."""
+        """Mark a prefix of the last ``next`` result as expanded; return 0, as no state is left out."""
         self._stack.count -= len(numbers)
         return 0
 
@@ -166,15 +165,15 @@ class DepthFirst:
         return found
 
     def nearest(self, among: Mask) -> int:
-        """Return the one of some states that the shortest way was found to."""
+        """Return the selected state with the shortest known path."""
         return int(np.where(among, self._depths.items, self.depth + 1).argmin())
 
     def arrays(self) -> dict[str, Array]:
-        """Return what a checkpoint keeps of it."""
+        """Return the arrays to store in a checkpoint."""
         return {"stack": self._stack.items, "depths": self._depths.items}
 
     def restore(self, arrays: Mapping[str, Array]) -> None:
-        """Go back to what a checkpoint kept."""
+        """Restore the order from a checkpoint's arrays."""
         self._stack.count = self._depths.count = 0
         self._stack.add(arrays["stack"])
         self._depths.add(arrays["depths"])

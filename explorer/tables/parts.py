@@ -1,4 +1,4 @@
-"""Doc."""
+"""The parts of a protocol's state, and the conversion between rows and worlds."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from .transitions import TransitionTables
 
 @frozen
 class NodeValue:
-    """A value of a node's part: its state, whether it is up, and what a crash would wipe it back to."""
+    """A value of a node's part: its state, whether it is up, and the initial state that a crash resets it to."""
 
     state: Node
     is_up: bool
@@ -38,16 +38,21 @@ class NodeValue:
 
 
 class ProtocolParts:
-    """Doc."""
+    """Divides the worlds of a protocol into parts.
+
+    Args:
+        system: the protocol under its faults.
+        time_limit: interrupts its handlers when time is up.
+    """
 
     def __init__(self, system: System, time_limit: TimeLimit) -> None:
         self.system, self.time_limit, self.model = system, time_limit, TransitionTables()
         self.names, self._behaviour = system.roster.names, system._behaviour
         self._position, self.layout = system.roster.position, system.roster.layout
         self.is_within: Callable[[Rows], Mask] | None = None
-        """Tells which states are within the model's boundary, if it has one; set by ``Promises``."""
+        """Returns which states are within the model's boundary, if it has one. Set by ``PropertyTables``."""
         self._is_down = [GrowingArray(np.bool_) for _ in self.names]
-        """For each node and each of its values whether it is down."""
+        """For each node and each of its values, whether the node is down."""
         self._mailboxes: dict[tuple[tuple[int, int, int], ...], Mailbox] = {}
         faults, model = system.faults, self.model
         self.can_crash = bool(faults.crashes)
@@ -69,7 +74,7 @@ class ProtocolParts:
         ]
         self.clock = None if first.clock is None else model.part("timers", first.clock, matters=False)
         self.channels: dict[tuple[int, int], int] = {}
-        """The part for what is in flight from one node to another."""
+        """The part that holds the messages in flight, by sender and receiver."""
 
     def _node_values(self, world: World) -> list[NodeValue]:
         start = self.system._starts[world.start]
@@ -79,7 +84,7 @@ class ProtocolParts:
         ]
 
     def _strikes(self, kind: str, struck: int | Envelope) -> bool:
-        """Return whether a fault may strike a node or a message, as long as any is left."""
+        """Return whether a kind of fault may affect a node or a message, provided that budget is left."""
         name = self.names[struck] if isinstance(struck, int) else struck
         return self.system._concerns(getattr(self.system.faults, kind), name)
 
@@ -87,7 +92,7 @@ class ProtocolParts:
         return self.system.may_lose(self.names[sender], self.names[to])
 
     def channel(self, sender: int, to: int) -> int:
-        """Return the part for what is in flight between two nodes; a new one is empty wherever we have been."""
+        """Return the part for the messages from one node to another. A new part is empty in all existing states."""
         if (sender, to) not in self.channels:
             ends = self.names[sender], self.names[to]
             empty = self.system.network_between(*ends).empty_link
@@ -95,7 +100,7 @@ class ProtocolParts:
         return self.channels[sender, to]
 
     def numbers_of(self, world: World) -> list[int]:
-        """Return the numbers of a world's parts, giving new ones where it has to."""
+        """Return the value numbers of a world's parts; new values get new numbers."""
         model = self.model
         numbers = [
             model.number(part, value)
@@ -122,7 +127,7 @@ class ProtocolParts:
         return self.worlds_of(row[None])[0].world()
 
     def worlds_of(self, rows: Rows) -> list[Parts]:
-        """Return worlds to ask properties about."""
+        """Decode rows for the evaluation of properties."""
         numbers = self.model.layout.unpacked(rows)
         columns = list(zip(*numbers, strict=True))
 
@@ -156,7 +161,7 @@ class ProtocolParts:
         return tuple([self._mailbox(tuple(box)) for box in boxes])
 
     def _mailbox(self, links: tuple[tuple[int, int, int], ...]) -> Mailbox:
-        """Return the mailbox of a node, given the sender, the part and the value's number of each link to it."""
+        """Return a node's mailbox, given the sender, part and value number of each link to it."""
         if links not in self._mailboxes:
             parts = self.model.parts
             held = [(self.names[sender], parts[part].values[number]) for sender, part, number in links]
@@ -181,7 +186,7 @@ class ProtocolParts:
         return found
 
     def spent(self, rows: Rows) -> Counter[str]:
-        """Return in how many of some states each fault budget is used up."""
+        """Count the states in which each fault budget is used up."""
         found, budgets = Counter[str](), list(self.system._budgets())
         counts = np.bincount(self.model.layout.column(rows, self.left)).tolist() if any(budgets) else []
         for left, count in zip(self.model.parts[self.left].values, counts, strict=False):
@@ -191,11 +196,11 @@ class ProtocolParts:
         return found
 
     def recorder(self) -> Recorder:
-        """Return what asks one question, and notes what it reads."""
+        """Return a recorder for the reads of one property."""
         return Recorder()
 
     def shown(self, read: Read) -> Iterator[tuple[int, Callable[[Any], Hashable]]]:
-        """Yield the parts that a read is of, each with what is seen of its values."""
+        """Yield the parts that a read covers, each with the projection of its values that the read sees."""
         field, position = attribute(read.field), read.position
         match read.part:
             case "messages":
@@ -223,7 +228,7 @@ class ProtocolParts:
                 yield self.cells[position], field
 
     def pieces(self, part: int, number: int) -> Iterator[tuple[str, Any]]:
-        """Yield what a value of a part is made of, with names, for reports of growth."""
+        """Yield the named components of a part's value, for reports of growth."""
         value = self.model.parts[part].values[number]
         yield from component_parts(
             self.model.parts[part].name, value.state if isinstance(value, NodeValue) else value

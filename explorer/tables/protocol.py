@@ -1,7 +1,7 @@
-"""A protocol as looks and moves: where its steps come from, in the order of the reference semantics.
+"""Encodes a protocol as lookups and moves: the sources of its steps, in the order of the reference semantics.
 
-A new kind of fault goes here: a source that looks whether it may strike, and the moves that say what it changes. What
-nodes answer comes from ``Behaviour``; everything else must agree with ``System``.
+A new kind of fault needs a source here: a lookup that tests whether the fault can occur, and moves that apply it. The
+behaviour of nodes comes from ``Behaviour``; everything else must agree with ``System``.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from .symmetry import Symmetry
 from .transitions import TableMove, continue_with
 
 Reach = frozenset[str] | None
-"""The side of a partition without the first node; None where the network is whole."""
+"""The side of a partition that does not contain the first node; None if there is no partition."""
 
 
 class ProtocolTables(ProtocolParts):
@@ -47,20 +47,20 @@ class ProtocolTables(ProtocolParts):
     def __init__(self, system: System, time_limit: TimeLimit) -> None:
         super().__init__(system, time_limit)
         self.symmetry: Symmetry | None = None
-        """Doc."""
+        """The symmetry reduction in use, if any."""
         self._memo: dict[Hashable, int] = {}
         self.awaited: list[tuple[frozenset[int], frozenset[int], frozenset[int]]] = [(frozenset(),) * 3]
-        """For timeouts, which nodes they wait for; whose messages and writes keep them from firing, which if they name
-        none are all; and to which cells of variables these writes are."""
+        """What timeouts wait for, as triples: the reachable awaited nodes; the nodes whose messages and writes delay
+        the timeout (all, if it names none); and the cells whose writes count."""
         self.ordinary: list[Source] = []
         self.late: list[Source] = []
         self.premature: list[Source] = []
-        """Late timeouts that fire too soon, and steps of code that are due amid other steps."""
+        """Premature timeouts, and timers of production code that are due while other steps are enabled."""
         self.others: list[Source] = []
         """Repairs and faults."""
         self._arrange()
         self.arrange = self.model.journaled(lambda _: self._arrange())
-        """Lists all sources anew; due whenever there is another channel."""
+        """Rebuilds the lists of sources; needed after a channel is added."""
         self.observer_tables = [
             ObserverTable(self, number, lambda: self.symmetry) for number in range(len(self.observers))
         ]
@@ -93,10 +93,10 @@ class ProtocolTables(ProtocolParts):
             clocked = [i for i in timeouts if self._is_clocked(i)]
             struck = [i for i in timeouts if faults.premature and self._strikes("premature", i)]
             self.premature = [
-                Source(lookup) for i in struck if i not in clocked for lookup in self._too_soon(i)
+                Source(lookup) for i in struck if i not in clocked for lookup in self._premature_timeouts(i)
             ]
             self.premature += [Source(self._triggered(i, Wait.NONE, None)) for i in clocked]
-            others += [lookup for i in struck if i in clocked for lookup in self._too_soon(i)]
+            others += [lookup for i in struck if i in clocked for lookup in self._premature_timeouts(i)]
         self.ordinary = ordinary
 
         if faults.restarts:
@@ -121,7 +121,7 @@ class ProtocolTables(ProtocolParts):
 
     @property
     def is_arranged(self) -> bool:
-        """Whether the sources cover every channel that there is."""
+        """Whether the sources cover all channels."""
         return self._arranged == len(self.channels)
 
     def _handles(self, i: int, occasion: Occasion) -> bool:
@@ -135,21 +135,21 @@ class ProtocolTables(ProtocolParts):
             yield Source(self._at_node(i, occasion, self._behaviour.on_untriggered_choice), NOBODY)
             return
         for handlers in self._asked_together(i, occasion):
-            answer = partial(self._behaviour.on_occasion, occasion, handlers=handlers)
-            yield Source(self._at_node(i, (occasion, handlers), answer), self._sleeper(i))
+            handle = partial(self._behaviour.on_occasion, occasion, handlers=handlers)
+            yield Source(self._at_node(i, (occasion, handlers), handle), self._sleeper(i))
 
     def _asked_together(self, i: int, occasion: Occasion) -> Sequence[tuple[Handler, ...]]:
         return handler_groups(type(self.system.start[self.names[i]]), occasion)
 
     def _sleeper(self, i: int) -> int:
-        """Return a node if its steps may sleep. Those of a process may not: they also change calls of others to it."""
+        """Return the node if its steps may sleep. A process's steps may not, as they also change calls made to it."""
         return NOBODY if isinstance(self.system.start[self.names[i]], Process) else i
 
     def _delivery(self, sender: int, to: int) -> int:
-        """Look what can be delivered, and then what the node does with each message."""
+        """Return the lookup of the deliverable messages of a channel, followed by the receiver's reaction to each."""
         part, receives = self.channels[sender, to], dict[Envelope, int]()
 
-        def ask(content: int) -> int:
+        def evaluate(content: int) -> int:
             moves, link = [], self.model.parts[part].values[content]
             for envelope in link.deliverable():
                 if envelope not in receives:
@@ -162,13 +162,13 @@ class ProtocolTables(ProtocolParts):
                 moves.append(TableMove(None, changes, then=receives[envelope]))
             return self.model.add_moves(*moves)
 
-        return self._where_connected(sender, to, self._look(("deliver", part), part, ask))
+        return self._where_connected(sender, to, self._cached_lookup(("deliver", part), part, evaluate))
 
     def _drop(self, sender: int, to: int) -> int:
-        """Look what is lost on a node that is down, if that could come up again and miss it."""
+        """Return the lookup that drops messages to a crashed node, where it could restart and miss them."""
         part = self.channels[sender, to]
 
-        def ask(content: int) -> int:
+        def evaluate(content: int) -> int:
             moves, link = [], self.model.parts[part].values[content]
             for envelope in link.deliverable():
                 if envelope.to == self.names[to] and not self.system.is_kept(envelope):
@@ -176,12 +176,12 @@ class ProtocolTables(ProtocolParts):
                     moves.append(TableMove(Action(Kind.DROP, envelope=envelope), [change]))
             return self.model.add_moves(*moves)
 
-        drop = self._look(("drop", part), part, ask)
+        drop = self._cached_lookup(("drop", part), part, evaluate)
         lookup = self._if_node(to, is_up=False, then=drop)
         return self._if_left("restarts", self._where_connected(sender, to, lookup))
 
     def _suspicion(self, i: int, j: int, *, is_false: bool) -> int:
-        """Look whether another node is down, or up where the suspicion is false; and then what a node makes of it."""
+        """Return the lookup of node i suspecting node j, which must be down, or up for a false suspicion."""
         spends = [self._spend("suspicions")] if is_false else []
         suspect = partial(self._behaviour.on_suspicion, is_false=is_false)
         lookup = self._at_node(i, ("suspicion", is_false), suspect, self.names[j], spends=spends)
@@ -189,76 +189,76 @@ class ProtocolTables(ProtocolParts):
         return self._if_left("suspicions", lookup) if is_false else lookup
 
     def _timeouts(self, i: int) -> Iterator[int]:
-        """Look whether late timeouts are due; which nodes they wait for depends on whom they can reach."""
+        """Yield the lookups of a node's late timeouts. The nodes that they wait for depend on the partition."""
         for handlers in self._asked_together(i, Occasion.TIMEOUT):
             late = partial(self._late, i, handlers)
             if not self.system.faults.partitions:
                 yield late(None)
                 continue
 
-            def ask(value: int, late: Callable[[Reach], int] = late) -> int:
+            def evaluate(value: int, late: Callable[[Reach], int] = late) -> int:
                 return continue_with(late(self.model.parts[self.partition].values[value]))
 
-            yield self._look(("late", i, handlers), self.partition, ask)
+            yield self._cached_lookup(("late", i, handlers), self.partition, evaluate)
 
     def _late(self, i: int, handlers: tuple[Handler, ...], side: Reach) -> int:
         if self._is_clocked(i):
             return self._triggered(i, Wait.UNTIL_DUE, side)
-        answer = partial(self._behaviour.on_occasion, Occasion.TIMEOUT, handlers=handlers)
-        return self._at_node(i, (Occasion.TIMEOUT, handlers), answer, side=side)
+        handle = partial(self._behaviour.on_occasion, Occasion.TIMEOUT, handlers=handlers)
+        return self._at_node(i, (Occasion.TIMEOUT, handlers), handle, side=side)
 
     def _triggered(self, i: int, wait: Wait, side: Reach) -> int:
-        """Look at the steps of code that wait for time."""
+        """Return the lookup of the steps of production code that wait for a timer."""
         return self._at_node(i, wait, partial(self._behaviour.on_trigger, wait=wait), side=side)
 
     def _timers(self, i: int, update: TimerUpdate | None) -> list[int]:
-        """Return what applies a step of a node to the clock."""
+        """Return the put that applies a node's step to the clock, if one is needed."""
         if self.clock is None or update is None:
             return []
         part, values = self.clock, self.model.parts[self.clock].values
 
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             return self.model.number(part, advance(values[value], self.names[i], update))
 
-        return [self._look(("timers", i, update), part, ask)]
+        return [self._cached_lookup(("timers", i, update), part, evaluate)]
 
     def _if_due(self, i: int, update: TimerUpdate, then: Callable[[], int]) -> int:
-        """Look whether the clock allows a step; ``then`` offers it."""
+        """Return a lookup that tests whether the clock allows a step; ``then`` creates its moves."""
         assert self.clock is not None
         values, offer = self.model.parts[self.clock].values, cache(then)
         return self.model.add_lookup(
             self.clock, lambda value: 0 if advance(values[value], self.names[i], update) is None else offer()
         )
 
-    def _too_soon(self, i: int) -> Iterator[int]:
-        """Look whether timeouts may fire although something else can still happen."""
+    def _premature_timeouts(self, i: int) -> Iterator[int]:
+        """Yield the lookups of a node's premature timeouts, which fire while other steps are enabled."""
         for handlers in self._asked_together(i, Occasion.TIMEOUT):
-            answer = partial(self._behaviour.on_premature_timeout, handlers=handlers)
-            lookup = self._at_node(i, ("premature", handlers), answer, spends=[self._spend("premature")])
+            handle = partial(self._behaviour.on_premature_timeout, handlers=handlers)
+            lookup = self._at_node(i, ("premature", handlers), handle, spends=[self._spend("premature")])
             yield self._if_left("premature", lookup)
 
     def _restart(self, i: int) -> int:
         spends = [self._spend("restarts")]
         recover = partial(self._behaviour.on_occasion, Occasion.RESTART)
 
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             held: NodeValue = self.model.parts[self.nodes[i]].values[value]
             if held.is_up:
                 return 0
 
-            def risen(outcomes: Sequence[HandlerOutcome]) -> int:
+            def restarted(outcomes: Sequence[HandlerOutcome]) -> int:
                 if outcomes:
                     return self._moves(i, value, outcomes, spends, None)
                 up = self.model.number(self.nodes[i], NodeValue(held.state, True, held.initial))
                 action = Action(Kind.RESTART, node=self.names[i])
                 return self.model.add_moves(TableMove(action, [(self.nodes[i], value, up)], spends))
 
-            return self._answered(i, Occasion.RESTART, recover, (held.state,), risen)
+            return self._call_node(i, Occasion.RESTART, recover, (held.state,), restarted)
 
-        return self._if_left("restarts", self._look(("restart", i), self.nodes[i], ask))
+        return self._if_left("restarts", self._cached_lookup(("restart", i), self.nodes[i], evaluate))
 
     def _crash(self, i: int) -> int:
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             held: NodeValue = self.model.parts[self.nodes[i]].values[value]
             if not held.is_up:
                 return 0
@@ -273,22 +273,22 @@ class ProtocolTables(ProtocolParts):
                 )
             )
 
-        return self._if_left("crashes", self._look(("crash", i), self.nodes[i], ask))
+        return self._if_left("crashes", self._cached_lookup(("crash", i), self.nodes[i], evaluate))
 
     def _heal(self) -> int:
         limited = self.system.faults.heals is not None
 
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             if not value:
                 return 0
             spends = [self._spend("heals")] if limited else []
             return self.model.add_moves(TableMove(Action(Kind.HEAL), [(self.partition, value, 0)], spends))
 
-        lookup = self._look("heal", self.partition, ask)
+        lookup = self._cached_lookup("heal", self.partition, evaluate)
         return self._if_left("heals", lookup) if limited else lookup
 
     def _split(self) -> int:
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             moves = []
             for side in () if value else self.system._splits:
                 sides = (
@@ -300,10 +300,10 @@ class ProtocolTables(ProtocolParts):
                 moves.append(TableMove(action, [(self.partition, 0, after)], [self._spend("partitions")]))
             return self.model.add_moves(*moves)
 
-        return self._if_left("partitions", self._look("split", self.partition, ask))
+        return self._if_left("partitions", self._cached_lookup("split", self.partition, evaluate))
 
     def _message_faults(self, sender: int, to: int) -> int:
-        """Look which faults are left, and then what they may do to each message in a channel."""
+        """Return the lookup of the losses and duplications in a channel that the remaining budget allows."""
         part = self.channels[sender, to]
 
         def strikes(kinds: tuple[str, ...], content: int) -> int:
@@ -320,109 +320,110 @@ class ProtocolTables(ProtocolParts):
                             moves.append(TableMove(action, [change], [self._spend(kind)]))
             return self.model.add_moves(*moves)
 
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             left = dict(zip(FAULT_KINDS, self.model.parts[self.left].values[value], strict=True))
             kinds = tuple(kind for kind in ("losses", "duplicates") if left[kind])
             return (
-                continue_with(self._look(("strike", part, kinds), part, partial(strikes, kinds)))
+                continue_with(self._cached_lookup(("strike", part, kinds), part, partial(strikes, kinds)))
                 if kinds
                 else 0
             )
 
-        return self._look(("strike", part), self.left, ask)
+        return self._cached_lookup(("strike", part), self.left, evaluate)
 
-    # What sources are made of.
+    # Building blocks of sources.
 
-    def _look(self, key: Hashable, part: int, ask: Callable[[int], int]) -> int:
-        """Return a look at a part, always the same for the same key."""
+    def _cached_lookup(self, key: Hashable, part: int, evaluate: Callable[[int], int]) -> int:
+        """Return the lookup with this key, creating it on first use."""
         if key not in self._memo:
-            self._memo[key] = self.model.add_lookup(part, ask)
+            self._memo[key] = self.model.add_lookup(part, evaluate)
         return self._memo[key]
 
     def _if_left(self, kind: str, then: int) -> int:
-        """Look whether a fault of a kind is left to the environment."""
+        """Return a lookup that continues with ``then`` if budget is left for a kind of fault."""
         place, values = FAULT_KINDS.index(kind), self.model.parts[self.left].values
-        return self._look(
+        return self._cached_lookup(
             (kind, then), self.left, lambda left: continue_with(then) if values[left][place] else 0
         )
 
     def _if_node(self, i: int, *, is_up: bool, then: int) -> int:
         values = self.model.parts[self.nodes[i]].values
-        return self._look(
+        return self._cached_lookup(
             ("up", is_up, i, then),
             self.nodes[i],
             lambda value: continue_with(then) if values[value].is_up is is_up else 0,
         )
 
     def _where_connected(self, sender: int, to: int, then: int) -> int:
-        """Look whether a partition stands between two nodes, if there may be any."""
+        """Return a lookup that continues with ``then`` unless a partition separates two nodes."""
         if not self.system.faults.partitions:
             return then
         one, other = self.names[sender], self.names[to]
         values = self.model.parts[self.partition].values
 
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             side: Reach = values[value]
             return continue_with(then) if side is None or (one in side) == (other in side) else 0
 
-        return self._look(("connected", then), self.partition, ask)
+        return self._cached_lookup(("connected", then), self.partition, evaluate)
 
     def _spend(self, kind: str) -> int:
-        """Return what takes a fault from those that are left."""
+        """Return the put that decrements a fault budget."""
         place, values = FAULT_KINDS.index(kind), self.model.parts[self.left].values
 
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             left = values[value]
             return self.model.number(self.left, (*left[:place], left[place] - 1, *left[place + 1 :]))
 
-        return self._look(("spend", kind), self.left, ask)
+        return self._cached_lookup(("spend", kind), self.left, evaluate)
 
     def _at_node(
         self,
         i: int,
         kind: Hashable,
-        answer: Callable[..., Answer],
+        handle: Callable[..., Answer],
         *about: Hashable,
         spends: Sequence[int] = (),
         side: Reach = None,
     ) -> int:
-        """Look at a node that is up, and ask what it does."""
+        """Return a lookup that calls a node's handlers, provided that the node is up."""
 
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             held: NodeValue = self.model.parts[self.nodes[i]].values[value]
             if not held.is_up:
                 return 0
             then = partial(self._moves, i, value, spends=spends, side=side)
-            return self._answered(i, kind, answer, (held.state, *about), then)
+            return self._call_node(i, kind, handle, (held.state, *about), then)
 
-        return self._look((i, kind, about, side), self.nodes[i], ask)
+        return self._cached_lookup((i, kind, about, side), self.nodes[i], evaluate)
 
-    def _answered(
+    def _call_node(
         self,
         i: int,
         kind: Hashable,
-        answer: Callable[..., Answer],
-        question: tuple[Any, ...],
+        handle: Callable[..., Answer],
+        arguments: tuple[Any, ...],
         then: Callable[[Sequence[HandlerOutcome]], int],
         seen: Seen = NOTHING,
     ) -> int:
-        """Ask a node what it does, looking at each variable that it reads for that; ``then`` makes moves of it.
+        """Call a node's handlers, adding a lookup for each variable that they read; ``then`` turns the outcomes into
+        moves.
 
-        Where nodes may swap names, see that the answer is the same with others.
+        With symmetry, also check that the handlers commute with renaming.
         """
         with self.time_limit:
-            outcomes = answer(*question, seen)
+            outcomes = handle(*arguments, seen)
             if self.symmetry is not None and not isinstance(outcomes, NeedsCell):
-                outcomes = self.symmetry.check_answer(i, kind, (*question, seen), answer) or outcomes
+                outcomes = self.symmetry.check_answer(i, kind, (*arguments, seen), handle) or outcomes
         if not isinstance(outcomes, NeedsCell):
             return then(outcomes)
         place, part = outcomes.place, self.cells[outcomes.place]
 
-        def ask(value: int) -> int:
+        def evaluate(value: int) -> int:
             entry = self.system.roster.layout.entry(place, self.model.parts[part].values[value])
-            return self._answered(i, kind, answer, question, then, seen | {entry})
+            return self._call_node(i, kind, handle, arguments, then, seen | {entry})
 
-        return continue_with(self.model.add_lookup(part, ask))
+        return continue_with(self.model.add_lookup(part, evaluate))
 
     def _moves(
         self,
@@ -434,7 +435,7 @@ class ProtocolTables(ProtocolParts):
         *,
         is_due: bool = False,
     ) -> int:
-        """Return the steps that a node offers, each followed by what a crash in the middle may leave of it."""
+        """Return the entry for a node's steps. Each is followed by the variants in which a crash interrupts it."""
         part = self.nodes[i]
         held: NodeValue = self.model.parts[part].values[value]
         made = []
@@ -444,7 +445,7 @@ class ProtocolTables(ProtocolParts):
                 made.append(TableMove(then=self._if_due(i, outcome.timers, offer)))
                 continue
             if outcome.only_resends:
-                said = partial(self._said_again, i, value, outcome, spends, side)
+                said = partial(self._resend, i, value, outcome, spends, side)
                 may_be_there = [
                     one for one in dict.fromkeys(outcome.action.sent) if not self.system.is_kept(one)
                 ]
@@ -464,7 +465,7 @@ class ProtocolTables(ProtocolParts):
                 made.append(TableMove(then=self.model.add_lookup(self.left, cut)))
         return self.model.add_moves(*made)
 
-    def _said_again(
+    def _resend(
         self,
         i: int,
         value: int,
@@ -472,28 +473,31 @@ class ProtocolTables(ProtocolParts):
         spends: Sequence[int],
         side: Reach,
         left: Sequence[Envelope],
-        on_their_way: Sequence[Envelope],
+        in_flight: Sequence[Envelope],
     ) -> int:
-        """Look which messages of a step are still on their way, and then send the others; of ``left`` it is unknown."""
+        """Return the lookup of a step that resends only the messages that are no longer in flight.
+
+        ``left`` holds the messages still to test, and ``in_flight`` those found in flight.
+        """
         envelope, *others = left
         part = self._channel_of(envelope)
 
-        def ask(content: int) -> int:
-            known = list(on_their_way)
+        def evaluate(content: int) -> int:
+            known = list(in_flight)
             if envelope in self.model.parts[part].values[content].content():
                 known.append(envelope)
             if others:
-                return continue_with(self._said_again(i, value, outcome, spends, side, others, known))
+                return continue_with(self._resend(i, value, outcome, spends, side, others, known))
             fresh = outcome.without(known)
             return self._moves(i, value, [evolve(fresh, only_resends=False)], spends, side) if fresh else 0
 
-        key = ("again", i, value, outcome, tuple(spends), side, tuple(left), tuple(on_their_way))
-        return self._look(key, part, ask)
+        key = ("again", i, value, outcome, tuple(spends), side, tuple(left), tuple(in_flight))
+        return self._cached_lookup(key, part, evaluate)
 
     def _cuts(
         self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], awaits: int, left: int
     ) -> int:
-        """Return what a crash in the middle of a step may leave of it, if a crash is left."""
+        """Return the entry for the variants of a step that a crash interrupts, if the crash budget allows one."""
         if not self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")]:
             return 0
         held: NodeValue = self.model.parts[self.nodes[i]].values[value]
@@ -517,7 +521,7 @@ class ProtocolTables(ProtocolParts):
         return held.state
 
     def _awaits(self, i: int, outcome: HandlerOutcome, side: Reach) -> int:
-        """Return the number of what a timeout waits for: which nodes, of those that it can reach, and so on."""
+        """Return the index in ``awaited`` of what a timeout waits for."""
         me, names = self.names[i], self.system.awaited(outcome)
         reached = [name for name in names if side is None or (name in side) == (me in side)]
         nodes, listened = (frozenset(map(self._position.__getitem__, some)) for some in (reached, names))
@@ -528,30 +532,30 @@ class ProtocolTables(ProtocolParts):
         return self.awaited.index(awaited)
 
     def _sent(self, outcome: HandlerOutcome, action: Action, after: Node) -> list[int]:
-        """Return what puts the messages of a step into their channels, and changes calls there."""
+        """Return the puts that add a step's messages to their channels and update the calls there."""
         return [*map(self._put, action.sent), *self._changed(changes(outcome, action, after))]
 
     def _written(self, action: Action) -> list[int]:
-        """Return what writes variables, whatever they were."""
+        """Return the puts that write a step's variables, whatever their old values."""
         layout = self.system.roster.layout
         return [self._write(self.cells[layout.place_of(entry)], entry.value) for entry in action.writes]
 
     def _write(self, part: int, value: Any) -> int:
         number = self.model.number(part, value)
-        return self._look(("write", part, number), part, lambda _: number)
+        return self._cached_lookup(("write", part, number), part, lambda _: number)
 
     def _put(self, envelope: Envelope) -> int:
         part = self._channel_of(envelope)
         values = self.model.parts[part].values
-        return self._look(
+        return self._cached_lookup(
             ("put", envelope), part, lambda value: self.model.number(part, values[value].put(envelope))
         )
 
     def _changed(self, changed: Iterable[Change]) -> Iterator[int]:
-        """Yield what changes calls in their channels."""
+        """Yield the puts that update calls in their channels."""
         for change in changed:
             part = self.channel(self._position[change.caller], self._position[change.callee])
-            yield self._look(change, part, partial(self._after_change, part, change))
+            yield self._cached_lookup(change, part, partial(self._after_change, part, change))
 
     def _after_change(self, part: int, change: Change, value: int) -> int:
         return self.model.number(part, change.applied(self.model.parts[part].values[value]))

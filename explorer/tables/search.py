@@ -1,8 +1,8 @@
-"""Searching all states of a protocol, a block at a time.
+"""The main loop of the table engine.
 
-In each round some states are chosen that were not expanded yet, breadth-first the oldest ones; all their steps are
-found at once, and the states that are new are added and judged. Between two rounds everything that is known is
-consistent: so there a search ends, and there it is kept.
+Each batch takes a block of unexpanded states (the oldest, in breadth-first order), finds all their steps at once, then
+stores the new states and evaluates the properties on them. Between two batches all data are consistent, so that is
+where a search stops and where checkpoints are written.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
+from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS
 from everyway.language.system import System
 
 from .arrays import NONE, distinct, slices
@@ -39,13 +39,13 @@ from .verdicts import verdicts, violated_so_far
 from .worker import PRUNED, Tally, Worker
 
 FIRST_BLOCK, MAX_BLOCK = 1 << 8, 1 << 13
-"""Number of states expanded at once: as many as were before, within these bounds."""
+"""Bounds on the number of states per batch. In between, it grows with the number of states expanded so far."""
 MIN_BLOCK = 32
-"""Where there is no room for the steps of a block, fewer states are tried, down to these."""
+"""When memory runs out, the block size is reduced, down to this number of states."""
 FIRST_LASSO_SEARCH, LASSO_SEARCH_FACTOR = 1_000, 8
-"""Loops are looked for at this number of states, and again whenever there are this many times as many."""
+"""Lassos are first searched for at this number of states, and again each time it has grown by this factor."""
 MAX_STATES_BEYOND_DEPTH = 5_000
-"""Number of states at and beyond a limit on depth among which rounds are looked for."""
+"""Number of states at and beyond the depth limit that are searched for livelocks."""
 
 
 class CheckpointWriter(Protocol):
@@ -62,23 +62,23 @@ class CheckpointWriter(Protocol):
 
 
 class TableSearch(ExploredStates):
-    """One search of one system.
+    """One search of one system on the table engine.
 
     Args:
         system: the protocol under its faults.
-        properties: what to decide.
-        search: ``"bfs"`` for shortest counterexamples, ``"dfs"`` for deep ones first.
-        width: expand at most so many states of each level; see ``Beam``.
-        limits: when to stop although states are left.
-        on_progress: called several times a second.
-        stop_when_decided: stop as soon as every property is decided.
-        block: how many states to expand at once; by default as many as is quick.
-        symmetry: count states that differ only in the names of interchangeable nodes as one.
-        store: makes the place where states are kept; it takes the arguments of ``MemoryStore``.
-        checkpoints: keeps the search on disk now and then.
-        known: the worker of an earlier search of the same system, so that nothing is asked again.
+        properties: the properties to decide.
+        search: ``"bfs"`` for shortest counterexamples, ``"dfs"`` to reach deep states first.
+        width: the maximum number of states expanded per level; see ``Beam``.
+        limits: when to stop before all states are visited.
+        on_progress: progress callback, called several times a second.
+        stop_when_decided: whether to stop once every property is decided.
+        block: the number of states per batch; by default it adapts.
+        symmetry: whether to merge states that differ only in the names of interchangeable nodes.
+        store: the factory of the state store; it takes the arguments of ``MemoryStore``.
+        checkpoints: writes checkpoints periodically.
+        known: the worker of an earlier search of the same system, whose tables are reused.
 
-    Raises ``NotSymmetricError`` as soon as nodes turn out not to be as interchangeable as the protocol says.
+    Raises ``NotSymmetricError`` as soon as the declared symmetry turns out not to hold.
     """
 
     def __init__(
@@ -99,7 +99,7 @@ class TableSearch(ExploredStates):
     ) -> None:
         super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
         self.system = system
-        # Up to a depth both orders find the same states, and breadth-first each only once.
+        # With a depth limit both orders find the same states, and breadth-first expands each only once.
         self.is_shortest = search == "bfs" or self.limits.max_depth is not None
         self.worker = worker = Worker(
             system, self.properties, self.time_limit, symmetry=symmetry, known=known
@@ -108,23 +108,23 @@ class TableSearch(ExploredStates):
         self._width, self._block, self._new_store, self._checkpoints = width, block, store, checkpoints
         self.model.memory = self.memory
         self._fits = math.inf
-        """How many states there is thought to be memory to expand at once."""
+        """The estimated number of states whose steps fit into memory at once."""
         self._verdicts: tuple[Verdict, ...] | None = None
         self._reset()
 
     def _reset(self) -> None:
-        """Be as before the first state."""
+        """Discard all states; the tables are kept."""
         self.store = self._new_store(self.model.layout.words, self.memory, has_onward=bool(self.tables.late))
         self.order = (
             Beam(self._width) if self._width else BreadthFirst() if self.is_shortest else DepthFirst()
         )
         self.starts = []
         self.judged = 0
-        """How many of the states were judged; fewer than all only if there was no time for more."""
+        """The number of states on which the properties were evaluated; fewer than all only if time ran out."""
         self.tally = Tally()
         self.found: dict[Property, tuple[int, bool]] = {}
         self.lassos = {}
-        self.statistics.cut, self._looked_from = 0, FIRST_LASSO_SEARCH
+        self.statistics.cut, self._next_lasso_search = 0, FIRST_LASSO_SEARCH
 
     # The search.
 
@@ -138,18 +138,18 @@ class TableSearch(ExploredStates):
                     self._expand_batch(numbers)
                 if self.stopped_by or not self._finds_new_livelocks():
                     return
-            except (SearchAborted, MemoryError) as error:  # the round is dropped
+            except (SearchAborted, MemoryError) as error:  # the current batch is discarded
                 self._stop_for(error)
                 self._must_stop()
                 return
-            self._reset()  # begun anew, so that the ways to all states are the shortest again
+            self._reset()  # restart with the new timeouts, so that all paths are shortest again
 
-    def begin(self, most: int | None = None) -> None:
-        """Find the states at the start, or as many of them as there may be."""
+    def begin(self, max_states: int | None = None) -> None:
+        """Store the initial states, at most ``max_states`` of them."""
         starts = list(dict.fromkeys(self._initial()))
-        if most is not None and len(starts) > most:
+        if max_states is not None and len(starts) > max_states:
             self.stopped_by = StopReason.MAX_STATES
-            del starts[int(most) :]
+            del starts[int(max_states) :]
         rows = self._retry_with_wider_rows(partial(self._rows_of, starts))
         numbers, first = distinct(rows)
         for position, prop in enumerate(self.properties):
@@ -161,17 +161,19 @@ class TableSearch(ExploredStates):
         self.starts = [starts[at] for at in first.tolist()]
 
     def _initial(self) -> Iterator[Any]:
-        """Yield the worlds at the start."""
+        """Yield the initial worlds."""
         yield from self.system.initial()
 
     def _wrong_starts(self, prop: Property, starts: Sequence[Any], numbers: Sequence[int]) -> list[int]:
-        """Return the starts that a specification lacks; it must not tell those apart that stand for each other."""
+        """Return the initial states that a specification does not allow. Symmetric ones must get the same result."""
         is_wrong: dict[int, bool] = {}
         for start, number in zip(starts, numbers, strict=True):
             with self.time_limit:
                 is_broken = prop.judge_start(start) is not None
             if is_wrong.setdefault(number, is_broken) is not is_broken:
-                raise NotSymmetricError(f"'{prop.name}' tells starts apart that differ only in names")
+                raise NotSymmetricError(
+                    f"'{prop.name}' distinguishes initial states that differ only in names"
+                )
         return [number for number in is_wrong if is_wrong[number]]
 
     @property
@@ -183,14 +185,14 @@ class TableSearch(ExploredStates):
         return 4 * max(self._block_size, MAX_BLOCK)
 
     def _expand_batch(self, numbers: Numbers) -> None:
-        """Expand some states, and take over what they lead to: all of it, or if there is no time or room, nothing."""
+        """Expand some states and store their successors. If time or memory runs out, nothing is stored."""
         if isinstance(self.order, BreadthFirst) and self.order.level >= self._max_depth:
             self._close_last_level(self.order)
             return
-        most = math.inf if self.limits.max_states is None else self.limits.max_states
+        max_states = math.inf if self.limits.max_states is None else self.limits.max_states
         numbers, self._fits = numbers[: int(min(self._fits, len(numbers)))], 1.1 * self._fits
         try:
-            has_room = self._try_expand(numbers, most - self.store.count - self.store.gathered)
+            has_room = self._try_expand(numbers, max_states - self.store.count - self.store.gathered)
         except MemoryError:
             if len(numbers) <= MIN_BLOCK:
                 raise
@@ -200,13 +202,13 @@ class TableSearch(ExploredStates):
             return
         if not has_room:
             self._commit_new_states()
-            self._expand_up_to_limit(numbers[:MAX_BLOCK], max(0, int(most) - self.store.count))
+            self._expand_up_to_limit(numbers[:MAX_BLOCK], max(0, int(max_states) - self.store.count))
         if self.order.is_waiting or self.store.gathered >= self.store.flush_size:
             self._commit_new_states()
             self._search_for_lassos()
 
     def _try_expand(self, numbers: Numbers, room: float = math.inf) -> bool:
-        """Expand the next states, unless they may lead to more new ones than there is room for; return whether so."""
+        """Expand some states, unless they have more than ``room`` successors; return whether they were expanded."""
         tally = self._retry_with_wider_rows(partial(self._expand, numbers, room), numbers)
         if tally is not None:
             self.tally.add(tally)
@@ -214,7 +216,7 @@ class TableSearch(ExploredStates):
         return tally is not None
 
     def _expand(self, numbers: Numbers, room: float) -> Tally | None:
-        """Add to the store what some states lead to, if there is room; return what was counted."""
+        """Store the successors of some states and return the counts; None if there are more than ``room``."""
         found_by = self.store.read("found_by", numbers) if self.order.is_by_number else None
         tally, successors = self.worker.expand(
             numbers, self.store.read("rows", numbers), found_by, self.tally.found
@@ -225,7 +227,7 @@ class TableSearch(ExploredStates):
         return tally
 
     def _commit_new_states(self) -> None:
-        """Number the states that are new, and judge them, as far as there is time."""
+        """Number the new states and evaluate the properties on them, as far as time allows."""
         self.store.flush()
         self.order.add(self.store)
         self.model.visited = self.store.count
@@ -244,10 +246,10 @@ class TableSearch(ExploredStates):
     # Limits.
 
     def _expand_up_to_limit(self, numbers: Numbers, room: int) -> None:
-        """Expand some states until there are so many new ones, and end the search if there would be more.
+        """Expand states until ``room`` new states are stored, and stop the search if there would be more.
 
-        A search with a greater limit goes on before the state out of which a step finds no room, so it is kept there.
-        Only then that state is expanded in part.
+        The checkpoint is written before the state whose successor no longer fits, so that a search with a higher limit
+        can resume there. Only then is that state partly expanded.
         """
         rows, steps, reached = self._steps(numbers)
         unknown = np.flatnonzero(self.store.find(reached) == NONE)
@@ -272,7 +274,7 @@ class TableSearch(ExploredStates):
         return math.inf if self.limits.max_depth is None else self.limits.max_depth
 
     def _close_last_level(self, order: BreadthFirst) -> None:
-        """Expand those states at the depth limit that lead to nothing new; count the others as cut."""
+        """Expand the states at the depth limit that have no new successors; count the others as cut off."""
 
         def expand(numbers: Numbers) -> None:
             tally, successors = self.worker.expand(
@@ -300,40 +302,40 @@ class TableSearch(ExploredStates):
             )
 
     def _must_stop(self, frontier: int = 0) -> bool:
-        """Return whether to stop here; keep the search on disk if it is time."""
+        """Return whether the search must stop; write a checkpoint if one is due."""
         self._update_statistics()
         super()._must_stop(self.store.count - self.order.passed)
         if self.stopped_by or (self._checkpoints is not None and self._checkpoints.is_due):
             self._commit_new_states()
-            if self.stopped_by != StopReason.MAX_STATES:  # see ``_fill``
+            if self.stopped_by != StopReason.MAX_STATES:  # see ``_expand_up_to_limit``
                 self._save_checkpoint()
         return bool(self.stopped_by)
 
     def _save_checkpoint(self) -> None:
-        """Write a checkpoint, if there are to be any."""
+        """Write a checkpoint, if checkpoints are enabled."""
         if self._checkpoints is not None:
             self._checkpoints.save(self)
 
-    # Late timeouts and loops.
+    # Livelocks and lassos.
 
     def _finds_new_livelocks(self) -> bool:
-        """Return whether late timeouts are due in rounds that were not known, so that more can happen."""
-        rounds = self.worker.expander.livelocks
+        """Search for livelocks; return whether a late timeout is due in a new one, which makes more states reachable."""
+        livelocks = self.worker.expander.livelocks
         if self._finds_livelocks_at_depth_limit():
             return True
         if not len(numbers := self._livelock_candidates()):
             return False
-        # Beyond a limit on depth there may be no end of states.
-        most = math.inf if self.limits.max_depth is None else MAX_LOOKAHEAD_WORLDS
+        # Beyond a depth limit there may be infinitely many states.
+        max_states = math.inf if self.limits.max_depth is None else MAX_LOOKAHEAD_WORLDS
         is_due = self._retry_with_wider_rows(
-            lambda: rounds.learn(self.store.read("rows", numbers), most=most)
+            lambda: livelocks.learn(self.store.read("rows", numbers), max_states=max_states)
         )
-        if rounds.is_too_large:
+        if livelocks.is_too_large:
             self.stopped_by = StopReason.LARGE_ROUND
         return is_due and not self.stopped_by
 
     def _finds_livelocks_at_depth_limit(self) -> bool:
-        """Return whether late timeouts are due in new livelocks at the depth limit; see ``MAX_STATES_BEYOND_DEPTH``."""
+        """Return whether a late timeout is due in a new livelock that crosses the depth limit."""
         if (
             self.limits.max_depth is None
             or not self.tables.late
@@ -343,27 +345,27 @@ class TableSearch(ExploredStates):
         cut = np.flatnonzero(~self.order.is_expanded())
 
         def learn() -> bool:
-            # A table of its own: a round that is too large for this look must not be remembered as none.
-            scout = Expander(self.tables).livelocks
-            scout.learn(self.store.read("rows", cut), most=MAX_STATES_BEYOND_DEPTH)
-            return self.worker.expander.livelocks.learn(scout.members)
+            # A separate table: a livelock too large for this probe must not be recorded as absent.
+            probe = Expander(self.tables).livelocks
+            probe.learn(self.store.read("rows", cut), max_states=MAX_STATES_BEYOND_DEPTH)
+            return self.worker.expander.livelocks.learn(probe.members)
 
         return self._retry_with_wider_rows(learn)
 
     def _search_for_lassos(self) -> None:
-        """See whether promises over time are violated in what was explored so far, if nothing else is left to decide.
+        """Check the temporal properties on the partial graph, if no other property is undecided.
 
-        A loop that is found is real, whatever is behind it. Looking takes as long as expanding all states once more, so
-        it is done only each time that there are several times as many.
+        A lasso in a partial graph is a real counterexample. The check costs as much as expanding all states again, so
+        it runs at geometrically growing intervals.
         """
-        if not self._stop_when_decided or self.store.count < self._looked_from:
+        if not self._stop_when_decided or self.store.count < self._next_lasso_search:
             return
         self._update_statistics()
         left = [prop for _, prop in self._awaited if prop not in self.found]
         if any(prop.kind is not PropertyKind.TEMPORAL for prop in left):
             return
-        self._looked_from = self.store.count * LASSO_SEARCH_FACTOR
-        with suppress(SearchAborted, MemoryError):  # the search stops, and is kept, where it always does
+        self._next_lasso_search = self.store.count * LASSO_SEARCH_FACTOR
+        with suppress(SearchAborted, MemoryError):  # the main loop then stops and writes its checkpoint
             for prop in left:
                 verdict = violated_so_far(self, prop)
                 if verdict is not None:
@@ -372,7 +374,7 @@ class TableSearch(ExploredStates):
     # Results.
 
     def _update_statistics(self) -> None:
-        """Bring up to date what is told of the search while it runs."""
+        """Update the statistics that progress reports show."""
         statistics, tally = self.statistics, self.tally
         statistics.states, statistics.starts, statistics.depth = (
             self.store.count,
@@ -385,7 +387,7 @@ class TableSearch(ExploredStates):
         self.found |= dict.fromkeys(self.lassos, (0, False))
 
     def _finish(self) -> None:
-        """Turn what was counted in numbers into statistics."""
+        """Complete the statistics from the tally."""
         self._update_statistics()
         self.tally.summarize(self.model, self.statistics)
         for some in slices(self.store.count, first=self.judged):
@@ -403,7 +405,7 @@ class TableSearch(ExploredStates):
         return super().limit_description
 
     def verdicts(self) -> tuple[Verdict, ...]:
-        """Return what is known about each property."""
+        """Return the verdict on each property."""
         if self._verdicts is None:
             self._verdicts = verdicts(self)
         return self._verdicts

@@ -1,4 +1,4 @@
-"""The states of a search, numbered in the order in which they were found; and the arrays and sets that hold them."""
+"""State storage: the visited states of a search, numbered in order of discovery."""
 
 from __future__ import annotations
 
@@ -17,72 +17,72 @@ from .kernel import Array, Mask, Numbers, Rows
 from .layout import LayoutChange
 
 Column = Literal["rows", "parents", "found_by", "onward"]
-"""What is kept of a state: its row; the state and the source of steps that first led to it; and, where there are late
-timeouts, a state that follows without timeouts, faults and repairs."""
+"""The data stored for each state: its row; its parent, and the source of the step from there; and, with late timeouts,
+``onward``: one successor that is reached without a timeout, fault or repair."""
 
 
 class Successors(NamedTuple):
-    """What some steps lead to, as columns, in the order in which a plain search would find it."""
+    """The targets of some steps, as columns, in the order in which the reference explorer finds them."""
 
     rows: Rows
     parents: Numbers
     found_by: Numbers
     is_onward: Mask
-    """Which are noted as ``onward`` of their parents."""
+    """Whether each successor is stored as the ``onward`` of its parent."""
 
     def only(self, places: Numbers) -> Successors:
-        """Return some of them."""
+        """Return the successors at the given positions."""
         return Successors(*(column.take(places, 0) for column in self))
 
 
 class Store(Protocol):
-    """Where a search keeps its states: in memory, or with ``explorer/large`` on disk and on several processes."""
+    """The interface of state storage. ``explorer/large`` implements it on disk and over MPI."""
 
     @property
     def count(self) -> int:
-        """How many states have a number."""
+        """The number of states that have a number."""
 
     @property
     def gathered(self) -> int:
-        """At most this many more get one at the next ``flush``."""
+        """An upper bound on the states that the next ``flush`` will add."""
 
     @property
     def flush_size(self) -> int:
-        """How many rows are worth gathering before they are looked up."""
+        """The number of rows to buffer before a ``flush`` is worthwhile."""
 
     @property
     def nbytes(self) -> int:
-        """The memory that it takes, in bytes."""
+        """Allocated memory, in bytes."""
 
     def read(self, column: Column, at: Numbers | slice) -> Array:
-        """Return what is kept of some states."""
+        """Return one column for the given states."""
 
     def find(self, rows: Rows) -> Numbers:
-        """Return the number of each row's state; ``NONE`` for those that have none."""
+        """Return the state number of each row; ``NONE`` for unknown states."""
 
     def add(self, successors: Successors) -> None:
-        """Take over the states that are new; they have numbers after the next ``flush`` at the latest.
+        """Add the successors that are new. They have numbers after the next ``flush`` at the latest.
 
-        Raises ``MemoryError`` if there is no room, and nothing has changed then.
+        Raises ``MemoryError``, without changing anything, if they do not fit.
         """
 
     def flush(self, *, are_new: bool = False) -> None:
-        """Look up what was gathered, unless it is known to be new, and number the new states."""
+        """Deduplicate the buffered rows, unless ``are_new``, and number the new states."""
 
     def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
-        """Write ``onward`` of some states."""
+        """Set the ``onward`` column of the given states."""
 
     def rewrite(self, rewritten: LayoutChange) -> None:
-        """Replace all rows by the same in another layout. Raises ``MemoryError`` as ``add`` does."""
+        """Convert all rows to another layout. Raises ``MemoryError`` like ``add``."""
 
 
 class MemoryStore:
     """A ``Store`` in memory.
 
     Args:
-        words: how many integers a row has.
-        memory: how much the process may take.
-        has_onward: whether that column is kept.
+        words: the number of integers in a row.
+        memory: the memory allowance of the process.
+        has_onward: whether to store the ``onward`` column.
     """
 
     gathered = flush_size = 0
@@ -99,24 +99,24 @@ class MemoryStore:
 
     @property
     def count(self) -> int:
-        """How many states there are."""
+        """The number of states."""
         return self._rows.count
 
     @property
     def nbytes(self) -> int:
-        """The memory that they take, in bytes."""
+        """Allocated memory, in bytes."""
         return self._rows.slots.nbytes + sum(column.nbytes for column in self._columns.values())
 
     def read(self, column: Column, at: Numbers | slice) -> Array:
-        """Return what is kept of some states."""
+        """Return one column for the given states."""
         return self._columns[column].read(at)
 
     def find(self, rows: Rows) -> Numbers:
-        """Return the number of each row's state."""
+        """Return the state number of each row."""
         return self._rows.find(rows)
 
     def add(self, successors: Successors) -> None:
-        """Number the states that are new."""
+        """Add and number the new states."""
         rows, parents, found_by, is_onward = successors
         self._rows.make_room(len(rows), self._memory)
         for column in self._columns.values():
@@ -129,13 +129,13 @@ class MemoryStore:
             self.note_onward(parents.compress(is_onward), numbers.compress(is_onward))
 
     def flush(self, *, are_new: bool = False) -> None:
-        """Do nothing, as nothing is gathered."""
+        """Do nothing: this store has no buffer."""
 
     def note_onward(self, numbers: Numbers, onward: Numbers) -> None:
-        """Write ``onward`` of some states."""
+        """Set the ``onward`` column of the given states."""
         self._columns["onward"].write(numbers, onward)
 
     def rewrite(self, rewritten: LayoutChange) -> None:
-        """Replace all rows by the same in another layout."""
+        """Convert all rows to another layout."""
         self._rows.make_room(0, self._memory, rewritten.new.words)
         self._rows.rewrite(rewritten)

@@ -1,4 +1,4 @@
-"""Doc."""
+"""Steps as columns of arrays, and how they are found for a block of states, with sleep sets."""
 
 from __future__ import annotations
 
@@ -15,28 +15,28 @@ from .loops import Skipped
 from .protocol import ProtocolTables
 
 MAX_SLEEP_SOURCES = 1 << 11
-"""Number of sources whose steps put others to sleep; the table of who sleeps grows with the square."""
+"""Maximum number of sources whose steps put others to sleep; the sleep table is quadratic in it."""
 
 
 @define(eq=False)
 class Steps:
-    """Some steps, as columns: the state before each, by its position in the block; the row after it; and its move."""
+    """Steps as columns: the position of the source state in its block (``at``), the target row, and the move."""
 
     at: Numbers
     rows: Rows
     moves: Numbers
     sources: Numbers
-    """Which ordinary source each comes from."""
+    """The index of each step's ordinary source."""
     skipped: Skipped | None = None
-    """Those that are not among these, because what they lead to is known."""
+    """The steps that were only counted, because their target is known."""
     changed: Any = None
-    """Whether the state after it is another one, once that is known."""
+    """Whether each step changes the state; None until computed."""
 
     def __len__(self) -> int:
         return len(self.at)
 
     def only(self, kept: Mask | Numbers) -> Steps:
-        """Return those that are kept, by a mask or their positions."""
+        """Return the steps selected by a mask or by positions."""
         if kept.dtype == np.bool_:
             return evolve(self, skipped=None) if kept.all() else self.only(kept.nonzero()[0])
         at, rows, moves, sources = (column.take(kept, 0) for column in self._columns)
@@ -50,42 +50,46 @@ class Steps:
 
     @staticmethod
     def joined(some: Sequence[Steps]) -> Steps:
-        """Return all of them, behind each other."""
+        """Concatenate several ``Steps``."""
         at, rows, moves, sources = map(np.concatenate, zip(*(steps._columns for steps in some), strict=True))
         return Steps(at, rows, moves, sources)
 
 
 class StepFinder:
-    """Doc."""
+    """Finds the steps that given sources offer, and classifies them.
+
+    Args:
+        tables: the encoded protocol.
+    """
 
     def __init__(self, tables: ProtocolTables) -> None:
         self.tables, self.model = tables, tables.model
-        self._lines, self._sleeps = _sleeping(tables.ordinary)
+        self._lines, self._sleeps = _sleep_table(tables.ordinary)
 
     def _update_sleep_sets(self) -> None:
         if len(self._lines) <= len(self.tables.ordinary):
-            self._lines, self._sleeps = _sleeping(self.tables.ordinary)
+            self._lines, self._sleeps = _sleep_table(self.tables.ordinary)
 
-    def _from(self, rows: Rows, sources: Sequence[Source], found_by: Numbers | None = None) -> Steps:
-        """Return the steps that some sources offer; none in states beyond the boundary."""
-        looks = np.array([source.lookup for source in sources], np.int64)
+    def _steps_from(self, rows: Rows, sources: Sequence[Source], found_by: Numbers | None = None) -> Steps:
+        """Return the steps that some sources offer. States outside the boundary have none."""
+        lookups = np.array([source.lookup for source in sources], np.int64)
         if self.tables.is_within is not None:
             # No step may sleep: the other order of two steps may cross the boundary.
             within = np.flatnonzero(self.tables.is_within(rows))
-            (at, after, moves, source), _ = loops.steps(self.model, rows[within], looks)
+            (at, after, moves, source), _ = loops.steps(self.model, rows[within], lookups)
             return Steps(within.take(at), after, moves, source)
-        (at, after, moves, source), skipped = loops.steps(self.model, rows, looks, found_by, self._sleeps)
+        (at, after, moves, source), skipped = loops.steps(self.model, rows, lookups, found_by, self._sleeps)
         return Steps(at, after, moves, source, skipped)
 
     def found_by(self, steps: Steps) -> Numbers:
-        """Return for each step the number of its source, by which later steps may sleep; 0 if none do."""
+        """Return each step's line in the sleep table, to be stored with its target; 0 if it puts nothing to sleep."""
         found: Numbers = self._lines.take(steps.sources) * ~self.model.moves.items["is_cut"][steps.moves]
         return found
 
     def changes(self, rows: Rows, steps: Steps, ignored: Rows | None = None) -> Mask:
-        """Return which steps change a node, a message or a variable, and are not cut short by a crash.
+        """Return which steps change a node, a message or a variable, and are not interrupted by a crash.
 
-        ``ignored`` has for each row the bits whose change does not count.
+        ``ignored`` holds, for each row, the bits whose change does not count.
         """
         model = self.model
         bits = model.layout.bits_of(number for number, part in enumerate(model.parts) if part.matters)
@@ -96,25 +100,25 @@ class StepFinder:
         found &= ~model.moves.items["is_cut"][steps.moves]
         return found
 
-    def _is_news(self, rows: Rows, steps: Steps) -> Mask:
-        """Return which steps change something or write a variable, be it the value that was there."""
+    def _is_progress(self, rows: Rows, steps: Steps) -> Mask:
+        """Return which steps change the state or write a variable, even with the value that it had."""
         moves = self.model.moves.items
         found: Mask = self.changes(rows, steps) | moves["writes"][steps.moves] & ~moves["is_cut"][steps.moves]
         return found
 
     def own_steps(self, rows: Rows) -> Steps:
-        """Return the steps that change something or write a variable without timeouts, faults and repairs."""
-        steps = self._from(rows, self.tables.ordinary)
-        return steps.only(self._is_news(rows, steps))
+        """Return the steps that change the state or write a variable, except timeouts, faults and repairs."""
+        steps = self._steps_from(rows, self.tables.ordinary)
+        return steps.only(self._is_progress(rows, steps))
 
 
-def _sleeping(sources: Sequence[Source]) -> tuple[Numbers, Mask]:
-    """Return a number for each source, and for each of these which sources sleep in the states that it finds first.
+def _sleep_table(sources: Sequence[Source]) -> tuple[Numbers, Mask]:
+    """Return each source's line in the sleep table, and the table: which sources sleep in a state first found by it.
 
-    The numbers stay the same when more sources come. 0, also that of ``NOWHERE``, keeps none asleep.
+    Lines keep their numbers when sources are added. Line 0, which ``NOWHERE`` also selects, puts nothing to sleep.
 
-    Where steps of two nodes commute, the second after the first leads where the first after the second has led (sleep
-    sets: Godefroid, "Partial-order methods for the verification of concurrent systems", 1996, chapter 5).
+    If steps of two nodes commute, only one of their two orders needs to be followed (sleep sets: Godefroid,
+    "Partial-order methods for the verification of concurrent systems", 1996, chapter 5).
     """
     actor = np.array([source.actor for source in sources], np.int64)
     sender = np.array([source.sender for source in sources], np.int64)

@@ -1,4 +1,4 @@
-"""Doc."""
+"""Late timeouts on tables: which of them have a lasting effect, and which must wait for other nodes' timeouts."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ from .steps import StepFinder, Steps
 
 
 class TimeoutFinder(StepFinder):
-    """Doc."""
+    """A ``StepFinder`` that also finds late timeouts and orders them by who waits for whom."""
 
     def timeouts(self, rows: Rows, sources: Sequence[Source]) -> Steps:
-        """Return what happens if timeouts fire, whether they are due or not; ``sources`` are the nodes."""
-        steps = self._from(rows, sources)
+        """Return the timeout steps of some sources, whether due or not. In the result, ``sources`` holds the acting
+        nodes."""
+        steps = self._steps_from(rows, sources)
         steps.changed = self.changes(rows, steps)
         steps.sources = np.array([source.actor for source in sources])[steps.sources]
         return steps
@@ -26,14 +27,15 @@ class TimeoutFinder(StepFinder):
         return self.changes(rows, steps, self.tables.doomed_bits(rows))
 
     def who_expires(self, steps: Steps, is_lasting: Mask, count: int) -> tuple[Mask, Mask]:
-        """Return for each of some rounds whose timeouts hold others back, and whether one waits for no other.
+        """Return, for each livelock, the nodes whose timeouts delay others, and whether some timeout waits for no
+        other.
 
-        See ``System._who_expires``. A state in which nothing else can happen counts as a round.
+        This mirrors the rule in ``System``. A quiescent state counts as a livelock.
 
         Args:
-            steps: the timeouts that change something; ``at`` is the position of the round.
+            steps: the timeouts that change something; ``at`` is the index of the livelock.
             is_lasting: which of them do more than send messages that will be dropped.
-            count: the number of rounds.
+            count: the number of livelocks.
         """
 
         def nodes_of(chosen: Mask) -> Mask:
@@ -52,14 +54,15 @@ class TimeoutFinder(StepFinder):
         return nodes_of(is_lasting), is_anybody_first
 
     def waits(self, steps: Steps, acting: Mask) -> Mask:
-        """Return which timeouts await a node that is about to time out itself, given those for each state."""
+        """Return which timeouts wait for a node that is itself about to time out; ``acting`` holds those nodes per
+        state."""
         awaited = as_matrix([awaited for awaited, _, _ in self.tables.awaited], acting.shape[1])
         found: Mask = (awaited[self.model.moves.items["awaits"][steps.moves]] & acting[steps.at]).any(axis=1)
         return found
 
 
 def as_matrix(sets: Sequence[Iterable[int]], width: int) -> Mask:
-    """Return sets of numbers as rows of truth values."""
+    """Return sets of indices as rows of booleans."""
     matrix = np.zeros((len(sets), width), np.bool_)
     for row, numbers in enumerate(sets):
         matrix[row, list(numbers)] = True

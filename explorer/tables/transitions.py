@@ -1,9 +1,9 @@
-"""What a model has answered so far, as tables: the one idea of this engine.
+"""Transition tables: a cache of the model's transition relation, in arrays that the C kernel can read.
 
-A state is a row of small *parts*, such as a node, or what is in flight from one node to another. Every value that a
-part takes gets a number. Whatever can happen is found by *looking* at one part after the other: for each value of the
-part there is one answer, and the model is asked for it when the first state needs it. An answer is a list of *moves*,
-each of which changes some parts; then it is done, or there is another look.
+A state is a row of small *parts*, such as one node, or the messages in flight between two nodes. Each value of a part
+gets a number. A *lookup* reads one part and has one table *entry* for each of its values. A missing entry is computed
+by calling the model when the first state needs it; such a pair of a lookup and a value is a *query*. An entry is a list
+of *moves*. A move changes some parts, and then either completes a step or continues with another lookup.
 """
 
 from __future__ import annotations
@@ -21,116 +21,116 @@ from .arrays import GrowingArray, RowSet, slices
 from .layout import LayoutChange, RowLayout, RowOverflowError
 
 MAX_DENSE_ENTRIES = 1 << 18
-"""For so many pairs of a look and a value of one part there is room at most; with more, most pairs never come up."""
+"""Maximum size of a part's dense table (lookups times values). Larger tables are mostly empty, so they use hashing."""
 QUERIES_PER_MEMORY_CHECK, BYTES_PER_ENTRY = 256, 1 << 10
-"""After so many questions it is seen whether there is memory for as many answers again."""
+"""After this many queries, memory is claimed for as many further entries."""
 SPARSE = -1
-"""Where the answers to a look at a sparse part begin."""
+"""Replaces the offset of a lookup's entries if its part is sparse."""
 KNOWN_BIT = -(1 << 31)
-"""The bit that is flipped in answers that are stored, so that 0 stands for none yet."""
+"""Flipped in every stored entry, so that 0 means "not computed yet"."""
 
 LOOKUP = np.dtype(
     [
         ("number", np.int32),
         ("part", np.int32),
-        ("word", np.int32),  # where the part lies in a row
+        ("word", np.int32),  # the part's position in a row
         ("shift", np.int32),
         ("mask", np.int64),
-        ("first", np.int64),  # where its answers begin, one for each value
+        ("first", np.int64),  # offset of its entries, one for each value
     ],
     align=True,
 )
-"""A look at a part, as the kernel reads it."""
+"""The kernel's record of a lookup."""
 MOVE = np.dtype(
     [
-        ("run", np.int32),  # how many moves there are in its list
+        ("run", np.int32),  # length of its list of moves
         ("then", np.int32),
-        ("put", np.int32),  # where in ``TransitionTables.puts`` its puts begin
-        ("puts", np.int32),  # how many these are
+        ("put", np.int32),  # offset of its puts in ``TransitionTables.puts``
+        ("puts", np.int32),  # number of its puts
         ("awaits", np.int32),
         ("is_fault", np.bool_),
         ("is_repair", np.bool_),
         ("is_cut", np.bool_),
-        ("writes", np.bool_),  # whether it writes a variable, be it the value that was there
+        ("writes", np.bool_),  # whether it writes a variable, even without changing it
         ("may_sleep", np.bool_),  # whether it changes the node that acts, or sends nothing
-        ("is_idle", np.bool_),  # whether it is a whole step, alone in its list, and changes nothing
-        ("sleeps_alone", np.bool_),  # the same, but it may sleep; the kernel skips both without making them
+        ("is_idle", np.bool_),  # whether it is a complete step, alone in its list, that changes nothing
+        ("sleeps_alone", np.bool_),  # the same for a step that may sleep; the kernel only counts both
     ],
     align=True,
 )
-"""A ``TableMove``, as the kernel reads it."""
+"""The kernel's record of a ``TableMove``."""
 
 Query = tuple[int, int]
-"""A look and a value of its part; or below 0 a function that is ``journaled``, and its argument."""
+"""A lookup and a value number; or a negative number for a ``journaled`` function, and its argument."""
 
 
 class TableMove(NamedTuple):
-    """A step, or a stage of one."""
+    """A step, or one stage of a step."""
 
     action: Any = None
-    """What it is in terms of the model; None if it goes on with another look."""
+    """The model's action; None if the move continues with another lookup."""
     changes: Sequence[tuple[int, int, int]] = ()
-    """The parts that it changes, from which value and to which."""
+    """The parts that change, each with its old and new value number."""
     puts: Sequence[int] = ()
-    """Looks at parts whose value is not known beforehand, such as the channel that a message is put into; the answer of
-    each is the part's new value."""
+    """Lookups that update parts whose old value is not known here, such as the channel that receives a message. The
+    entry of each is the part's new value number."""
     then: int = 0
-    """The look that decides how it goes on; 0 if it is done."""
+    """The lookup with which the step continues; 0 if it is complete."""
     awaits: int = 0
-    """Which set of nodes a timeout waits for."""
+    """For a timeout, the index of the nodes it waits for in ``ProtocolTables.awaited``."""
     is_cut: bool = False
-    """Whether it is a crash in the middle of a step."""
+    """Whether a crash interrupts the step."""
 
 
 def continue_with(lookup: int) -> int:
-    """Return the answer that changes nothing, and leaves it to another look what can happen."""
+    """Return the entry that changes nothing and continues with another lookup."""
     return -lookup
 
 
 class Part:
-    """A part of the state, the values that it took so far, and the answers to all looks at it."""
+    """A part of the state: the values seen so far, and the location of its table entries."""
 
     def __init__(self, name: str, *, matters: bool, is_checked: bool = False) -> None:
         self.name = name
         self.is_checked = is_checked
-        """Whether to refuse a value that equals an earlier one but can be told from it, such as 5.0 after 5. The
-        ``System`` of a protocol has done that already."""
+        """Whether to reject a value that equals an earlier one but is distinguishable, such as 5.0 after 5. For
+        protocols, ``System`` does this check."""
         self.matters = matters
-        """Whether a change of it keeps late timeouts from firing: that of a node, a message or a variable, not of a
-        budget."""
+        """Whether a step that changes this part delays late timeouts: true for nodes, messages and variables, false for
+        budgets."""
         self.values: list[Any] = []
         self.met: list[int] = []
-        """How many states had been visited when each value was first seen."""
+        """For each value, the number of states visited when it was first seen."""
         self.numbers: dict[Hashable, int] = {}
         self.lookups: list[int] = []
         self.room = (0, 0, 0)
-        """Where the answers to all looks at it begin, and for how many looks and values there is room."""
+        """The offset of its dense table in ``entries``, and the table's capacity in lookups and in values."""
         self.is_sparse = False
-        """Whether there are so many looks and values that a dense table is mostly empty; see ``TransitionTables.pairs``."""
+        """Whether its entries are in the hash table ``TransitionTables.sparse_keys``."""
 
 
 class TransitionTables:
-    """The parts of a system, and its answers so far. Only ``ask`` adds to them."""
+    """The parts of a system and the table entries computed so far. Only queries add entries."""
 
     def __init__(self) -> None:
         self.parts: list[Part] = []
         self.layout = RowLayout.of([])
         self.visited = 0
-        """How many states were visited so far."""
+        """The number of states visited so far."""
         self.journal: list[tuple[int, int, int]] = []
-        """Every question, in order, with how many states were visited then. ``replay`` makes the same tables of it."""
+        """Every query in order, with ``visited`` at that time. ``replay`` rebuilds the same tables from it."""
         self.evaluate_together: Callable[[list[Query]], None] | None = None
-        """Where several processes need the same tables: has them all ask some questions, this one too."""
+        """In an MPI search: makes all ranks evaluate some queries, so that their tables stay equal."""
         self.barrier: Callable[[], object] = lambda: None
-        """Where several processes search: waits until all have come as far, and answers their questions meanwhile.
-        Otherwise these would wait for the end of the block. All must call this equally often."""
+        """In an MPI search: waits for the other ranks and serves their queries, which would otherwise wait until the
+        end of the block. All ranks must call it equally often."""
         self.memory = MemoryBudget()
         self.fan_out = 4
-        """For so many steps out of each state there is room from the start, as nothing is done twice then."""
+        """The expected number of steps per state. Output buffers of this size avoid a second pass."""
         self.move_list = [TableMove()]
-        """All moves; 0 stands for none."""
+        """All moves; number 0 means none."""
         self.actions: list[Any] = [None]
-        """The action of each."""
+        """The action of each move."""
         self._runs = [0]
         self._evaluators: list[Callable[[int], int]] = [lambda value: 0]
         self._part_of, self._firsts = [0], [0]
@@ -138,27 +138,27 @@ class TransitionTables:
         self._sets: weakref.WeakSet[RowSet] = weakref.WeakSet()
         self._is_settled = False
 
-        # What the kernel reads; ``settle`` brings it up to date.
+        # The arrays that the kernel reads; ``sync`` updates them.
         self.lookups, self.moves, self.puts = GrowingArray(LOOKUP), GrowingArray(MOVE), GrowingArray(np.int32)
         self.deltas = GrowingArray(np.int64, 1)
-        """What each move adds to a row."""
+        """For each move, the number that it adds to each word of a row."""
         self._differences = GrowingArray(np.int64, 3)
-        """The same in any layout: a move, a part, and what is added to its number."""
+        """The same changes independent of the layout: a move, a part, and the amount added to its value number."""
         self.entries = GrowingArray(np.int32)
         self.sparse_keys, self.sparse_entries = RowSet(1), GrowingArray(np.int32)
-        """The questions about sparse parts that have an answer, and these answers."""
+        """The evaluated queries about sparse parts, and their entries."""
         self._new_sparse_entries: dict[int, int] = {}
 
     # Parts.
 
     def part(self, name: str, value: Hashable, *, matters: bool = True, is_checked: bool = False) -> int:
-        """Add a part; in all states so far it has this value, which is number 0."""
+        """Add a part and return its index. All existing states have ``value`` there, which gets number 0."""
         self.parts.append(Part(name, matters=matters, is_checked=is_checked))
         self.number(len(self.parts) - 1, value)
         return len(self.parts) - 1
 
     def number(self, part: int, value: Hashable) -> int:
-        """Return the number of a part's value, a new one if it has none."""
+        """Return the number of a part's value; a new value gets the next number."""
         held = self.parts[part]
         number = held.numbers.setdefault(value, len(held.values))
         if number == len(held.values):
@@ -172,12 +172,12 @@ class TransitionTables:
         return number
 
     def _make_room(self, part: Part) -> None:
-        """See that there is room for an answer to every look at a part, for each of its values."""
+        """Grow a part's dense table to fit all its lookups and values, or make the part sparse."""
         first, lookups, values = part.room
         old = self.entries.read(slice(first, first + lookups * values)).reshape(lookups, values)
-        more_looks = lookups if len(part.lookups) <= lookups else max(4, 2 * lookups)
+        more_lookups = lookups if len(part.lookups) <= lookups else max(4, 2 * lookups)
         more_values = values if len(part.values) <= values else max(4, 2 * values, len(part.values))
-        begin, size = self.entries.count, more_looks * more_values
+        begin, size = self.entries.count, more_lookups * more_values
         if size > MAX_DENSE_ENTRIES:
             lookup, value = np.nonzero(old)
             sparse_keys = np.array(part.lookups, np.int64)[lookup] << 32 | value
@@ -186,18 +186,19 @@ class TransitionTables:
             )
             part.is_sparse, part.room = True, (SPARSE, 0, 0)
         else:
-            new = np.zeros((more_looks, more_values), np.int32)
+            new = np.zeros((more_lookups, more_values), np.int32)
             new[:lookups, :values] = old
             self.entries.add(new.ravel())
-            part.room = (begin, more_looks, more_values)
+            part.room = (begin, more_lookups, more_values)
         for line, number in enumerate(part.lookups):
             self._firsts[number] = part.room[0] + line * part.room[2]
-        self.lookups.count = min(self.lookups.count, part.lookups[0])  # the others are written anew
+        self.lookups.count = min(self.lookups.count, part.lookups[0])  # ``sync`` rewrites the later records
 
-    # Looks and moves.
+    # Lookups and moves.
 
     def add_lookup(self, part: int, evaluate: Callable[[int], int]) -> int:
-        """Return a look at a part; ``ask`` answers for one of its values, by ``offer`` or ``continue_with``."""
+        """Add a lookup of a part and return its number. ``evaluate`` computes the entry for a value number, with
+        ``add_moves`` or ``continue_with``."""
         held, number = self.parts[part], len(self._evaluators)
         self._evaluators.append(evaluate)
         self._part_of.append(part)
@@ -209,7 +210,7 @@ class TransitionTables:
         return number
 
     def add_moves(self, *moves: TableMove) -> int:
-        """Return the answer that these moves can be made: the number of the first, or 0 if there are none."""
+        """Store a list of moves and return its entry: the number of the first move, or 0 for an empty list."""
         if not moves:
             return 0
         if len(moves) == 1 and moves[0].then and not moves[0].changes and not moves[0].puts:
@@ -219,69 +220,73 @@ class TransitionTables:
         self._runs += [len(moves)] * len(moves)
         return len(self.move_list) - len(moves)
 
-    # Questions.
+    # Queries.
 
-    def evaluate(self, questions: list[Query]) -> None:
-        """Ask the model some questions, and keep its answers.
+    def evaluate(self, queries: list[Query]) -> None:
+        """Compute and store the entries for some queries.
 
-        Raises ``RowOverflowError`` if a value that is new has no room in a row.
+        Raises ``RowOverflowError`` if a new value does not fit into the row layout.
         """
         if self.evaluate_together is not None:
-            self.evaluate_together(questions)
+            self.evaluate_together(queries)
         else:
-            for some in slices(len(questions), QUERIES_PER_MEMORY_CHECK):
-                self.replay([(*question, self.visited) for question in questions[some]])
+            for some in slices(len(queries), QUERIES_PER_MEMORY_CHECK):
+                self.replay([(*query, self.visited) for query in queries[some]])
                 self.memory.claim((some.stop - some.start) * BYTES_PER_ENTRY)
         self.sync()
 
     def journaled(self, do: Callable[[int], object]) -> Callable[..., None]:
-        """Return a function that does the same for each of its arguments, as questions: for whatever adds to the tables
-        and is no look."""
+        """Wrap a function that extends the tables without being a lookup, so that its calls are recorded in the
+        journal.
+
+        The result takes any number of integers and calls the function for each.
+        """
         self._journaled.append(do)
         number = -len(self._journaled)
         return lambda *arguments: self.evaluate([(number, argument) for argument in arguments])
 
     def replay(self, journal: Iterable[Sequence[int]]) -> None:
-        """Ask the questions of a journal, so that this model has the same tables as the one that wrote it.
+        """Evaluate the queries of a journal, which rebuilds the tables of the search that wrote it.
 
-        Raises ``LookupError`` if the protocol does not answer as it did then.
+        Raises ``LookupError`` if the model behaves differently, so that a query refers to something that does not
+        exist.
         """
         for what, about, self.visited in journal:
             self._is_settled = False
             if what < 0:
                 self._journaled[-1 - what](about)
             else:
-                answer = self._evaluators[what](about) ^ KNOWN_BIT
+                entry = self._evaluators[what](about) ^ KNOWN_BIT
                 if self._firsts[what] == SPARSE:
-                    self._new_sparse_entries[what << 32 | about] = answer
+                    self._new_sparse_entries[what << 32 | about] = entry
                 else:
-                    self.entries.items[self._firsts[what] + about] = answer
+                    self.entries.items[self._firsts[what] + about] = entry
             self.journal.append((what, about, self.visited))
 
     # Rows.
 
     def row_set(self) -> RowSet:
-        """Return an empty set of states that is rewritten whenever the layout changes."""
+        """Return an empty set of states that is converted whenever the layout changes."""
         self._sets.add(rows := RowSet(self.layout.words))
         return rows
 
     def wider(self) -> LayoutChange:
-        """Return the way to a layout in which every value has room; ``change_layout`` takes it."""
+        """Return the change to a layout in which every value fits. Apply it with ``change_layout``."""
         return LayoutChange(
             self.layout, RowLayout.of([len(part.values) for part in self.parts], self.layout.words)
         )
 
     def change_layout(self, rewritten: LayoutChange) -> None:
-        """Change to another layout."""
+        """Switch to a new row layout."""
         self.layout, self._is_settled = rewritten.new, False
         self.lookups.count, self.deltas = 0, GrowingArray(np.int64, self.layout.words)
         for rows in self._sets:
             rows.rewrite(rewritten)
 
     def sync(self) -> None:
-        """Bring what the kernel reads up to date.
+        """Update the arrays that the kernel reads.
 
-        Raises ``RowOverflowError`` if a value has no room in a row.
+        Raises ``RowOverflowError`` if a value does not fit into the row layout.
         """
         if self._is_settled:
             return
@@ -311,7 +316,7 @@ class TransitionTables:
         self._is_settled = True
 
     def _write_moves(self) -> None:
-        """Write the records of the moves that are new."""
+        """Append the kernel's records for the new moves."""
         records, all_puts, differences = [], list[int](), []
         for number in range(self.moves.count, len(self.move_list)):
             action, changes, puts, then, awaits, is_cut = self.move_list[number]

@@ -1,4 +1,4 @@
-"""Verdicts of a search on tables, and those promises that are decided on the explored graph."""
+"""The verdicts of a table search, including the properties that are decided on the state graph."""
 
 from __future__ import annotations
 
@@ -29,19 +29,19 @@ from .symmetry import NotSymmetricError
 
 GRAPH_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
 FORWARD_LIMIT = 20_000
-"""Most states to look at beyond a trapped one for the nodes that are stuck for good."""
+"""Maximum number of states explored beyond a trapped state to find the nodes that stay stuck."""
 BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
-"""What the graph for promises over time takes at most while it is built."""
+"""Peak memory while the graph for temporal properties is built."""
 
 
 class _NoRoomError(MemoryError):
-    """A promise over time cannot be decided; its text says what that would take."""
+    """A temporal property cannot be decided for lack of memory; the message says how much is needed."""
 
 
 def verdicts(search: ExploredStates) -> tuple[Verdict, ...]:
-    """Return what a search found out about each of its properties."""
+    """Return the verdict on each property of a search."""
     graph: list[StateGraph] = []
-    # These come first: once a path has been traced, other processes may no longer be able to help.
+    # These come first: after a path has been traced, the other MPI ranks may be unable to help.
     with search.time_limit.extended():
         found = {
             prop: _on_the_graph(search, prop, graph) for prop in search.properties if prop.kind in GRAPH_KINDS
@@ -50,7 +50,7 @@ def verdicts(search: ExploredStates) -> tuple[Verdict, ...]:
 
 
 def _on_the_graph(search: ExploredStates, prop: Property, graph: list[StateGraph]) -> Verdict:
-    """Return the verdict on a property that is decided when all is explored, if there is time."""
+    """Return the verdict on a recoverability or temporal property; unknown if time or memory runs out."""
     try:
         if prop.kind is PropertyKind.RECOVERABLE:
             return _recoverability(search, prop)
@@ -71,10 +71,10 @@ def _verdict(search: ExploredStates, prop: Property) -> Verdict:
             return Verdict(prop, Outcome.HOLDS, path, None, search.finds_shortest)
         violation = _violation(prop, path, is_step=is_step)
         if violation is None and search.symmetry is not None:
-            raise NotSymmetricError(f"'{prop.name}' depends on what nodes are called")
+            raise NotSymmetricError(f"'{prop.name}' depends on the names of nodes")
         if violation is None:
             raise EverywayError(
-                f"internal error: the tables say that '{prop.name}' is violated in {path[-1].state}, the plain "
+                f"internal error: the tables say that '{prop.name}' is violated in {path[-1].state}, but the reference "
                 f"semantics says that it is not. Is its predicate a function of the state alone?"
             )
         return Verdict(prop, Outcome.VIOLATED, path, violation, search.finds_shortest)
@@ -86,18 +86,18 @@ def _verdict(search: ExploredStates, prop: Property) -> Verdict:
 
 
 def _violation(prop: Property, path: Path, *, is_step: bool) -> Broken | None:
-    """Return why the end of a path breaks a property."""
+    """Return why the last state or step of a path violates a property."""
     last = path[-1]
     if is_step:
         return prop.judge(path[-2].state, last.action, last.state)
     return prop.judge_start(last.state) if prop.kind is PropertyKind.EVERY_STEP else prop.judge(last.state)
 
 
-# Whether a goal can still be reached.
+# Recoverability.
 
 
 class Trapped(Set[Hashable]):
-    """The states from which a goal cannot be reached any more: a set that makes worlds of them only when asked."""
+    """The set of states from which a goal is unreachable. Worlds are decoded on demand."""
 
     def __init__(self, search: ExploredStates, is_trapped: Mask) -> None:
         self._search, self._is_trapped = search, is_trapped
@@ -118,7 +118,7 @@ class Trapped(Set[Hashable]):
 
 
 def trapped(search: ExploredStates, prop: Property) -> Mask:
-    """Return the states that a promise is about and from which its goal cannot be reached any more."""
+    """Return which states meet a property's premise but cannot reach its goal."""
     search.memory.claim(2 * search.store.count)
     is_trapped = search.order.is_expanded()  # a state that was not expanded may lead anywhere
     is_trapped[search.marked(prop)] = False
@@ -157,10 +157,10 @@ def _free(search: ExploredStates, prop: Property, is_trapped: Mask) -> None:
 
 
 def _sweep(search: ExploredStates, prop: Property, is_trapped: Mask) -> bool:
-    """Free the states that lead to one that is not trapped; return whether these were all.
+    """Unmark the trapped states that have an untrapped successor; return whether the fixed point is reached.
 
-    Most steps lead to states with greater numbers, so going backwards once frees nearly all. The steps between the
-    others are kept, and followed until nothing changes. Where there is no memory for them, it takes more sweeps.
+    Most steps lead to higher state numbers, so one backward pass unmarks nearly all. The remaining steps are buffered
+    and iterated to a fixed point. If they do not fit into memory, more passes are needed.
     """
     count, kept, are_all_kept = np.count_nonzero(is_trapped), [], True
     backwards = reversed(list(slices(len(is_trapped), MAX_READ_BLOCK)))
@@ -180,7 +180,7 @@ def _sweep(search: ExploredStates, prop: Property, is_trapped: Mask) -> bool:
 
 
 def _freeing(is_trapped: Mask, steps: Numbers) -> Numbers:
-    """Free what some steps free, given the states before and after them in two lines; return the other steps."""
+    """Propagate "not trapped" backwards over some steps (a row of sources, a row of targets); return the steps left."""
     while len(freed := steps[0].compress(~is_trapped.take(steps[1]))):
         is_trapped[freed] = False
         steps = steps.compress(is_trapped.take(steps[0]), 1)
@@ -188,18 +188,18 @@ def _freeing(is_trapped: Mask, steps: Numbers) -> Numbers:
 
 
 def _among(chosen: Mask, blocks: Iterable[slice]) -> Iterator[Numbers]:
-    """Yield the numbers of the states that are chosen, block by block."""
+    """Yield the numbers of the selected states, block by block."""
     return (some.start + np.flatnonzero(chosen[some]) for some in blocks)
 
 
 def _lasting_violation(search: ExploredStates, prop: Property, trapped: Any) -> Broken | None:
-    """Return, of what can come after a trapped state, the violation that names the fewest nodes.
+    """Return the violation with the fewest nodes among the states that follow a trapped state.
 
-    Those are stuck whatever happens; others may still come to an end.
+    Those nodes are stuck whatever happens; other nodes may still finish.
     """
     least = prop.judge(trapped)
     seen, waiting = {trapped}, deque([trapped])
-    with suppress(SearchAborted), search.time_limit:  # that it is trapped is certain already
+    with suppress(SearchAborted), search.time_limit:  # the verdict is certain even without this
         while waiting and least is not None and len(seen) < FORWARD_LIMIT:
             for action, after in search.system.steps(waiting.popleft()):
                 if after in seen or action.is_fault or (action.is_repair and not prop.repairs):
@@ -212,11 +212,11 @@ def _lasting_violation(search: ExploredStates, prop: Property, trapped: Any) -> 
     return least
 
 
-# Promises over time.
+# Temporal properties.
 
 
 def violated_so_far(search: ExploredStates, prop: Property) -> Verdict | None:
-    """Return that a promise over time is violated, if what was explored so far shows it."""
+    """Return the verdict on a temporal property if the partial graph already violates it; otherwise None."""
     verdict = decide_temporal(search, prop, [], "the search goes on")
     return verdict if verdict.outcome is Outcome.VIOLATED else None
 
@@ -224,9 +224,9 @@ def violated_so_far(search: ExploredStates, prop: Property) -> Verdict | None:
 def decide_temporal(
     search: ExploredStates, prop: Property, graph: list[StateGraph], limit: str = ""
 ) -> Verdict:
-    """Return the verdict on a promise over time; ``graph`` keeps the graph of the states for the next one.
+    """Return the verdict on a temporal property.
 
-    ``limit`` is why that graph is incomplete, if the search does not say so.
+    ``graph`` caches the state graph between calls. ``limit`` says why the graph is incomplete, if the search does not.
     """
     if prop in search.lassos:
         return search.lassos[prop]
@@ -258,7 +258,7 @@ def _decided(search: ExploredStates, prop: Property, graph: list[StateGraph], li
 
 
 def _claim(search: ExploredStates, more: int) -> None:
-    """Raise ``_NoRoomError`` if a promise over time may not take so many bytes more."""
+    """Raise ``_NoRoomError`` unless ``more`` bytes are available."""
     memory = search.memory
     if memory.allows(more):
         return
@@ -271,7 +271,7 @@ def _claim(search: ExploredStates, more: int) -> None:
 
 
 def _graph(search: ExploredStates, class_of: ClassOf) -> StateGraph:
-    """Return the graph of the states, by expanding them again."""
+    """Build the state graph by expanding all states again."""
     from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 
     if search.store.count > MAX_ROWS:

@@ -1,6 +1,6 @@
-"""Random walks on tables: many walkers in lock-step, as a block of rows.
+"""Random walks on tables: many walkers advance in lock-step, as one block of rows.
 
-They go where ``ReferenceWalks`` goes, since what a walk draws depends on nothing but its key.
+They take the same steps as ``ReferenceWalks``, because a walk's random choices depend only on its key.
 """
 
 from __future__ import annotations
@@ -24,21 +24,23 @@ from .steps import Steps
 from .worker import Tally
 
 FIRST_WIDTH, MAX_WIDTH = 64, 1 << 14
-"""Number of walkers that go in lock-step: it doubles with every step from the first to the last."""
+"""The number of simultaneous walkers starts at the first value and doubles with every step, up to the second."""
 
 
-class _OfMoves:
-    """What a function says of the action of each move, as an array that grows with the tables."""
+class _MoveCache:
+    """Caches a function of each move's action, in an array that grows with the tables."""
 
-    def __init__(self, say: Callable[[Any], Any]) -> None:
-        self._say = say
-        self._said: Any = np.zeros(0, np.int64)
+    def __init__(self, function: Callable[[Any], Any]) -> None:
+        self._function = function
+        self._results: Any = np.zeros(0, np.int64)
 
     def of(self, actions: Sequence[Any]) -> Any:
-        """Return it, given the actions of all moves that there are now."""
-        more = [0 if action is None else int(self._say(action)) for action in actions[len(self._said) :]]
-        self._said = np.concatenate([self._said, np.array(more, np.int64)]) if more else self._said
-        return self._said
+        """Return the array, extended to cover all of ``actions``."""
+        more = [
+            0 if action is None else int(self._function(action)) for action in actions[len(self._results) :]
+        ]
+        self._results = np.concatenate([self._results, np.array(more, np.int64)]) if more else self._results
+        return self._results
 
 
 class TableWalks(Walks):
@@ -50,10 +52,10 @@ class TableWalks(Walks):
         self._model = self._tables.model
         self._expander = Expander(self._tables, looks_ahead=True)
         self._promises = PropertyTables(self._tables)
-        self._kinds = _OfMoves(step_kind)
-        self._going_on = [_OfMoves(ends.forces_progress) for ends in self._ends]
+        self._kinds = _MoveCache(step_kind)
+        self._going_on = [_MoveCache(ends.forces_progress) for ends in self._ends]
         self._tally = Tally()
-        """How often each move could be made."""
+        """Counts how often each move was enabled."""
         self._seen = self._model.row_set()
         self._start_rows: Any = None
         # The walkers: the row where each is, its number, its key, and how many steps it took.
@@ -62,7 +64,7 @@ class TableWalks(Walks):
         self._walkers: Any = np.zeros(0, np.uint64)
         self._lengths: Any = np.zeros(0, np.int64)
         self._left = {promise: np.zeros(0, np.int64) for ends in self._ends for promise in ends.over_time}
-        """What is left of each promise over time on each walk; see ``Progression``."""
+        """The remaining obligation of each temporal property on each walk; see ``Progression``."""
 
     def _search(self) -> None:
         self._begin_at(self.system.initial())
@@ -72,14 +74,14 @@ class TableWalks(Walks):
         self._rows = self._start_rows[:0]
         width = FIRST_WIDTH
         while self.starts:
-            self._set_out(min(width - len(self._numbers), self.walks - self.begun))
+            self._add_walkers(min(width - len(self._numbers), self.walks - self.begun))
             if not len(self._numbers) or self._must_stop(self.walks - self.done):
                 return
             self._step()
             width = min(2 * width, MAX_WIDTH)
 
-    def _set_out(self, count: int) -> None:
-        """Add new walkers, each at a start."""
+    def _add_walkers(self, count: int) -> None:
+        """Add new walkers, each in a random initial state."""
         walkers = self._keys(max(0, count))
         places = random_indices(walkers, np.zeros(len(walkers)), np.full(len(walkers), len(self.starts)))
         numbers = np.arange(self.begun, self.begun + len(walkers))
@@ -95,7 +97,7 @@ class TableWalks(Walks):
         self.begun += len(walkers)
 
     def _step(self) -> None:
-        """Look at where the walkers are, and let each take a step, or go home."""
+        """Evaluate the properties on the walkers' states; then advance each walker by one step, or end its walk."""
         self._visit()
         going = np.flatnonzero(self._lengths < self.steps)
         steps = self._steps(going)
@@ -121,7 +123,7 @@ class TableWalks(Walks):
         self._left = {promise: left[moved] for promise, left in self._left.items()}
 
     def _steps(self, going: Any) -> Steps:
-        """Return the steps out of where some walkers are; ``at`` is the position of the walker."""
+        """Return the steps that some walkers can take; ``at`` is the position of the walker."""
         while True:
             try:
                 steps = self._expander.steps(self._rows[going])
@@ -135,8 +137,8 @@ class TableWalks(Walks):
             return steps
 
     def _visit(self) -> None:
-        """Look up what the properties say of the states where walkers are, and count those that are new."""
-        # Decided here, where it depends on nothing but the walks.
+        """Evaluate the state properties on the walkers' states, and count the new states."""
+        # Decided here, so that it depends only on the walks.
         self._counts_distinct = (
             self._counts_distinct and len(self._rows) <= MAX_DISTINCT_STATES - self._seen.count
         )
@@ -145,25 +147,24 @@ class TableWalks(Walks):
             self.statistics.states = self._model.visited = self._seen.count
         for prop in self._asked:
             if prop.kind in STATE_KINDS:
-                said = self._promises.of_states(prop, self._rows)
+                results = self._promises.of_states(prop, self._rows)
                 if prop.kind is not PropertyKind.POSSIBLE:
-                    self.statistics.premises[prop.name] += int((said & PREMISE > 0).sum())
-                self._note_first(prop.name, np.flatnonzero(said & FOUND))
+                    self.statistics.premises[prop.name] += int((results & PREMISE > 0).sum())
+                self._note_first(prop.name, np.flatnonzero(results & FOUND))
 
     def _judge_steps(self, going: Any, steps: Steps) -> None:
         places = np.searchsorted(going, steps.at)
         for prop in self._asked:
             if prop.kind is PropertyKind.EVERY_STEP:
                 here = Steps(places, steps.rows, steps.moves, steps.sources)
-                said = self._promises.of_steps(prop, self._rows[going], here)
-                self.statistics.premises[prop.name] += int((said & PREMISE > 0).sum())
-                broken = np.flatnonzero(said & FOUND)
+                results = self._promises.of_steps(prop, self._rows[going], here)
+                self.statistics.premises[prop.name] += int((results & PREMISE > 0).sum())
+                broken = np.flatnonzero(results & FOUND)
                 ordinals = broken - np.searchsorted(steps.at, steps.at[broken])
                 self._note_first(prop.name, steps.at[broken], ordinals)
 
     def _follow(self, promise: MonitoredProperty) -> Any:
-        """Follow a promise over time into the states where the walkers are; return whether to end there would break
-        it."""
+        """Advance a temporal property over the walkers' states; return for each whether ending there would violate it."""
         letters = np.zeros(len(self._numbers), np.int64)
         for bit, atom in enumerate(promise.atoms):
             letters |= (self._promises.of_states(atom, self._rows) & FOUND > 0).astype(np.int64) << bit
@@ -176,15 +177,15 @@ class TableWalks(Walks):
         return np.array([not is_kept for _, is_kept in steps], np.bool_)[pair]
 
     def _judge_ends(self, ends: EndCondition, at: Any, broken: dict[MonitoredProperty, Any]) -> None:
-        """Judge those walks that are whole runs."""
+        """Evaluate the properties of complete runs on the walks that may end here."""
         for prop in ends.of_states:
-            said = self._promises.of_states(prop, self._rows[at])
-            self._note_first(prop.name, at[said & FOUND > 0])
+            results = self._promises.of_states(prop, self._rows[at])
+            self._note_first(prop.name, at[results & FOUND > 0])
         for promise in ends.over_time:
             self._note_first(promise.name, at[broken[promise][at]])
 
     def _note_first(self, name: str, at: Any, ordinals: Any = None) -> None:
-        """Note that a property was found on the walks of some walkers: on the shortest, and of these the first."""
+        """Record that some walkers decided a property. The shortest walk is kept, and among equals the first."""
         if len(at):
             first = np.lexsort((self._numbers[at], self._lengths[at]))[0]
             one, ordinal = at[first], -1 if ordinals is None else int(ordinals[first])
@@ -192,7 +193,7 @@ class TableWalks(Walks):
             self._note(name, WalkPosition(length, int(self._numbers[one]), int(self._walkers[one]), ordinal))
 
     def _picked(self, moving: Steps, moved: Any) -> Any:
-        """Return where those walkers go that go on: for each one of the steps out of where it is."""
+        """Choose one step for each walker that continues; return the target rows."""
         places = choose_steps(
             self._walkers[moved],
             self._lengths[moved] + 1,
@@ -204,7 +205,7 @@ class TableWalks(Walks):
         return moving.rows[places]
 
     def _finish(self) -> None:
-        """Turn what was counted in numbers into statistics."""
+        """Complete the statistics from the tally."""
         if self._start_rows is not None:
             self._tally.spent = self._tables.spent(self._seen.rows)
             self._tally.summarize(self._model, self.statistics)

@@ -1,7 +1,7 @@
-"""The work on one block of states: what their steps lead to, and what the properties say.
+"""The work on one block of states: computing successors and evaluating properties.
 
-It needs nothing of a search but the rows, and changes nothing there. So a block can be dropped when time is up, and
-any process can work on any block.
+A worker needs only the rows, and does not modify the search. So a block can be discarded when time is up, and any MPI
+rank can process any block.
 """
 
 from __future__ import annotations
@@ -30,39 +30,39 @@ from .symmetry import symmetry_of
 from .transitions import TransitionTables
 
 MAX_PENDING_COUNTS = 32
-"""Number of counts that a tally keeps apart before it adds them up."""
+"""Number of separate move counts that a tally holds before it sums them."""
 PRUNED = -1
 """The key in ``Tally.premises`` under which states outside the boundary are counted."""
 SKIPS = True
-"""Whether steps that sleep or change nothing are only counted. Gray & Lamport's two-phase commit is 1.5
-times as fast by it, and others gain little (``benchmarks/suite.py --against no-skips``)."""
+"""Whether sleeping steps and self-loops are only counted. This makes Gray & Lamport's two-phase commit 1.5 times as
+fast; other models gain little (``benchmarks/suite.py --against no-skips``)."""
 
 
 @define(eq=False)
 class Tally:
-    """What was counted and found in some states. Properties are given by their positions."""
+    """The counts and findings for some states. Properties are identified by position."""
 
     transitions: int = 0
     written: int = 0
-    """For how many of these a row was written, as they were not skipped."""
+    """The number of transitions whose target row was built, rather than skipped."""
     ends: int = 0
     spent: Counter[str] = field(factory=Counter)
     premises: Counter[int] = field(factory=Counter)
     found: dict[int, tuple[int, bool]] = field(factory=dict)
-    """For each property that is decided the state; and whether it is a step out of that state."""
+    """For each decided property: the deciding state, and whether the decision is about a step out of it."""
     _made: list[tuple[Numbers, Numbers]] = field(factory=list, init=False)
-    """Moves, and how often each was made. A block makes few of all there are, which may be millions."""
+    """Sparse counts of moves: a block takes only a few of possibly millions."""
 
     @property
     def moves(self) -> Numbers:
-        """How often each move was made."""
+        """The number of times each move was taken."""
         found = np.zeros(1 + max((moves.max(initial=0) for moves, _ in self._made), default=0), np.int64)
         for moves, times in self._made:
             found[moves] += times
         return found
 
     def add(self, later: Tally) -> None:
-        """Add what was counted and found after it."""
+        """Merge in a later tally; earlier findings take precedence."""
         self._extend(later._made)
         self.written += later.written
         self.ends += later.ends
@@ -71,7 +71,7 @@ class Tally:
         self.found = later.found | self.found
 
     def count(self, moves: Numbers) -> None:
-        """Add how often each move was made."""
+        """Add counts of moves, indexed by move."""
         self._extend([_sparse(moves)])
 
     def _extend(self, made: Sequence[tuple[Numbers, Numbers]]) -> None:
@@ -81,16 +81,16 @@ class Tally:
             self._made = [_sparse(self.moves)]
 
     def summarize(self, model: TransitionTables, statistics: Statistics) -> None:
-        """Tell how often each action was taken and each budget used up, and how many values each part took."""
+        """Copy the counts of actions, used-up budgets and values per part into ``statistics``."""
         for move, times in zip(*(column.tolist() for column in _sparse(self.moves)), strict=True):
             statistics.count(model.actions[move], times)
         in_order = sorted(statistics.action_counts.items(), key=lambda item: str(item[0]))
         statistics.action_counts, statistics.spent = Counter(dict(in_order)), self.spent.copy()
         statistics.values = {part.name: len(part.values) for part in model.parts}
 
-    def note(self, position: int, said: Numbers, numbers: Numbers, *, is_step: bool = False) -> None:
-        """Note the first of some states in which a property is broken, or a goal reached."""
-        if len(found := (said & FOUND).nonzero()[0]):
+    def note(self, position: int, results: Numbers, numbers: Numbers, *, is_step: bool = False) -> None:
+        """Record the first of some states that violates a property or reaches a goal."""
+        if len(found := (results & FOUND).nonzero()[0]):
             self.found[position] = int(numbers[found[0]]), is_step
 
 
@@ -100,15 +100,15 @@ class Edges(NamedTuple):
     block: Numbers
     before: Numbers
     after: Numbers
-    """The number of the state after each; ``NONE`` if that was not found."""
+    """The target of each step; ``NONE`` if it is not a visited state."""
     moves: Numbers
 
 
 class EdgeBuffer:
-    """Steps that wait until what they lead to is looked up, for stores in which that is best done in batches.
+    """Buffers steps until their targets are looked up, for stores that prefer large batches.
 
     Args:
-        model: rewrites what was gathered if the layout changes.
+        model: converts the buffered rows if the layout changes.
     """
 
     def __init__(self, model: TransitionTables) -> None:
@@ -119,28 +119,28 @@ class EdgeBuffer:
         self._reached, self._waiting, self._steps = self._model.row_set(), list[tuple[Numbers, ...]](), 0
 
     def add(self, block: Numbers, steps: Steps) -> int:
-        """Add the steps out of some states; return how many rows would take the memory of all that waits."""
+        """Buffer the steps out of a block; return the buffer's memory use, measured in rows."""
         columns = steps.at, self._reached.add(steps.rows)[0], steps.moves
         self._waiting.append((block, *(column.astype(np.int32) for column in columns)))
         self._steps += len(block) + len(steps)
         return self._reached.count + self._steps // 3  # a step takes a third of the memory of a row
 
     def looked_up(self, find: Callable[[Rows], Numbers]) -> Iterator[Edges]:
-        """Take out all that waits, block by block, given what finds the numbers of states."""
+        """Empty the buffer and return its edges block by block; ``find`` maps rows to state numbers."""
         numbers, waiting = find(self._reached.rows), self._waiting
         self._clear()
         return (Edges(block, block.take(at), numbers.take(to), moves) for block, at, to, moves in waiting)
 
 
 class Worker:
-    """Expands and judges blocks of states.
+    """Expands blocks of states and evaluates properties on them.
 
     Args:
         system: the protocol under its faults.
-        properties: what to decide.
+        properties: the properties to decide.
         time_limit: interrupts the model when time is up.
-        symmetry: count states that differ only in the names of interchangeable nodes as one.
-        known: a worker of the same system whose answers it takes over.
+        symmetry: whether to merge states that differ only in the names of interchangeable nodes.
+        known: an earlier worker for the same system, whose tables are reused.
     """
 
     def __init__(
@@ -160,17 +160,17 @@ class Worker:
         self.symmetry = symmetry_of(self.tables) if symmetry else None
         if self.symmetry is not None:
             self.tables.symmetry = self.symmetry
-        self._skips = SKIPS and not self.tables.observers and not self._asked(PropertyKind.EVERY_STEP)
+        self._skips = SKIPS and not self.tables.observers and not self._of_kinds(PropertyKind.EVERY_STEP)
 
-    def _asked(self, *kinds: PropertyKind) -> list[tuple[int, Property]]:
+    def _of_kinds(self, *kinds: PropertyKind) -> list[tuple[int, Property]]:
         return [(position, prop) for position, prop in enumerate(self.properties) if prop.kind in kinds]
 
     def canonical(self, rows: Rows) -> Rows:
-        """Return the rows by which some states are known: with symmetry, those that stand for all alike."""
+        """Return the rows under which states are stored: with symmetry, their canonical representatives."""
         return rows if self.symmetry is None else self.symmetry.canonical(rows)
 
     def canonical_steps(self, rows: Rows, *, are_all: bool) -> Steps:
-        """Return the steps out of some states, to canonical rows; see ``TableSearch.edges_of``."""
+        """Return the steps out of some states, with canonical targets; see ``ExploredStates.edges_of``."""
         steps = self.expander.steps(rows)
         steps = steps if are_all else steps.only(steps.changed)
         return evolve(steps, rows=self.canonical(steps.rows))
@@ -178,15 +178,15 @@ class Worker:
     def expand(
         self, numbers: Numbers, rows: Rows, found_by: Numbers | None, decided: Container[int]
     ) -> tuple[Tally, Successors]:
-        """Return what there is to count of the steps out of some states, and what they lead to.
+        """Expand some states; return the counts and the successors.
 
         Args:
-            numbers: those of the states.
+            numbers: the state numbers.
             rows: their rows.
-            found_by: the sources that first led to them; None if no step may sleep.
-            decided: the properties that need not be found again.
+            found_by: their lines in the sleep table; None if no step may sleep.
+            decided: the positions of the properties that are decided already.
 
-        Raises ``OutgrownError`` if rows must be written anew first.
+        Raises ``RowOverflowError`` if the rows need a wider layout first.
         """
         if found_by is None or self.symmetry is not None or self.tables.cells:
             found_by = np.zeros(len(rows), np.uint16)
@@ -198,19 +198,19 @@ class Worker:
         if self.tables.is_within is not None:
             is_end &= self.tables.is_within(rows)
         tally.ends = int(np.count_nonzero(is_end))
-        for position, prop in self._asked(PropertyKind.NO_DEADLOCK):
+        for position, prop in self._of_kinds(PropertyKind.NO_DEADLOCK):
             if tally.ends and position not in decided:
                 tally.note(position, self.property_tables.of_states(prop, rows[is_end]), numbers[is_end])
         return tally, successors
 
     def successors(self, numbers: Numbers, rows: Rows, steps: Steps) -> Successors:
-        """Return what some steps lead to."""
+        """Return the targets of some steps, ready for the store."""
         skipped, steps = steps.skipped, steps.only(steps.changed)
         is_onward = np.zeros(len(steps), np.bool_)
         if self.tables.late:
             own = np.flatnonzero((steps.sources >= 0) & self.expander.changes(rows, steps))
             is_onward[own] = _is_last(steps.at.take(own))
-            if skipped is not None:  # where all such steps sleep, one must be looked up after all
+            if skipped is not None:  # a state whose own steps all sleep still needs an ``onward``
                 is_asleep = skipped.busy.copy()
                 is_asleep[steps.at.take(own)] = False
                 woken = self.expander.own_steps(rows[is_asleep])
@@ -224,32 +224,32 @@ class Worker:
         return Successors(self.canonical(steps.rows), numbers.take(steps.at), found_by, is_onward)
 
     def count(self, numbers: Numbers, rows: Rows, steps: Steps, decided: Container[int]) -> Tally:
-        """Count some steps, and ask the properties of steps about them."""
+        """Count some steps, and evaluate the step properties on them."""
         tally = Tally(written=len(steps))
         tally.count(np.bincount(steps.moves))
         if steps.skipped is not None:
             tally.count(steps.skipped.moves)
-        for position, prop in self._asked(PropertyKind.EVERY_STEP):
+        for position, prop in self._of_kinds(PropertyKind.EVERY_STEP):
             if position in decided and prop.when is None:
                 tally.premises[position] = len(steps)
                 continue
-            said = self.property_tables.of_steps(prop, rows, steps)
-            tally.premises[position] = int(np.count_nonzero(said & PREMISE))
-            tally.note(position, said, numbers.take(steps.at), is_step=True)
+            results = self.property_tables.of_steps(prop, rows, steps)
+            tally.premises[position] = int(np.count_nonzero(results & PREMISE))
+            tally.note(position, results, numbers.take(steps.at), is_step=True)
         return tally
 
     def judge(self, numbers: Numbers, rows: Rows, decided: Container[int]) -> Tally:
-        """Ask the properties of states about some."""
+        """Evaluate the state properties on some states."""
         tally = Tally(spent=self.tables.spent(rows))
         if self.tables.is_within is not None:
             tally.premises[PRUNED] = int(np.count_nonzero(~self.tables.is_within(rows)))
-        for position, prop in self._asked(*STATE_KINDS):
+        for position, prop in self._of_kinds(*STATE_KINDS):
             if position in decided and prop.when is None:
                 tally.premises[position] = 0 if prop.kind is PropertyKind.POSSIBLE else len(rows)
                 continue
-            said = self.property_tables.of_states(prop, rows)
-            tally.premises[position] = int(np.count_nonzero(said & PREMISE))
-            tally.note(position, said, numbers)
+            results = self.property_tables.of_states(prop, rows)
+            tally.premises[position] = int(np.count_nonzero(results & PREMISE))
+            tally.note(position, results, numbers)
         return tally
 
 

@@ -1,7 +1,7 @@
 """Locations: worlds with their running clocks, and the edges between them, as in a timed automaton.
 
-A blocked message that is older than its bounds is *ripe* and needs no clock any more: once unblocked it arrives at
-once, or at any time if its delay has no maximum.
+A blocked message that is older than its delay bounds is called *ripe*, and no longer needs a clock. Once unblocked, it
+arrives at once, or at any time if its delay has no maximum.
 """
 
 from __future__ import annotations

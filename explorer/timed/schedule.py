@@ -31,7 +31,7 @@ class Difference:
     earlier: int
     later: int
     kind: str
-    """ "at least" or "at most"."""
+    """Either "at least" or "at most"."""
     limit: Limit | None = None
 
 
@@ -77,4 +77,6 @@ def earliest(bounds: Bounds, start: Invariant, legs: Sequence[Leg]) -> tuple[int
                 is_settled = False
         if is_settled:
             return tuple(times)
-    raise EverywayError("a schedule that was found has no times: a bug in everyway, please report it")
+    raise EverywayError(
+        "internal error: the time bounds of a counterexample have no solution. Please report this."
+    )

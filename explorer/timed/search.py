@@ -106,9 +106,9 @@ class TimedSearch(BoundedSearch):
         """Each reachable world with its distance from the start."""
         self._taken: set[tuple[Any, Any, Any]] = set()
         self.found: dict[int, tuple[int, Edge | None, Broken | None]] = {}
-        """For each decided property by position: the state, the step that leads on from it if that decides, and why."""
+        """For each decided property, by position: the state, the deciding step out of it if any, and the violation."""
         self._bounds: dict[tuple[Rule, str], Bound] = {}
-        self._reasons = reasons
+        self._assumptions = reasons
         self._boundary = boundary_of(system)
         self._by_kind = {
             kind: [(i, p) for i, p in enumerate(self.properties) if p.kind is kind] for kind in PropertyKind
@@ -130,8 +130,8 @@ class TimedSearch(BoundedSearch):
             waiting.extend(self._expand(waiting.popleft()))
 
     def _starts(self) -> Iterator[tuple[Location, Zone]]:
-        """Yield where the search begins."""
-        parameters = None if self._reasons is None else self._reasons.parameters
+        """Yield the initial locations with their zones."""
+        parameters = None if self._assumptions is None else self._assumptions.parameters
         for location in self.graph.starts():
             yield location, Zone.zero(self.graph.clock_count(location), parameters)
 
@@ -155,11 +155,11 @@ class TimedSearch(BoundedSearch):
         return reached
 
     def followed(self, location: Location, zone: Zone) -> Iterator[tuple[Edge, Zone]]:
-        """Yield the steps that clock values allow, each with the clock values after it."""
+        """Yield the edges that a zone enables, each with the zone after it."""
         with self.time_limit:
             edges = () if self._is_pruned(location.world) else self.graph.edges(location)
         for edge in edges:
-            if self._reasons is not None and not self._reasons.matters(edge.target.world):
+            if self._assumptions is not None and not self._assumptions.matters(edge.target.world):
                 continue
             allowed = self._limited(zone, edge.limits)
             if allowed is None:
@@ -206,9 +206,9 @@ class TimedSearch(BoundedSearch):
         including = [other for other in self.passed.get(location, ()) if zone.is_within(other)]
         if not including:
             return False
-        if self._reasons is not None:
+        if self._assumptions is not None:
             fewest = sorted((_inclusion(zone, other) for other in including), key=len)[0]
-            self._reasons.not_positive.update(fewest)
+            self._assumptions.not_positive.update(fewest)
         return True
 
     # Zones.
@@ -223,8 +223,8 @@ class TimedSearch(BoundedSearch):
         low, high = self.bounds.ticks(limit.rule)
         ticks = low if limit.side == "low" else high
         expression = None
-        if self._reasons is not None:
-            expression = self._reasons.expression(limit.rule, limit.side)
+        if self._assumptions is not None:
+            expression = self._assumptions.expression(limit.rule, limit.side)
         return Bound(ticks or 0, expression)
 
     def _limited(self, zone: Zone, limits: Sequence[Limit]) -> Zone | None:
@@ -233,14 +233,14 @@ class TimedSearch(BoundedSearch):
             ends = (0, limit.clock) if limit.kind == "at least" else (limit.clock, 0)
             found = zone.bounded(*ends, -bound if limit.kind == "at least" else bound)
             if isinstance(found, Emptiness):
-                if self._reasons is not None:
-                    self._reasons.negative.add(tuple(found.cycle.tolist()))
+                if self._assumptions is not None:
+                    self._assumptions.negative.add(tuple(found.cycle.tolist()))
                 return None
             zone = found
         return zone
 
     def _staying(self, location: Location, zone: Zone) -> Zone | None:
-        """Return the clock values that a run may have while it stays in a location, or None."""
+        """Return a zone after time has passed within a location's invariant; None if it violates the invariant."""
         stay = self.graph.stay(location)
         entered = self._limited(zone, stay.limits)
         if entered is None or stay.is_urgent:

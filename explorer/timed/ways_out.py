@@ -1,7 +1,7 @@
-"""Ways out of a run under time bounds: other steps after which its promise can never be broken any more.
+"""Ways out of a timed counterexample: alternative steps after which the property can no longer be violated.
 
-All clock values that the steps so far allow are one zone. From there each other step is taken, and a search of its own
-decides whether the promise can still be broken. So a way out is one whatever the times of the steps before it were.
+The clock values that a prefix of the run allows form one zone. Each alternative step is taken from that zone, and a
+separate search decides whether a violation is still reachable. So a way out is valid for any timing of the prefix.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ Zones = dict[Location, list[Zone]]
 
 
 def ways_out(search: TimedSearch, prop: Property, seconds: float) -> list[tuple[Action, ...]] | None:
-    """Return the ways out before each step of the run that breaks a property; None if there was no time to find them.
+    """Return the ways out before each step of a property's counterexample; None if time ran out.
 
-    Faults, and messages to nodes that are down, are none: they save a run only by being spent.
+    Faults and dropped messages are excluded: they prevent a violation only by using up a budget.
     """
     until = time.monotonic() + seconds
     states, edges = search.way_of(search.properties.index(prop))
     safe: Zones = {}
     doomed: Zones = {}
-    """Zones with clock values from which the promise can be broken."""
+    """Zones from which a violation is reachable."""
     for location, zone in states:
         doomed.setdefault(location, []).append(zone)
     found = []
@@ -41,7 +41,7 @@ def ways_out(search: TimedSearch, prop: Property, seconds: float) -> list[tuple[
             is_spending = edge.action.is_fault or edge.action.kind is Kind.DROP
             if is_spending or edge.target.world in (location.world, taken.target.world):
                 continue
-            # One step may lead to several zones, and is a way out only if the promise is safe in all.
+            # A step may lead to several zones, and is a way out only if all of them are safe.
             if fates.get(step, True):
                 left = Limits(max_seconds=max(until - time.monotonic(), 0))
                 rest = _Continuation(search, prop, (edge.target, after), safe, doomed, left).run()
@@ -58,14 +58,14 @@ def ways_out(search: TimedSearch, prop: Property, seconds: float) -> list[tuple[
 
 
 def _breaks(prop: Property, before: Any, action: Action, after: Any) -> bool:
-    """Return whether a step breaks a property of steps."""
+    """Return whether a step violates a step property."""
     if prop.kind is not PropertyKind.EVERY_STEP:
         return False
     return prop.is_premise_met(before, action, after) and prop.judge(before, action, after) is not None
 
 
 class _Continuation(TimedSearch):
-    """A search of what may follow in the middle of a run, up to what is known to be safe or doomed."""
+    """A search from the middle of a run. It stops at zones known to be safe, or known to lead to a violation."""
 
     def __init__(
         self,
@@ -85,7 +85,7 @@ class _Continuation(TimedSearch):
         yield self._begins
 
     def _judge_start(self, number: int, world: Any) -> None:
-        """Nothing starts here."""
+        """Skip the check of initial states, as this search begins in the middle of a run."""
 
     def _judge_world(self, number: int, world: Any) -> None:
         node = self._nodes[number]
