@@ -205,7 +205,7 @@ class RankWorker:
             worker.expander.livelocks.learn_again(sync.livelocks)
             if _size(worker) != sync.size:
                 raise ModelError(
-                    "the model answers differently in different processes: a handler depends on more than its state "
+                    "the model behaves differently in different processes: a handler depends on more than its state "
                     "and its message.",
                     code="impure",
                 )

@@ -73,7 +73,7 @@ class SortedColumn:
 
 
 class LargeStore:
-    """The states of a breadth-first search, on disk if ``disk`` is given. Other arguments are as for ``MemoryStore``."""
+    """The states of a breadth-first search, on disk if ``disk`` is given. Otherwise like ``MemoryStore``."""
 
     def __init__(self, words: int, memory: MemoryBudget, *, has_onward: bool, disk: Disk | None) -> None:
         self._memory, self._has_onward = memory, has_onward
@@ -119,7 +119,7 @@ class LargeStore:
         return self._rows.find(rows)
 
     def make_room(self, more: int, words: int = 0) -> None:
-        """Reserve space to add and flush ``more`` rows, and to widen all rows to ``words``. May raise ``MemoryError``."""
+        """Reserve space to add and flush ``more`` rows, and to widen rows to ``words``. May raise ``MemoryError``."""
         self._rows.make_room(more, self._memory, words)
         for array in self._arrays:
             array.make_room(self.gathered + more, self._memory)

@@ -175,5 +175,5 @@ class RowSet:
 
 
 def distinct(rows: Rows) -> tuple[Numbers, Numbers]:
-    """Deduplicate rows: return each row's index among the distinct rows, and the first position of each distinct row."""
+    """Deduplicate rows: return each row's index among the distinct rows, and where each of these first occurs."""
     return RowSet(rows.shape[1]).add(rows)

@@ -97,9 +97,9 @@ def audit(search: TableSearch, *, is_exhaustive: bool) -> None:
     for position, prop in enumerate(search.properties):
         is_start = prop.refines is not None and stored.get(position, (0, True))[1] is False
         if (position in tally.found) != (position in stored) and not is_start:
-            raise OutdatedError(f"'{prop.name}' is judged differently")
+            raise OutdatedError(f"'{prop.name}' has a different result")
         if prop.kind in STATE_KINDS and tally.found.get(position) != stored.get(position):
-            raise OutdatedError(f"'{prop.name}' is judged differently")
+            raise OutdatedError(f"'{prop.name}' has a different result")
 
 
 def _successors(search: TableSearch, numbers: Numbers, tally: Tally) -> Numbers:

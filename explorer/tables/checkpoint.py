@@ -25,7 +25,14 @@ from filelock import FileLock, Timeout
 
 from everyway.explorer.corrections import corrections_since
 from everyway.explorer.inputs import Inputs, recording_inputs
-from everyway.explorer.provenance import RESTARTED, OutdatedError, Provenance, announce_restart, model_changed
+from everyway.explorer.provenance import (
+    RESTARTED,
+    FolderInUseError,
+    OutdatedError,
+    Provenance,
+    announce_restart,
+    model_changed,
+)
 from everyway.explorer.sources import digest
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import UsageError
@@ -141,7 +148,7 @@ class Checkpoints:
             self.folder.mkdir(parents=True, exist_ok=True)
             if any(path.name not in (*FOLDERS, LOCK, POINTER, RESTARTED) for path in self.folder.iterdir()):
                 raise UsageError(
-                    f"{self.folder} holds something else; choose an empty folder for checkpoints."
+                    f"{self.folder} contains other files; choose an empty folder for checkpoints."
                 )
         except OSError as error:
             raise UsageError(f"cannot keep checkpoints in {self.folder}: {error.strerror}.") from error
@@ -155,10 +162,7 @@ class Checkpoints:
             or any(stored.has_begun for stored in found)
         ):
             self.close()
-            raise UsageError(
-                f"{self.folder} holds a checkpoint already. Go on with it by `everyway resume {self.folder}`, or "
-                f"choose another folder."
-            )
+            raise FolderInUseError(self.folder, "holds a checkpoint already")
         for stored in found:
             shutil.rmtree(stored.folder)
 
@@ -249,14 +253,14 @@ class Checkpoints:
                 return
             except MemoryError:
                 raise UsageError(
-                    f"there is no room for the {stored.contents['values']['states']:,} states in {self.folder}. Allow "
-                    f"more --memory, or name a folder with room for them by --spill."
+                    f"not enough memory for the {stored.contents['values']['states']:,} states in {self.folder}. "
+                    f"Allow more --memory, or store them on disk with --spill DIR."
                 ) from None
             self._newest, self._number = stored.folder.name, stored.number
             if damage:
                 self._damage = (
-                    f"the newest checkpoint in {self.folder} was damaged ({damage[0]}); the search went on from the "
-                    f"one before"
+                    f"the newest checkpoint in {self.folder} was damaged ({damage[0]}); the search resumed from the "
+                    f"previous one"
                 )
             self._due = time.monotonic() + self.every
             return

@@ -63,7 +63,7 @@ class StoredCheckpoint:
         except (OSError, ValueError, KeyError, TypeError) as error:
             raise DamagedError(f"{folder.name}/{CONTENTS} cannot be read") from error
         if not is_whole:
-            raise DamagedError(f"{folder.name}/{CONTENTS} is not what was written")
+            raise DamagedError(f"{folder.name}/{CONTENTS} does not match its checksum")
         return cls(folder, contents)
 
     @property
@@ -87,12 +87,12 @@ class StoredCheckpoint:
             path = self.folder / f"{name}.npy"
             try:
                 if digest(path) != written:
-                    raise DamagedError(f"{self.folder.name}/{path.name} is not what was written")
+                    raise DamagedError(f"{self.folder.name}/{path.name} does not match its checksum")
                 self.array(name)
             except (OSError, ValueError) as error:
                 raise DamagedError(f"{self.folder.name}/{path.name} cannot be read") from error
         if not self._fits():
-            raise DamagedError(f"the arrays in {self.folder.name} do not fit together")
+            raise DamagedError(f"the arrays in {self.folder.name} are inconsistent")
 
     def _fits(self) -> bool:
         """Return whether all state and value numbers are in range. The kernel does not check them."""

@@ -161,7 +161,7 @@ class ExploredStates(BoundedSearch):
         )
 
     def _are_alike(self, world: Any, others: Sequence[Any]) -> Mask:
-        """Return which of ``others`` are symmetric to ``world``. The store is not widened, as memory may be exhausted."""
+        """Return which of ``others`` are symmetric to ``world``. It needs no memory for a wider store."""
         layout, self.model.memory = self.model.layout, MemoryBudget()
         try:
             while True:
@@ -221,7 +221,7 @@ class ExploredStates(BoundedSearch):
         return (edges[1:] for edges in self.edges_of(blocks, are_all=are_all))
 
     def edges(self, numbers: Numbers) -> Iterator[tuple[Numbers, Numbers, Mask, Mask]]:
-        """Like ``steps``, but with two masks instead of the moves: whether each step is a fault, and whether a repair."""
+        """Like ``steps``, but with masks instead of moves: whether each step is a fault, and whether a repair."""
         for before, after, taken in self.steps(numbers):
             moves = self.model.moves.read(taken)
             yield before, after, moves["is_fault"].copy(), moves["is_repair"].copy()

@@ -234,7 +234,8 @@ INLINE void follow(const Tables *restrict tables, Steps *restrict steps, Origin 
   }
 }
 
-static void follow_further(const Tables *tables, Steps *steps, const Origin *from, const int64_t *before, int32_t list) {
+static void follow_further(const Tables *tables, Steps *steps, const Origin *from, const int64_t *before,
+                           int32_t list) {
   int64_t row[tables->words];
   BY_WIDTH(tables->words, follow, tables, steps, *from, before, list, row);
 }
@@ -290,11 +291,13 @@ typedef struct {
   int64_t lookup, to;
 } Swap;
 
-INLINE void swap(const Tables *tables, const Swap *swaps, int64_t parts, const int64_t *row, int64_t at, int64_t *after) {
+INLINE void swap(const Tables *tables, const Swap *swaps, int64_t parts, const int64_t *row, int64_t at,
+                 int64_t *after) {
   for (int64_t word = 0; word < tables->words; word++) after[word] = 0;
   for (int64_t part = 0; part < parts; part++) {
     const Lookup *to = tables->lookups + swaps[swaps[part].to].lookup;
-    after[to->word] |= (int64_t)entry(tables, tables->lookups + swaps[part].lookup, row, at, tables->words) << to->shift;
+    int64_t value = entry(tables, tables->lookups + swaps[part].lookup, row, at, tables->words);
+    after[to->word] |= value << to->shift;
   }
 }
 
@@ -377,8 +380,8 @@ void everyway_by_owner(const uint8_t *rows, int64_t count, int64_t words, const 
 
 /* For each state, write how often the rarest pair of its facts has been seen; then count its pairs.
 
-   `facts` has `columns` hashes for each state, 0 for none. `counts` is a table of `mask + 1` saturating counters without
-   keys, so a collision only makes a state look less rare. */
+   `facts` has `columns` hashes for each state, 0 for none. `counts` is a table of `mask + 1` saturating counters
+   without keys, so a collision only makes a state look less rare. */
 void everyway_count_pairs(const uint64_t *facts, int64_t states, int64_t columns, uint8_t *counts, int64_t mask,
                           int64_t *rarest) {
   for (int64_t state = 0; state < states; state++, facts += columns) {

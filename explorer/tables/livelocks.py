@@ -13,7 +13,7 @@ import numpy as np
 from attrs import evolve
 
 from everyway.language.components import components_of
-from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS, is_sign_of_life
+from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS, is_sign_of_life
 
 from .arrays import NONE, RowSet, slices
 from .kernel import Mask, Numbers, Rows
@@ -83,10 +83,10 @@ class LivelockTable:
 
     def _learn_renamed(self, rows: Rows, symmetry: Symmetry) -> None:
         """Analyse the states that may be in a renamed copy of a known livelock."""
-        theirs = symmetry.fingerprints(rows)
+        theirs = symmetry.canonicalizer.fingerprints(rows)
         if self._fingerprinted != (now := (len(self), len(self._model.parts))):
             self._fingerprints = RowSet(1)
-            self._fingerprints.add(symmetry.fingerprints(self.members))
+            self._fingerprints.add(symmetry.canonicalizer.fingerprints(self.members))
             self._fingerprinted = now
         self.learn(rows[self._fingerprints.find(theirs) != NONE])
 

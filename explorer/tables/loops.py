@@ -18,7 +18,7 @@ UNCHECKED_STEPS, COPIES = 1 << 14, 4
 
 
 def _run_loop(function: Any, model: TransitionTables, rows: Rows, *arguments: Any) -> Numbers:
-    """Run a kernel loop and evaluate the entries that it missed; return the positions of the rows that must be redone."""
+    """Run a kernel loop and evaluate the entries that it missed; return the positions of the rows to redo."""
     queries, is_missing = np.empty(MAX_MISSES, np.int64), np.zeros(len(rows), np.bool_)
     missing = struct(MAX_MISSES, 0, queries, is_missing)
     tables = struct(

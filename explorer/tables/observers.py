@@ -132,7 +132,7 @@ class ObserverTable:
         if self._symmetry() is not None and any(
             read.part == "action" and (not read.field or read.field in WORDING_FIELDS) for read in self._reads
         ):
-            raise NotSymmetricError(f"the observer {self._name} looks at {WORDING}")
+            raise NotSymmetricError(f"the observer {self._name} reads {WORDING}")
         # Call again with the originals: the stored result must not contain recording copies.
         return [system.observed(self._name, *one_call, is_kept=is_kept) for one_call in calls]
 

@@ -22,7 +22,7 @@ class BreadthFirst:
 
     def __init__(self) -> None:
         self.passed = 0
-        """How many states were expanded or left out: the first ones."""
+        """All states with lower numbers have been expanded or left out."""
         self.level = -1
         """The depth of the level being expanded."""
         self._end = self._count = 0
@@ -55,7 +55,7 @@ class BreadthFirst:
         return self.pass_over(numbers, int(numbers[-1]) + 1)
 
     def pass_over(self, expanded: Numbers, end: int) -> int:
-        """Advance to state ``end``, with only ``expanded`` expanded on the way; return how many states were left out."""
+        """Advance to state ``end``; return how many states before it are not in ``expanded``."""
         if left_out := end - self.passed - len(expanded):
             gaps = np.stack([np.append(self.passed, expanded + 1), np.append(expanded, end)], 1)
             self._left_out.add(gaps[gaps[:, 0] < gaps[:, 1]])

@@ -25,7 +25,7 @@ from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS
+from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 from everyway.language.system import System
 
 from .arrays import NONE, distinct, slices
@@ -319,7 +319,7 @@ class TableSearch(ExploredStates):
     # Livelocks and lassos.
 
     def _finds_new_livelocks(self) -> bool:
-        """Search for livelocks; return whether a late timeout is due in a new one, which makes more states reachable."""
+        """Search for livelocks; return whether a late timeout is due in a new one, so that more states are reachable."""
         livelocks = self.worker.expander.livelocks
         if self._finds_livelocks_at_depth_limit():
             return True

@@ -75,7 +75,7 @@ def _verdict(search: ExploredStates, prop: Property) -> Verdict:
         if violation is None:
             raise EverywayError(
                 f"internal error: the tables say that '{prop.name}' is violated in {path[-1].state}, but the reference "
-                f"semantics says that it is not. Is its predicate a function of the state alone?"
+                f"semantics disagrees. Does its predicate depend only on the state?"
             )
         return Verdict(prop, Outcome.VIOLATED, path, violation, search.finds_shortest)
     if not search.is_complete:
@@ -275,7 +275,7 @@ def _graph(search: ExploredStates, class_of: ClassOf) -> StateGraph:
     from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 
     if search.store.count > MAX_ROWS:
-        raise _NoRoomError(f"promises over time are decided on at most {MAX_ROWS:,} states")
+        raise _NoRoomError(f"temporal properties can be decided on at most {MAX_ROWS:,} states")
     _claim(search, BYTES_PER_STEP * search.statistics.transitions + BYTES_PER_STATE * search.store.count)
     builder, classes = GraphBuilder(class_of), np.zeros(0, np.int32)
     is_expanded, blocks = search.order.is_expanded(), list(slices(search.store.count, MAX_READ_BLOCK))

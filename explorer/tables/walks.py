@@ -164,7 +164,7 @@ class TableWalks(Walks):
                 self._note_first(prop.name, steps.at[broken], ordinals)
 
     def _follow(self, promise: MonitoredProperty) -> Any:
-        """Advance a temporal property over the walkers' states; return for each whether ending there would violate it."""
+        """Advance a temporal property over the walkers' states; return where ending would violate it."""
         letters = np.zeros(len(self._numbers), np.int64)
         for bit, atom in enumerate(promise.atoms):
             letters |= (self._promises.of_states(atom, self._rows) & FOUND > 0).astype(np.int64) << bit

@@ -167,7 +167,7 @@ class Worker:
 
     def canonical(self, rows: Rows) -> Rows:
         """Return the rows under which states are stored: with symmetry, their canonical representatives."""
-        return rows if self.symmetry is None else self.symmetry.canonical(rows)
+        return rows if self.symmetry is None else self.symmetry.canonicalizer.canonical(rows)
 
     def canonical_steps(self, rows: Rows, *, are_all: bool) -> Steps:
         """Return the steps out of some states, with canonical targets; see ``ExploredStates.edges_of``."""

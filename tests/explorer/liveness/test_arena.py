@@ -279,4 +279,4 @@ def test_interchangeable_nodes_are_told_apart():
     report = check(TwoPhase(managers=3), [decided], network=Network.SET)
     assert report.verdicts[0].outcome is Outcome.HOLDS
     assert report.statistics.states == 288
-    assert report.statistics.asymmetry == "a promise over time is about single nodes"
+    assert report.statistics.asymmetry == "a liveness property refers to individual nodes"

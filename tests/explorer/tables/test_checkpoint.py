@@ -347,14 +347,14 @@ def test_a_damaged_checkpoint_is_left_for_the_one_before(kept, name, way):
         path.write_bytes(whole[:-9] + b"otherwise" if way == "other" else whole[: len(whole) // 2])
     went_on = commit(kept, resumes=True)
     assert f"{path.parent.name}/{name}" in went_on.statistics.checkpoint_error
-    assert "went on from the one before" in went_on.statistics.checkpoint_error
+    assert "resumed from the previous one" in went_on.statistics.checkpoint_error
     assert text(went_on) == uninterrupted()
 
 
 def test_if_all_are_damaged_there_is_nothing_to_go_on_with(kept):
     for path in kept.rglob("rows.npy"):
         path.write_bytes(b"otherwise")
-    with pytest.raises(UsageError, match=r"is damaged: ./rows.npy is not what was written"):
+    with pytest.raises(UsageError, match=r"is damaged: ./rows.npy does not match its checksum"):
         commit(kept, resumes=True)
 
 

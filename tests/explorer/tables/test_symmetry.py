@@ -134,7 +134,7 @@ def test_ties_that_matter_are_resolved():
     everyone_has_chosen = possible(lambda world: all(node.likes for node in world), name="all chose")
     found = searched(Friends(), properties=[everyone_has_chosen])
     plain = Exploration(System(Friends()), limits=Everything).run()
-    assert found.symmetry._exact, "no row had ties that matter; the test shows nothing"
+    assert found.symmetry.canonicalizer._exact, "no row had ties that matter; the test shows nothing"
     assert found.statistics.states == orbits(plain.states, found.symmetry)
     assert found.verdicts()[0].length == 4
 
@@ -405,7 +405,7 @@ class Ring(Friends):
 
 
 def test_starts_that_names_tell_apart_are_found_out():
-    assert "the start is another when A and B swap names" in asymmetry(Ring(), [])
+    assert "the initial states change when A and B swap names" in asymmetry(Ring(), [])
 
 
 class Called(Message):
@@ -509,7 +509,7 @@ def test_an_observer_that_reads_what_a_step_is_called_is_found_out():
     over = never(lambda world: world.observer("words").is_over and world["A"].count == 0, name="over")
     report = check(Counters(is_watched=True), over)
     assert [(verdict.outcome, verdict.length) for verdict in report.verdicts] == [(Outcome.VIOLATED, 2)]
-    assert "the observer words looks at what steps are called" in report.statistics.asymmetry
+    assert "the observer words reads the labels or the order of steps" in report.statistics.asymmetry
 
 
 class FirstLeads:
@@ -540,7 +540,8 @@ def test_a_specification_that_has_only_some_of_the_starts_is_found_out():
     report = check(OneLeads(), first)
     assert [(verdict.outcome, verdict.length) for verdict in report.verdicts] == [(Outcome.VIOLATED, 0)]
     assert (
-        report.statistics.asymmetry == "'implements first leads' tells starts apart that differ only in names"
+        report.statistics.asymmetry
+        == "'implements first leads' distinguishes initial states that differ only in names"
     )
     assert check(OneLeads(), []).statistics.states == 1
 

@@ -1,0 +1,230 @@
+"""Canonical rows: one representative for all states that differ only in the names of interchangeable nodes.
+
+Nodes are sorted by a signature. The few rows in which sorting leaves ties are resolved by individualisation and
+refinement, as in graph canonisation (McKay & Piperno, "Practical graph isomorphism, II", Journal of Symbolic
+Computation 60 (2014), section 2).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from everyway.explorer.renaming import (
+    CachingSerializer,
+    digest,
+    serialize,
+)
+
+from . import loops
+from .arrays import NONE, GrowingArray, distinct
+from .kernel import Numbers, Rows
+from .permutations import Permutations
+
+OWN_SHIFT, OWN_MASK, OTHERS_MASK = 40, (1 << 22) - 1, (1 << 31) - 1
+"""A signature is a sum of hashes. The node's own state fills the upper bits, so it decides the order first; all other
+parts add to the lower bits."""
+
+
+class Canonicalizer:
+    """Maps rows to the canonical representatives of their orbits under a symmetry group."""
+
+    def __init__(self, group: Permutations) -> None:
+        self._group, self._tables, self._model = group, group.tables, group.tables.model
+        self._columns, self._group_of, names = group.columns, group.group_of, group.tables.names
+        self._contributions: list[GrowingArray] = []
+        """For each part and value, its contribution to the signature of each node."""
+        self._swaps = np.zeros((len(self._columns), 0, 2), np.int64)
+        """The effect on each part of swapping a node with the next one; see ``loops.sort``."""
+        self._cover = self._model.journaled(lambda _: self._add_swap_lookups())
+        others = {names[i]: f"other {self._group_of[k]}" for k, i in enumerate(self._columns)}
+        self._hidden = [CachingSerializer(others | {names[i]: "self"}) for i in self._columns]
+        """For each node, a serialiser that hides the names of the other nodes."""
+        self._exact: dict[tuple[int, ...], tuple[int, ...]] = {}
+
+    def canonical(self, rows: Rows) -> Rows:
+        """Return the canonical representative of each row.
+
+        A node's signature sums a hash of every part, with the names of the other nodes hidden. The nodes of each group
+        are sorted by signature, by swapping neighbours.
+
+        Raises ``RowOverflowError`` if the rows need a wider layout first.
+        """
+        model = self._model
+        self._sync()
+        which, first = distinct(rows)
+        rows = rows.take(first, 0)
+        rows, is_tied = loops.sort(model, rows, self._signatures(rows), self._swaps)
+        if is_tied.any():
+            tied = model.layout.unpacked(rows[is_tied])
+            rows[is_tied] = model.layout.packed([self._resolved(tuple(values)) for values in tied])
+        return rows.take(which, 0)
+
+    def fingerprints(self, rows: Rows) -> Rows:
+        """Return a hash of each row that is invariant under renaming. It changes when parts are added."""
+        self._sync()
+        return np.asarray(self._signatures(rows).sum(1, keepdims=True))
+
+    def _sync(self) -> None:
+        if self._swaps.shape[1] < len(self._model.parts):
+            self._cover(0)
+        self._model.sync()
+
+    def _signatures(self, rows: Rows) -> Numbers:
+        """Return the signature of each interchangeable node in each row."""
+        nodes = len(self._columns)
+        found = np.zeros((len(rows), nodes), np.int64)
+        for part, held in enumerate(self._model.parts):
+            if part == len(self._contributions):
+                self._contributions.append(GrowingArray(np.int64, nodes))
+            contributions, values = self._contributions[part], self._model.layout.column(rows, part)
+            if contributions.count < len(held.values):
+                contributions.add(np.full((len(held.values) - contributions.count, nodes), NONE))
+            views = contributions.read(values)
+            if new := list(set(values[views[:, 0] == NONE].tolist())):
+                for column in range(nodes):
+                    contributions.items[new, column] = self._views(
+                        part, column, [held.values[value] for value in new]
+                    )
+                views = contributions.read(values)
+            found += views
+        return found
+
+    def _add_swap_lookups(self) -> None:
+        """Add the lookups that give each new part's value after each swap."""
+        tables, model = self._tables, self._model
+        before = 0
+        while before != len(tables.channels):
+            # Close the set of channels under swaps.
+            before = len(tables.channels)
+            for sender, to in list(tables.channels):
+                for column in self._group.swappable_columns():
+                    tables.channel(self._swapped(column, sender), self._swapped(column, to))
+        first, count = self._swaps.shape[1], len(model.parts)
+        ends = {part: ends for ends, part in tables.channels.items()}
+        self._swaps = np.hstack([self._swaps, np.zeros((len(self._columns), count - first, 2), np.int64)])
+        for part in range(first, count):
+            for column in self._group.swappable_columns():
+                to = self._part_after(column, part, ends.get(part))
+                self._swaps[column, part] = (
+                    model.add_lookup(part, partial(self._renumbered, part, to, column)),
+                    to,
+                )
+
+    def _swapped(self, column: int, i: int) -> int:
+        one, other = self._columns[column : column + 2]
+        return other if i == one else one if i == other else i
+
+    def _part_after(self, column: int, part: int, ends: tuple[int, int] | None) -> int:
+        """Return the part that receives a part's value in a swap."""
+        if ends is not None:
+            return self._tables.channel(self._swapped(column, ends[0]), self._swapped(column, ends[1]))
+        if part in self._tables.cells:
+            return self._tables.cells[
+                self._group.renamed_cell(self._tables.cells.index(part), self._group.swap(column))
+            ]
+        return self._swapped(column, part) if part < len(self._tables.nodes) else part
+
+    def _renumbered(self, part: int, to: int, column: int, value: int) -> int:
+        """Return the number, in part ``to``, of a part's value after a swap."""
+        held = self._model.parts[part].values[value]
+        names = self._group.swap(column)
+        after = (
+            self._group.renamed_side(held, names)
+            if part == self._tables.partition
+            else self._group.aliases.under(names, held)
+        )
+        return self._model.number(to, after)
+
+    def _views(self, part: int, column: int, values: Sequence[Any]) -> list[int]:
+        """Return what some values of a part add to a node's signature."""
+        ends = next((ends for ends, channel in self._tables.channels.items() if channel == part), None)
+        hidden = self._hidden[column]
+        role = self._role(part, ends, hidden.names)
+        is_own = part < len(self._tables.nodes) and part == self._columns[column]
+        mask, shift = (OWN_MASK, OWN_SHIFT) if is_own else (OTHERS_MASK, 0)
+        return [(digest(role, self._written(part, value, hidden)) & mask) << shift for value in values]
+
+    def _written(self, part: int, held: Any, write: CachingSerializer) -> bytes:
+        if part == self._tables.partition and held is not None:
+            # With names hidden, the two sides have no order.
+            return b"".join(sorted(map(write, (held, frozenset(self._tables.names) - held))))
+        return write(held)
+
+    def _role(self, part: int, ends: tuple[int, int] | None, hidden: Mapping[str, str]) -> bytes:
+        """Describe a part with names hidden, e.g. as a node's own state or as a channel to it."""
+        names = self._tables.names
+        if ends is not None:
+            sender, to = (names[i] for i in ends)
+            return serialize(("channel", hidden.get(sender, f"={sender}"), hidden.get(to, f"={to}")), {})
+        if part < len(self._tables.nodes):
+            return serialize(("node", hidden.get(names[part], f"={names[part]}")), {})
+        if part in self._tables.cells:
+            variable, key = self._tables.layout.cells[self._tables.cells.index(part)]
+            return serialize(("variable", variable), {}) + serialize(key, hidden)
+        return serialize(("part", part), {})
+
+    def _resolved(self, values: tuple[int, ...]) -> tuple[int, ...]:
+        """Return the canonical form of a sorted row in which tied nodes differ."""
+        if values not in self._exact:
+            self._exact[values] = min(self._leaves(values), key=self._as_bytes)
+        return self._exact[values]
+
+    def _as_bytes(self, values: tuple[int, ...]) -> bytes:
+        """Serialise a row, so that the choice between rows does not depend on value numbers."""
+        return b"".join(
+            serialize(part.values[value], {}) for part, value in zip(self._model.parts, values, strict=True)
+        )
+
+    def _leaves(self, values: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
+        """Yield the rows at the leaves of the individualisation-refinement tree."""
+        colours = self._refined(values, dict(enumerate(self._group_of)))
+        waiting = [colours]
+        while waiting:
+            colours = waiting.pop()
+            cells: dict[int, list[int]] = {}
+            for column, colour in colours.items():
+                cells.setdefault(colour, []).append(column)
+            tied = [cell for cell in cells.values() if len(cell) > 1]
+            if not tied:
+                yield self._by_colour(values, colours)
+                continue
+            cell = min(tied, key=lambda columns: (len(columns), colours[columns[0]]))
+            for column in cell:
+                apart = {k: 2 * colour + 1 for k, colour in colours.items()}
+                apart[column] -= 1
+                waiting.append(self._refined(values, apart))
+
+    def _by_colour(self, values: tuple[int, ...], colours: Mapping[int, int]) -> tuple[int, ...]:
+        """Return the row with the nodes of each group sorted by colour."""
+        layout, keys = self._model.layout, np.array([[colours[column] for column in range(len(colours))]])
+        rows, _ = loops.sort(self._model, layout.packed([values]), keys, self._swaps)
+        return tuple(layout.unpacked(rows)[0])
+
+    def _refined(self, values: tuple[int, ...], colours: dict[int, int]) -> dict[int, int]:
+        """Refine a colouring until nodes of one colour are indistinguishable by the colours of the others."""
+        with self._tables.time_limit:
+            return self._refined_further(values, colours)
+
+    def _refined_further(self, values: tuple[int, ...], colours: dict[int, int]) -> dict[int, int]:
+        names, ends = self._tables.names, {part: ends for ends, part in self._tables.channels.items()}
+        while True:
+            base = {names[i]: f"colour {colours[k]}" for k, i in enumerate(self._columns)}
+            seen = {}
+            for column in colours:
+                hidden = {**base, names[self._columns[column]]: "self"}
+                views = sorted(
+                    self._role(k, ends.get(k), hidden)
+                    + self._written(k, part.values[value], CachingSerializer(hidden))
+                    for k, (part, value) in enumerate(zip(self._model.parts, values, strict=True))
+                    if value or k not in ends  # channels added later must not change the order of colours
+                )
+                seen[column] = (colours[column], digest(*views))
+            ranks = {key: rank for rank, key in enumerate(sorted(set(seen.values())))}
+            finer = {column: ranks[seen[column]] for column in colours}
+            if len(set(finer.values())) == len(set(colours.values())):
+                return finer
+            colours = finer
