@@ -364,7 +364,7 @@ class HastyReader(Reader):
 
 
 class NoWriteBack(Abd):
-    """Wrong: a reader returns what it finds without storing it; a later read may find the older value again."""
+    """Wrong: a reader does not write its result back, so a later read may return an older value."""
 
     variant = "no-write-back"
     reader_class = HastyReader

@@ -187,7 +187,7 @@ class Server(Node):
 
     @on(Forward)
     def follow(self, message: Forward, server: NodeId) -> Steps:
-        """Take an update from the predecessor, unless it is here already."""
+        """Apply an update from the predecessor, unless it is a duplicate."""
         if server not in self.chain:
             return None
         if server != self.predecessor:

@@ -317,7 +317,7 @@ class Unrefused(Client):
 
 
 class NoFencing(LeaseLock):
-    """Wrong: the storage does not look at the tokens; a client that paused overwrites what a later holder wrote."""
+    """Wrong: the storage ignores the tokens, so a paused client can overwrite a later holder's write."""
 
     variant = "no-fencing"
     client_class = Unrefused

@@ -126,7 +126,7 @@ class Leader(Node):
 
     @choice
     def begin(self) -> Steps:
-        """Begin the ballot, in the belief that nobody else leads."""
+        """Start phase 1, assuming that no other leader is active."""
         if self.phase is Phase.IDLE:
             return self.become(phase=Phase.PREPARING).send(self.acceptors, Prepare(self.ballot))
 

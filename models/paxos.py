@@ -172,7 +172,7 @@ class Acceptor(Node):
             return self.take(accept.proposal)
 
     def take(self, proposal: Proposal) -> Steps:
-        """Accept a proposal, which promises its number too, and tell the learners."""
+        """Accept a proposal, raise the promised number to it, and notify the learners."""
         taken = self.become(promised=max(self.promised, proposal.number), accepted=proposal)
         return taken.send(self.learners, Accepted(proposal)) if self.learners else taken
 

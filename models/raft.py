@@ -291,7 +291,7 @@ class Raft(Protocol):
     terms: int = parameter(2, help="maximum number of terms", at_least=1)
     entries: int = parameter(1, help="maximum length of a log", at_least=0)
     bystanders: int = parameter(
-        0, help="how many servers vote but never stand for election", at_least=0, more="narrows"
+        0, help="how many servers vote but never become candidates", at_least=0, more="narrows"
     )
     turns: bool = parameter(
         False, help="whether servers take turns, so that each term has one candidate", more="narrows"
@@ -595,7 +595,7 @@ class PresumingServer(Server):
 
 @by_default(entries=2, **TURNS)
 class CountUnacknowledged(Raft):
-    """Wrong: on any answer a leader counts its whole log as stored, not only what the follower acknowledges."""
+    """Wrong: after any reply a leader counts its whole log as replicated, not only the acknowledged entries."""
 
     variant = "count-unacknowledged"
     server_class = PresumingServer
@@ -610,7 +610,7 @@ class HastyServer(Server):
 
 @by_default(**TURNS)
 class CommitAtOnce(Raft):
-    """Wrong: a leader commits, and tells its client so, before a majority has the entry."""
+    """Wrong: a leader commits an entry before a majority has stored it."""
 
     variant = "commit-at-once"
     server_class = HastyServer

@@ -85,7 +85,7 @@ class Replica(Node):
             return paid.book(+1).named("deposit 1")
 
     def book(self, amount: int) -> Step:
-        """Return the step that changes the balance here and tells the others."""
+        """Return the step that changes the local balance and notifies the other replicas."""
         return self.become(balance=self.balance + amount).send(self.others, Booked(amount))
 
     @on(Booked)

@@ -77,7 +77,7 @@ class Round(Node):
 
     @property
     def has_winner(self) -> bool:
-        """Whether somebody has the votes of a majority of all servers."""
+        """Whether a candidate has the votes of a majority of all servers."""
         return 2 * max(self.votes, default=0) > self.servers
 
     def __str__(self) -> str:
@@ -93,7 +93,7 @@ def the_round(world: World) -> Round:
 
 
 def is_split(world: World) -> bool:
-    """The round is over, and nobody has a majority."""
+    """The round is over, and no candidate has a majority."""
     return the_round(world).is_over and not the_round(world).has_winner
 
 

@@ -105,7 +105,7 @@ class Service(Process):
             return self.cancel_again()
 
     def cancel_nothing(self) -> Steps:
-        """Note that the transaction is cancelled, so that a try that comes later does not reserve."""
+        """Record the cancellation, so that a later try does not reserve."""
         return self.become(state=State.CANCELLED).answer(Ended()).named("empty rollback")
 
     def cancel_again(self) -> Steps:
@@ -292,7 +292,7 @@ class Repeating(Service):
 
 
 class NotIdempotent(Tcc):
-    """Wrong: a cancellation that comes twice releases twice."""
+    """Wrong: a duplicated cancel releases the reservation twice."""
 
     variant = "not-idempotent"
     service_class = Repeating

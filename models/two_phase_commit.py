@@ -280,7 +280,7 @@ class HastyParticipant(Participant):
 
 
 class AbortAfterYes(TwoPhaseCommit):
-    """Wrong: a participant that voted yes and waits too long aborts on its own, while others may commit."""
+    """Wrong: a participant that voted yes aborts on a timeout, while others may commit."""
 
     variant = "abort-after-yes"
     participant_class = HastyParticipant
@@ -294,7 +294,7 @@ class TrustingParticipant(Participant):
 
 
 class CommitAfterYes(TwoPhaseCommit):
-    """Wrong: a participant that voted yes and waits too long commits on its own, while others may have refused."""
+    """Wrong: a participant that voted yes commits on a timeout, while others may have voted no."""
 
     variant = "commit-after-yes"
     participant_class = TrustingParticipant
@@ -325,7 +325,7 @@ class ForgetfulCoordinator(Coordinator):
 
 
 class CoordinatorLogLost(TwoPhaseCommit):
-    """Wrong: the coordinator does not log its decision; after a crash it aborts what it had committed."""
+    """Wrong: the coordinator does not log its decision, so after a crash it aborts a committed transaction."""
 
     variant = "coordinator-log-lost"
     coordinator_class = ForgetfulCoordinator
@@ -339,7 +339,7 @@ class ForgetfulParticipant(Participant):
 
 
 class ParticipantLogLost(TwoPhaseCommit):
-    """Wrong: a participant does not log its yes; after a crash it aborts what it had promised to commit."""
+    """Wrong: a participant does not log its yes vote, so after a crash it aborts while others commit."""
 
     variant = "participant-log-lost"
     participant_class = ForgetfulParticipant
