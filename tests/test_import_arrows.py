@@ -28,7 +28,7 @@ MAY_IMPORT = {
     "models": _BASE,
     "proofs.language": {"language"},
     "proofs": {*_ENGINE, "models", "proofs.language"},
-    "code": _BASE,
+    "code": {*_BASE, "explorer"},
     "deprecated": _ENGINE,
     "api": _API,
     "claims": {*_API, "models"},
@@ -40,7 +40,7 @@ MAY_IMPORT = {
     "json_report": _REPORTS,
     "checking": _API,
     "": _API,
-    "cli": {*_REPORTS, "", "code", "live"},
+    "cli": {*_REPORTS, "", "code", "conforms", "live"},
     "__main__": {"cli"},
     "docs": {*_REPORTS, "", "cli"},
 }

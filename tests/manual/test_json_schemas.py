@@ -45,7 +45,7 @@ COMMANDS = {
     "everyway-tests/1": ["conform 2pc --role participant --crashes 1 --restarts 1"],
     "everyway-logs/1": ["explain 2pc {tmp}/C.jsonl --json", "explain 2pc {tmp}/P1.jsonl --json"],
     "everyway-claims/1": ["claims 2pc.blocking --on 1 --json"],
-    "everyway-timing/1": ["timing {root}/examples/leader_lease/leader_lease.py --json"],
+    "everyway-timing/1": ["timing {root}/examples/leader_lease/leader_lease.py -p one-leader --json"],
     "everyway-prove/1": ["prove 2pc --json", "prove 2pc --variant abort-after-yes --json"],
     "everyway-invariant/1": ["prove 2pc --find-invariant --json"],
     "everyway-prove-cap/1": ["prove cap --max-seconds 3 --json"],
@@ -53,7 +53,7 @@ COMMANDS = {
 }
 KEYED_BY_THE_MODEL = {
     *("parameters", "spent", "values", "initial", "grown", "cannot_occur", "goals", "faults"),
-    *("start", "state", "message", "elements", "relations", "functions", "fails_for", "strategy", "verdicts"),
+    *("start", "state", "message", "elements", "relations", "functions", "fails_for", "strategy", "verdicts", "promises"),
 }
 """Where these hold an object, its keys are names from the model."""
 ENUMERATED = ("outcome", "kind", "fate", "search", "stopped_by", "ruling", "part", "event")
