@@ -35,10 +35,11 @@ ENVIRONMENTS = (".venv", ".venv-everyway")
 MARKER = "everyway-launcher.lock"
 """Marks an environment as created here. It is locked during an installation."""
 STATE = "everyway-launcher.json"
-BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/tables/kernel.c")
+BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/tables/kernel.c", "explorer/diagrams/kernel.c")
 MAX_TEST_PROCESSES = 8
 LONG_SUITES = (
     "tests/claims",
+    "tests/manual",
     "tests/models",
     "tests/oracle",
     "tests/proofs",
@@ -157,7 +158,7 @@ def is_ready(environment: Path, extras: set[str]) -> bool:
         state.get("digest") == build_digest()
         and extras <= set(state["extras"])
         and all(program(environment, name).exists() for name in ("python", "everyway"))
-        and any((ROOT / "explorer" / "tables").glob("_kernel.*"))
+        and all(any((ROOT / "explorer" / engine).glob("_kernel.*")) for engine in ("tables", "diagrams"))
     )
 
 

@@ -96,7 +96,10 @@ def find_all_packages() -> list[str]:
 setup(
     package_dir={f"everyway.{folder}": folder for folder in FOLDERS},
     packages=find_all_packages(),
-    ext_modules=[Extension("everyway.explorer.tables._kernel", ["explorer/tables/kernel.c"])],
+    ext_modules=[
+        Extension(f"everyway.explorer.{engine}._kernel", [f"explorer/{engine}/kernel.c"])
+        for engine in ("tables", "diagrams")
+    ],
     cmdclass={"build_ext": BuildKernel, "bdist_wheel": PlatformWheel},
     setup_requires=[] if SYSTEM_COMPILER else ["ziglang>=0.13,<0.18"],
 )

@@ -22,7 +22,7 @@ for name in everyway pytest; do
   printf '#!/bin/sh\\necho "%s $*"\\nexit 7\\n' $name > "$bin/$name"
   chmod +x "$bin/$name"
 done
-touch explorer/tables/_kernel.so
+touch explorer/tables/_kernel.so explorer/diagrams/_kernel.so
 """
 INSTALL = "--reinstall-package everyway --editable {} pip"
 
@@ -30,8 +30,15 @@ INSTALL = "--reinstall-package everyway --editable {} pip"
 class Clone:
     def __init__(self, folder):
         self.root, self.tools = folder / "a clone", folder / "tools"
-        (self.root / "explorer" / "tables").mkdir(parents=True)
-        for name in ("launch.py", "pyproject.toml", "setup.py", "explorer/tables/kernel.c"):
+        for engine in ("tables", "diagrams"):
+            (self.root / "explorer" / engine).mkdir(parents=True)
+        for name in (
+            "launch.py",
+            "pyproject.toml",
+            "setup.py",
+            "explorer/tables/kernel.c",
+            "explorer/diagrams/kernel.c",
+        ):
             shutil.copy(ROOT / name, self.root / name)
         self.tools.mkdir()
         (self.tools / "uv").write_text(UV)
