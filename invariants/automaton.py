@@ -47,7 +47,7 @@ class Automaton:
 
 
 @frozen
-class _Place:
+class _TableauNode:
     """A state of the tableau: the formulas that hold now, and those that must hold next."""
 
     now: Formulas
@@ -57,43 +57,43 @@ class _Place:
 def automaton_of(formula: Formula) -> Automaton:
     """Return an automaton that accepts exactly the runs satisfying a formula."""
     atoms = tuple(dict.fromkeys(formula.atoms()))
-    starts: list[_Place] = _expanded(frozenset([formula]))
-    successors: dict[_Place, list[_Place]] = {}
+    starts: list[_TableauNode] = _expand(frozenset([formula]))
+    successors: dict[_TableauNode, list[_TableauNode]] = {}
     waiting = list(starts)
     while waiting:
-        place = waiting.pop()
-        if place not in successors:
-            successors[place] = _expanded(place.next)
-            waiting += successors[place]
-    untils = sorted({part for place in successors for part in place.now if isinstance(part, Until)}, key=repr)
-    numbers = {place: number for number, place in enumerate(successors)}
+        node = waiting.pop()
+        if node not in successors:
+            successors[node] = _expand(node.next)
+            waiting += successors[node]
+    untils = sorted({part for node in successors for part in node.now if isinstance(part, Until)}, key=repr)
+    numbers = {node: number for number, node in enumerate(successors)}
     states = []
-    for place in successors:
-        literals = [part for part in place.now if isinstance(part, Atom)]
+    for node in successors:
+        literals = [part for part in node.now if isinstance(part, Atom)]
         states.append(
             AutomatonState(
                 frozenset(atoms.index(one.property) for one in literals if not one.is_negated),
                 frozenset(atoms.index(one.property) for one in literals if one.is_negated),
-                frozenset(numbers[after] for after in successors[place]),
+                frozenset(numbers[after] for after in successors[node]),
                 frozenset(
-                    k for k, part in enumerate(untils) if part not in place.now or part.right in place.now
+                    k for k, part in enumerate(untils) if part not in node.now or part.right in node.now
                 ),
             )
         )
-    made = Automaton(atoms, tuple(states), frozenset(numbers[place] for place in starts), len(untils))
-    return _merged(made)
+    made = Automaton(atoms, tuple(states), frozenset(numbers[node] for node in starts), len(untils))
+    return _minimise(made)
 
 
-def _expanded(new: Formulas) -> list[_Place]:
+def _expand(new: Formulas) -> list[_TableauNode]:
     """Return the tableau states that satisfy all these formulas."""
-    found: dict[_Place, None] = {}
+    found: dict[_TableauNode, None] = {}
     waiting: list[tuple[list[Formula], Formulas, Formulas]] = [
         (sorted(new, key=repr), frozenset(), frozenset())
     ]
     while waiting:
         todo, now, later = waiting.pop()
         if not todo:
-            found[_Place(now, later)] = None
+            found[_TableauNode(now, later)] = None
             continue
         part, *rest = todo
         if part in now or part == TRUE:
@@ -122,7 +122,7 @@ def _expanded(new: Formulas) -> list[_Place]:
     return list(found)
 
 
-def _merged(automaton: Automaton) -> Automaton:
+def _minimise(automaton: Automaton) -> Automaton:
     """Merge bisimilar states by partition refinement."""
     states = list(automaton.states)
     block = dict.fromkeys(range(len(states)), 0)

@@ -34,8 +34,8 @@ class Progression:
     """
 
     def __init__(self, formula: Formula) -> None:
-        self._left: list[Clauses] = [frozenset([frozenset([formula])])]
-        self._numbers = {self._left[0]: 0}
+        self._remaining: list[Clauses] = [frozenset([frozenset([formula])])]
+        self._numbers = {self._remaining[0]: 0}
         self._steps: dict[tuple[int, Letter], tuple[int, bool]] = {}
 
     def step(self, number: int, letter: Letter) -> tuple[int, bool]:
@@ -46,17 +46,17 @@ class Progression:
             letter: the atoms true in the state.
         """
         if (number, letter) not in self._steps:
-            left = self._left[number]
-            after = _any_of(_all_of(_after(part, letter) for part in clause) for clause in left)
+            left = self._remaining[number]
+            after = _any_of(_all_of(_progress(part, letter) for part in clause) for clause in left)
             if after not in self._numbers:
-                self._numbers[after] = len(self._left)
-                self._left.append(after)
-            is_kept = any(all(truth(part, [letter], 0)[0] for part in clause) for clause in left)
-            self._steps[number, letter] = self._numbers[after], is_kept
+                self._numbers[after] = len(self._remaining)
+                self._remaining.append(after)
+            is_satisfied = any(all(truth(part, [letter], 0)[0] for part in clause) for clause in left)
+            self._steps[number, letter] = self._numbers[after], is_satisfied
         return self._steps[number, letter]
 
 
-def _after(formula: Formula, letter: Letter) -> Clauses:
+def _progress(formula: Formula, letter: Letter) -> Clauses:
     """Return what the rest of a run must satisfy so that the whole run satisfies a formula."""
     match formula:
         case Atom(prop, is_negated):
@@ -64,15 +64,15 @@ def _after(formula: Formula, letter: Letter) -> Clauses:
         case Constant(value):
             return _TRUE if value else _FALSE
         case Both(left, right):
-            return _all_of([_after(left, letter), _after(right, letter)])
+            return _all_of([_progress(left, letter), _progress(right, letter)])
         case Either(left, right):
-            return _any_of([_after(left, letter), _after(right, letter)])
+            return _any_of([_progress(left, letter), _progress(right, letter)])
         case Until(left, right):
-            goes_on = _all_of([_after(left, letter), frozenset([frozenset([formula])])])
-            return _any_of([_after(right, letter), goes_on])
+            continuation = _all_of([_progress(left, letter), frozenset([frozenset([formula])])])
+            return _any_of([_progress(right, letter), continuation])
         case Release(left, right):
-            goes_on = _any_of([_after(left, letter), frozenset([frozenset([formula])])])
-            return _all_of([_after(right, letter), goes_on])
+            continuation = _any_of([_progress(left, letter), frozenset([frozenset([formula])])])
+            return _all_of([_progress(right, letter), continuation])
     raise TypeError(f"no formula: {formula!r}")
 
 

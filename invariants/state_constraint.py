@@ -30,9 +30,9 @@ def apply_constraints(properties: Iterable[Property], system: Any) -> list[Prope
     """Restrict temporal, ``recoverable`` and deadlock properties to the system's state constraint and boundary."""
     found = list(properties)
     if (constraint := _constraint_of(system)) is not None:
-        found = [_constrained(prop, constraint) for prop in found]
+        found = [_apply_constraint(prop, constraint) for prop in found]
     if (boundary := boundary_atom(system)) is not None:
-        found = [_pruned(prop, boundary) for prop in found]
+        found = [_apply_boundary(prop, boundary) for prop in found]
     return found
 
 
@@ -70,7 +70,7 @@ def _constraint_of(system: Any) -> Predicate | None:
     return checked
 
 
-def _constrained(prop: Property, is_within: Predicate) -> Property:
+def _apply_constraint(prop: Property, is_within: Predicate) -> Property:
     premise = prop.when
 
     def is_premise(world: Any) -> Any:
@@ -81,7 +81,7 @@ def _constrained(prop: Property, is_within: Predicate) -> Property:
     return _true_outside(prop, is_within) if prop.kind is PropertyKind.NO_DEADLOCK else prop
 
 
-def _pruned(prop: Property, boundary: Property) -> Property:
+def _apply_boundary(prop: Property, boundary: Property) -> Property:
     if prop.kind is PropertyKind.TEMPORAL:
         return evolve(prop, formula=Either(prop.formula, finally_(Atom(boundary, is_negated=True))))
     if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK):

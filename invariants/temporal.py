@@ -216,11 +216,11 @@ def _negation(formula: Formula) -> Formula:
 
 
 def _atom(predicate: Predicate, name: str = "", role: Role = Role.GOAL) -> Property:
-    words = _words(predicate)
+    words = _name_of(predicate)
     return Property(name if name and words == "it" else words, PropertyKind.ATOM, predicate, role=role)
 
 
-def _words(subject: Any) -> str:
+def _name_of(subject: Any) -> str:
     if isinstance(subject, Property):
         return subject.name
     return function_name(subject) or "it"
@@ -229,7 +229,7 @@ def _words(subject: Any) -> str:
 def _promise(
     formula: Formula, name: str, predicate: Any, when: Predicate | None = None, lead: str = ""
 ) -> Property:
-    words = name or _words(predicate)
+    words = name or _name_of(predicate)
     if words == "it":
         raise ModelError(
             "a promise made from a lambda needs a name: eventually(lambda world: ..., name='...')."
@@ -261,7 +261,7 @@ def _unary(make: Callable[[Formula], Formula], when: str) -> Callable[..., Any]:
         if goal is None:
             return lambda later: promise(later, name=name)
         formula = make(_formula(goal, "the goal", name))
-        return _promise(formula, name, goal, lead=f"On every fair run '{_words(goal)}' is {when}.")
+        return _promise(formula, name, goal, lead=f"On every fair run '{_name_of(goal)}' is {when}.")
 
     return promise
 
@@ -328,13 +328,13 @@ def leads_to(premise: Subject, goal: Any = None, *, name: str = "") -> Any:
     goal: ``@leads_to(asked)``. By default ``name`` is derived from the arguments' names.
     """
     if goal is None:
-        return lambda later: _from_promise(later, leads_to(premise, later, name=name or _words(later)))
+        return lambda later: _from_promise(later, leads_to(premise, later, name=name or _name_of(later)))
     premise_formula, goal_formula = _formula(premise, "the premise", name), _formula(goal, "the goal", name)
     if not isinstance(premise, Property):
         premise_formula = Atom(_atom(premise, name, Role.PREMISE))
     formula = globally(Either(_negation(premise_formula), finally_(goal_formula)))
-    words = name or f"{_words(premise)} leads to {_words(goal)}"
-    lead = f"On every fair run, whenever '{_words(premise)}' is true, '{_words(goal)}' is true then or later."
+    words = name or f"{_name_of(premise)} leads to {_name_of(goal)}"
+    lead = f"On every fair run, whenever '{_name_of(premise)}' is true, '{_name_of(goal)}' is true then or later."
     when = premise if not isinstance(premise, Property) else None
     return evolve(_promise(formula, words, goal, when), promise=lead)
 
@@ -350,12 +350,10 @@ def until(before: Subject, goal: Any = None, *, name: str = "") -> Any:
     goal: ``@until(waiting)``. By default ``name`` is derived from the arguments' names.
     """
     if goal is None:
-        return lambda later: _from_promise(later, until(before, later, name=name or _words(later)))
+        return lambda later: _from_promise(later, until(before, later, name=name or _name_of(later)))
     formula = Until(_formula(before, "the condition until then", name), _formula(goal, "the goal", name))
-    words = name or f"{_words(before)} until {_words(goal)}"
-    lead = (
-        f"On every fair run '{_words(goal)}' is eventually true, and '{_words(before)}' is true until then."
-    )
+    words = name or f"{_name_of(before)} until {_name_of(goal)}"
+    lead = f"On every fair run '{_name_of(goal)}' is eventually true, and '{_name_of(before)}' is true until then."
     return evolve(_promise(formula, words, goal), promise=lead)
 
 

@@ -32,7 +32,7 @@ from .naming import enumerated, order_key, shown
 from .node import Node, Process, Server
 from .step import LATER, Step
 from .timers import Wait
-from .variables import Entry, MissingCell, Now, Read, VariableLayout, each_way
+from .variables import Entry, MissingCell, Now, Read, VariableLayout, run_with_each_pick
 
 KINDS = {
     Occasion.DELIVERY: Kind.DELIVERY,
@@ -81,7 +81,7 @@ class _Missing(Enum):
 
 
 _MISSING = _Missing.MISSING
-_NOTHING = Fraction(0)
+_ZERO = Fraction(0)
 
 
 class Behaviour:
@@ -139,7 +139,7 @@ class Behaviour:
         invocation = Invocation(Occasion.DELIVERY, receiver, envelope, seen=seen, before=state)
         result = self._outcomes(invocation, message_handlers(type(state), type(envelope.message)))
         if result == () and not self._is_kept(envelope):
-            return (_ignoring(invocation),)
+            return (_ignore_outcome(invocation),)
         return result or ()
 
     def on_occasion(
@@ -159,11 +159,11 @@ class Behaviour:
         others = tuple(handler for handler in handlers if not handler.ends_calls)
         found = self._outcomes(Invocation(occasion, state, handler=alone, seen=seen), others) or ()
         if len(others) < len(handlers) and isinstance(state, Process):
-            patient = tuple(handler for handler in handlers if handler.ends_calls)
+            call_timeouts = tuple(handler for handler in handlers if handler.ends_calls)
             for callee in sorted(state.calls, key=order_key):
                 after = evolve(state, calls=state.calls - {callee})
                 invocation = Invocation(occasion, after, None, callee, handler=alone, seen=seen, before=state)
-                more = self._outcomes(invocation, patient) or ()
+                more = self._outcomes(invocation, call_timeouts) or ()
                 if isinstance(found, NeedsCell) or isinstance(more, NeedsCell):
                     return found if isinstance(found, NeedsCell) else more
                 found += more
@@ -174,14 +174,16 @@ class Behaviour:
     ) -> Answer:
         """Return the outcomes of a timeout that fires although something else can still happen."""
 
-        def too_soon(action: Action) -> Action:
+        def as_premature(action: Action) -> Action:
             return evolve(action, is_late=False, is_false=True, note="times out too soon")
 
         answer = self.on_occasion(Occasion.TIMEOUT, state, seen, handlers=handlers)
         if isinstance(answer, NeedsCell):
             return answer
         return tuple(
-            evolve(one, action=too_soon(one.action), interrupted=tuple(map(too_soon, one.interrupted)))
+            evolve(
+                one, action=as_premature(one.action), interrupted=tuple(map(as_premature, one.interrupted))
+            )
             for one in answer
         )
 
@@ -254,7 +256,7 @@ class Behaviour:
                         f"What is left to chance is a choice among several steps: return them all, without now.pick."
                     )
                 for step in steps:
-                    outcome = self._outcome(invocation, handler, position, step, awaited, total, writes)
+                    outcome = self._make_outcome(invocation, handler, position, step, awaited, total, writes)
                     outcomes.append(evolve(outcome, touched=touched) if touched else outcome)
                     position += 1
         return None if is_deferred and not outcomes else tuple(outcomes)
@@ -264,9 +266,9 @@ class Behaviour:
         self.calls += 1
         arguments = _arguments(invocation)
         if not self._code.functions:
-            return self._answers(invocation, handler, invocation.state, arguments, invocation.seen)
+            return self._run_handler(invocation, handler, invocation.state, arguments, invocation.seen)
         before = [_snapshot(value) for value in (invocation.state, *arguments)]
-        result = self._answers(invocation, handler, invocation.state, arguments, invocation.seen)
+        result = self._run_handler(invocation, handler, invocation.state, arguments, invocation.seen)
         for value, content in zip((invocation.state, *arguments), before, strict=True):
             changed = _describe_change(value, content)
             if changed is None:
@@ -283,7 +285,7 @@ class Behaviour:
             )
         return result
 
-    def _answers(
+    def _run_handler(
         self, invocation: Invocation, handler: Handler, state: Node, arguments: tuple[Any, ...], seen: Seen
     ) -> tuple[tuple[Any, tuple[Entry, ...], frozenset[int]], ...]:
         """Run a handler once for each combination of ``now.pick`` results.
@@ -293,7 +295,7 @@ class Behaviour:
         if not handler.uses_variables:
             return ((_steps_of(invocation, handler, state, None, arguments), (), frozenset()),)
         answers = []
-        for _, steps, now in each_way(
+        for _, steps, now in run_with_each_pick(
             self._layout,
             self._reader(seen),
             lambda now: _steps_of(invocation, handler, state, now, arguments),
@@ -329,7 +331,7 @@ class Behaviour:
                     arguments = [rebuild(value) for value in (invocation.state, *_arguments(invocation))]
                     seen = frozenset(rebuild(entry) for entry in invocation.seen)
                     try:
-                        repeated = self._answers(
+                        repeated = self._run_handler(
                             invocation, handler, arguments[0], tuple(arguments[1:]), seen
                         )
                     except MissingCell as unseen:
@@ -363,7 +365,7 @@ class Behaviour:
             self._check_name(name, lambda: f"{_place(invocation, handler)} awaits")
         return tuple(sorted(awaited, key=order_key))
 
-    def _outcome(
+    def _make_outcome(
         self,
         invocation: Invocation,
         handler: Handler,
@@ -390,8 +392,8 @@ class Behaviour:
             raise ModelError(
                 f"{place()} calls or answers, which takes a Process: write class {type(state).__name__}(Process)."
             )
-        state = self._first_equal(state, place)
-        groups = [self._envelopes(node, place, send) for send in sends]
+        state = self._intern(state, place)
+        groups = [self._make_envelopes(node, place, send) for send in sends]
         note = step.note
         if not note and invocation.occasion is Occasion.TIMEOUT:
             note = f"timeout: nothing from {enumerated(awaited)}" if awaited else "timeout"
@@ -424,26 +426,35 @@ class Behaviour:
             )
         )
         for entry in writes:
-            self._first_equal(entry, place, entry.variable)
+            self._intern(entry, place, entry.variable)
         before = invocation.before or invocation.state
         is_server = isinstance(state, Server)  # each of its messages belongs to a separate call
         only_resends = state == before and not all(map(self._is_kept, action.sent)) and not is_server
         if only_resends and writes:
             read = self._reader(invocation.seen)
             only_resends = all(read(self._layout.place_of(entry)) == entry.value for entry in writes)
-        at_work = invocation.state if invocation.envelope else before
+        while_handling = invocation.state if invocation.envelope else before
         return HandlerOutcome(
-            action, state, at_work, interrupted, awaited, only_resends, step.changes, timers=step.timers
+            action,
+            state,
+            while_handling,
+            interrupted,
+            awaited,
+            only_resends,
+            step.changes,
+            timers=step.timers,
         )
 
-    def _envelopes(self, sender: NodeId, place: Callable[[], str], send: Any) -> tuple[list[Envelope], bool]:
+    def _make_envelopes(
+        self, sender: NodeId, place: Callable[[], str], send: Any
+    ) -> tuple[list[Envelope], bool]:
         if isinstance(send.message, type):
             raise ModelError(
                 f"{place()} sends the class {send.message.__name__}; send a message of it: {send.message.__name__}()."
             )
         if attrs.has(type(send.message)):
             check_declared(send.message)
-        message = self._first_equal(send.message, place)
+        message = self._intern(send.message, place)
         for name in send.to:
             self._check_name(name, lambda: f"{place()} sends {send.message} to")
             if send.call is Call.REQUEST and name not in self._processes:
@@ -453,7 +464,7 @@ class Behaviour:
         to = send.to if send.is_ordered else sorted(send.to, key=self._names.index)
         return [Envelope(sender, name, message, send.call, send.number) for name in to], send.is_ordered
 
-    def _first_equal(self, value: Any, place: Callable[[], str], of: str = "") -> Any:
+    def _intern(self, value: Any, place: Callable[[], str], of: str = "") -> Any:
         """Intern a state or message: return the first value seen that equals it."""
         try:
             return self._seen_values.add(value, of)
@@ -476,16 +487,16 @@ def _total_weight(invocation: Invocation, handler: Handler, steps: tuple[Step, .
     """Return the sum of the steps' weights; either all steps have one, or none."""
     given = [step.weight for step in steps if step.weight is not None]
     if not given:
-        return _NOTHING
+        return _ZERO
     if len(given) < len(steps):
         raise ModelError(
             f"{_place(invocation, handler)} returned {len(given)} of {len(steps)} steps with a weight.\n"
             f"Give all steps a weight, or return those without one from another handler."
         )
-    return sum(given, _NOTHING)
+    return sum(given, _ZERO)
 
 
-def _ignoring(invocation: Invocation) -> HandlerOutcome:
+def _ignore_outcome(invocation: Invocation) -> HandlerOutcome:
     state, envelope = invocation.state, invocation.envelope
     action = Action(Kind.DELIVERY, node=state.id, envelope=envelope, label="ignore it")
     is_answer = envelope is not None and envelope.call is Call.ANSWER
@@ -546,7 +557,7 @@ def _steps_of(
         if isinstance(result, Step):
             return (result,)
         if inspect.isgenerator(result):
-            result = _collected(cast("Generator[object, None, object]", result))
+            result = _collect_steps(cast("Generator[object, None, object]", result))
         elif isinstance(result, Iterable) and not isinstance(result, (Node, str, bytes, Mapping)):
             result = tuple(result)
     except PlacedError:
@@ -579,7 +590,7 @@ def _steps_of(
     )
 
 
-def _collected(generator: Generator[object, None, object]) -> tuple[Any, ...]:
+def _collect_steps(generator: Generator[object, None, object]) -> tuple[Any, ...]:
     """Return the items of a generator; reject one that also returns a value, which ``tuple()`` would drop."""
     steps: list[object] = []
     while True:

@@ -9,7 +9,7 @@ from .network import Link
 
 
 @frozen
-class Ending:
+class CallEnd:
     """The end of a call for which no answer was sent."""
 
     caller: NodeId
@@ -26,7 +26,7 @@ class Ending:
 
 
 @frozen
-class Filing:
+class RequestNumbering:
     """A server assigns a number to the request that it has just received."""
 
     caller: NodeId
@@ -38,4 +38,4 @@ class Filing:
         return evolve(link, calls=link.calls.filed(self.number))
 
 
-Change = Ending | Filing
+Change = CallEnd | RequestNumbering

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from attrs import evolve
 
 from .action import Action
-from .call_changes import Change, Ending
+from .call_changes import CallEnd, Change
 from .errors import ModelError
 from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope
@@ -64,7 +64,7 @@ def changes(outcome: HandlerOutcome, action: Action, after: Node) -> Iterable[Ch
 
 def endings(
     before: Node, after: Node, sent: Iterable[Envelope] = (), received: Envelope | None = None
-) -> Iterator[Ending]:
+) -> Iterator[CallEnd]:
     """Yield the calls that a step or a crash closed without an answer.
 
     Args:
@@ -77,12 +77,12 @@ def endings(
         return
     asked = [envelope.to for envelope in sent if envelope.call is Call.REQUEST]
     for callee in sorted({*before.calls, *asked} - after.calls):
-        yield Ending(before.id, callee, by_caller=True)
+        yield CallEnd(before.id, callee, by_caller=True)
     if isinstance(before, Server):
         is_request = received is not None and received.call in (Call.REQUEST, Call.FORGOTTEN)
         for caller in sorted({*before.callers, *([received.sender] if received and is_request else [])}):
-            yield Ending(caller, before.id, by_caller=False)
+            yield CallEnd(caller, before.id, by_caller=False)
         return
     has_answered = any(envelope.call is Call.ANSWER for envelope in sent)
     if before.caller and not after.caller and not has_answered:
-        yield Ending(before.caller, before.id, by_caller=False)
+        yield CallEnd(before.caller, before.id, by_caller=False)

@@ -21,7 +21,7 @@ from .world import World
 Timer = tuple[NodeId, str]
 """A node and one of its timeouts."""
 
-_TAKES_ONE = frozenset({Kind.DELIVERY, Kind.DROP, Kind.LOSS})
+_CONSUMING_KINDS = frozenset({Kind.DELIVERY, Kind.DROP, Kind.LOSS})
 
 
 @frozen
@@ -104,7 +104,7 @@ class Clocks:
         for position, other in enumerate(copies):
             if other != envelope:
                 continue
-            if action.kind in _TAKES_ONE:
+            if action.kind in _CONSUMING_KINDS:
                 left = [*kept[:position], *kept[position + 1 :]]
             else:
                 left = [*kept[: position + 1], (envelope, position), *kept[position + 1 :]]
@@ -117,9 +117,9 @@ class Clocks:
         """Yield the timers running after a step, each with whether the step reset it."""
         running = self.situation(before).timers
         for timer in self.situation(after).timers:
-            yield timer, timer not in running or self._sets(timer, before, action, after)
+            yield timer, timer not in running or self._resets(timer, before, action, after)
 
-    def _sets(self, timer: Timer, before: World, action: Action, after: World) -> bool:
+    def _resets(self, timer: Timer, before: World, action: Action, after: World) -> bool:
         node, name = timer
         if action.node != node or not action.handler:
             return False

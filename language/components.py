@@ -19,7 +19,7 @@ def components(begins: Any, targets: Any) -> Any:
     import numpy as np
 
     if len(targets) <= FEW:
-        return np.array(_found_in_turn(begins.tolist(), targets.tolist()))
+        return np.array(_tarjan(begins.tolist(), targets.tolist()))
     from scipy.sparse import csr_array  # type: ignore[import-untyped]
     from scipy.sparse.csgraph import connected_components  # type: ignore[import-untyped]
 
@@ -40,31 +40,31 @@ def components_of(count: int, before: Any, after: Any) -> Any:
     return components(np.searchsorted(edges, np.arange(count + 1) * count), edges % count)
 
 
-def _found_in_turn(begins: Sequence[int], targets: Sequence[int]) -> list[int]:
+def _tarjan(begins: Sequence[int], targets: Sequence[int]) -> list[int]:
     """Iterative version of Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972, section 4)."""
     count, seen, found = len(begins) - 1, 0, 0
-    rank, lowest, ahead, group = [0] * count, [0] * count, list(begins), [-1] * count
-    open_ones: list[int] = []
+    rank, lowlink, next_edge, group = [0] * count, [0] * count, list(begins), [-1] * count
+    stack: list[int] = []
     for start in range(count):
-        way = [] if rank[start] else [start]
-        while way:
-            here = way[-1]
-            if not rank[here]:
+        path = [] if rank[start] else [start]
+        while path:
+            vertex = path[-1]
+            if not rank[vertex]:
                 seen += 1
-                rank[here] = lowest[here] = seen
-                open_ones.append(here)
-            for edge in range(ahead[here], begins[here + 1]):
-                there = targets[edge]
-                if not rank[there]:
-                    ahead[here] = edge  # revisit this edge on return, to update the lowlink
-                    way.append(there)
+                rank[vertex] = lowlink[vertex] = seen
+                stack.append(vertex)
+            for edge in range(next_edge[vertex], begins[vertex + 1]):
+                target = targets[edge]
+                if not rank[target]:
+                    next_edge[vertex] = edge  # revisit this edge on return, to update the lowlink
+                    path.append(target)
                     break
-                if group[there] < 0:
-                    lowest[here] = min(lowest[here], lowest[there])
+                if group[target] < 0:
+                    lowlink[vertex] = min(lowlink[vertex], lowlink[target])
             else:
-                way.pop()
-                if lowest[here] == rank[here]:
-                    while group[here] < 0:
-                        group[open_ones.pop()] = found
+                path.pop()
+                if lowlink[vertex] == rank[vertex]:
+                    while group[vertex] < 0:
+                        group[stack.pop()] = found
                     found += 1
     return group

@@ -93,7 +93,7 @@ def set_order_was_used(*, keep: bool = False) -> bool:
 
 
 @contextmanager
-def confirming(confirmed: set[Any], question: Hashable) -> Iterator[None]:
+def confirming(confirmed: set[Any], key: Hashable) -> Iterator[None]:
     """Return a context for repeating an expensive call with instrumented code.
 
     If the call iterates over no set, its key is added to ``confirmed``, so that other orders need not repeat it.
@@ -102,7 +102,7 @@ def confirming(confirmed: set[Any], question: Hashable) -> Iterator[None]:
     try:
         yield
         if not _Current.was_used:
-            confirmed.add(question)
+            confirmed.add(key)
     finally:
         _Current.was_used |= outer
 

@@ -130,8 +130,8 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
     if kind is str or kind is int or getattr(kind, "_is_compared_exactly", False):
         return None
     if isinstance(one, tuple):
-        for position, (mine, yours) in enumerate(zip(one, other, strict=True)):
-            if mine is not yours and (found := difference_of(mine, yours)) is not None:
+        for position, (left, right) in enumerate(zip(one, other, strict=True)):
+            if left is not right and (found := difference_of(left, right)) is not None:
                 return f"[{position}]{found[0]}", *found[1:]
         return None
     if isinstance(one, _COMPARED_BY_REPR):
@@ -142,11 +142,11 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
         )
         return next(filter(None, values), None)
     for name in _attributes(one):
-        mine, yours = getattr(one, name, None), getattr(other, name, None)
-        if mine is not yours:
-            if mine != yours:
-                return f".{name}", mine, yours
-            if (found := difference_of(mine, yours)) is not None:
+        left, right = getattr(one, name, None), getattr(other, name, None)
+        if left is not right:
+            if left != right:
+                return f".{name}", left, right
+            if (found := difference_of(left, right)) is not None:
                 return f".{name}{found[0]}", *found[1:]
     return None
 

@@ -45,19 +45,19 @@ def _names(value: Any) -> frozenset[str]:
     return frozenset([value] if isinstance(value, str) else value)
 
 
-def _grain(value: Any) -> str:
-    if value not in GRAINS:
+def _fairness_unit(value: Any) -> str:
+    if value not in FAIRNESS_UNITS:
         raise UsageError(
-            f"fairness per '{value}' makes no sense.{did_you_mean(str(value), GRAINS)} Known: {', '.join(GRAINS)}."
+            f"fairness per '{value}' makes no sense.{did_you_mean(str(value), FAIRNESS_UNITS)} Known: {', '.join(FAIRNESS_UNITS)}."
         )
     return str(value)
 
 
-GRAINS = ("action", "process")
+FAIRNESS_UNITS = ("action", "process")
 """The units that fairness can apply to: each action of a process, or the process as a whole."""
 
 
-def _part(default: Strength) -> Any:
+def _strength_field(default: Strength) -> Any:
     return field(default=default, converter=_strength)
 
 
@@ -91,21 +91,21 @@ class Fairness:
     weak fairness of deliveries, choices, timeouts, suspicions and restarts
     """
 
-    deliveries: Strength = _part(Strength.WEAK)
+    deliveries: Strength = _strength_field(Strength.WEAK)
     """Fairness for each message: it is received, or dropped at a crashed node."""
-    choices: Strength = _part(Strength.WEAK)
+    choices: Strength = _strength_field(Strength.WEAK)
     """Fairness for each ``@choice`` handler of each node."""
-    timeouts: Strength = _part(Strength.WEAK)
+    timeouts: Strength = _strength_field(Strength.WEAK)
     """Fairness for each timeout of each node. For late timeouts, weak fairness is treated as strong."""
-    suspicions: Strength = _part(Strength.WEAK)
+    suspicions: Strength = _strength_field(Strength.WEAK)
     """Fairness for each node's suspicion of each crashed node."""
-    restarts: Strength = _part(Strength.NONE)
+    restarts: Strength = _strength_field(Strength.NONE)
     """Fairness for the restart of each crashed node."""
-    heals: Strength = _part(Strength.NONE)
+    heals: Strength = _strength_field(Strength.NONE)
     """Fairness for the healing of a partition."""
     exempt: frozenset[str] = field(default=frozenset(), converter=_names)
     """The names of handlers that never have to run, such as a client's request."""
-    per: str = field(default="action", converter=_grain)
+    per: str = field(default="action", converter=_fairness_unit)
     """``"action"``, or ``"process"``: each node keeps taking choices, but may starve some of them.
 
     In a ``Shared`` model, the actions with the same first argument form one process.

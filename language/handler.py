@@ -201,7 +201,7 @@ class Handler:
 
 
 _handlers: dict[type[Node], tuple[Handler, ...]] = {}
-_together: dict[tuple[type[Node], Occasion], tuple[tuple[Handler, ...], ...]] = {}
+_handler_groups: dict[tuple[type[Node], Occasion], tuple[tuple[Handler, ...], ...]] = {}
 _message_handlers: dict[tuple[type[Node], type], tuple[Handler, ...]] = {}
 
 _MAX_ARGUMENTS = {
@@ -252,12 +252,12 @@ def handler_groups(kind: type[Node], occasion: Occasion) -> tuple[tuple[Handler,
 
     A handler that uses variables forms its own group, so it runs once per combination of the values that it reads.
     """
-    if (kind, occasion) not in _together:
+    if (kind, occasion) not in _handler_groups:
         found = handlers_for(kind, occasion)
         others = tuple(handler for handler in found if not handler.uses_variables)
         alone = ((handler,) for handler in found if handler.uses_variables)
-        _together[kind, occasion] = (*([others] if others else []), *alone)
-    return _together[kind, occasion]
+        _handler_groups[kind, occasion] = (*([others] if others else []), *alone)
+    return _handler_groups[kind, occasion]
 
 
 def message_handlers(kind: type[Node], message: type) -> tuple[Handler, ...]:

@@ -39,14 +39,14 @@ class HandlerOutcome:
         """Whether the step waits for time to pass: for a timer, or for an arbitrary delay."""
         return self.timers is not None and self.timers.trigger is not None
 
-    def without(self, on_their_way: Collection[Envelope], *, is_timed: bool = False) -> HandlerOutcome | None:
+    def without(self, in_flight: Collection[Envelope], *, is_timed: bool = False) -> HandlerOutcome | None:
         """Return this retransmission without the messages that are still in flight. Answers are always sent.
 
         Returns None if a choice or a timeout then has no effect, unless time bounds apply: it then resets a timer.
         """
 
         def fresh(envelopes: tuple[Envelope, ...]) -> tuple[Envelope, ...]:
-            return tuple(one for one in envelopes if one.call is Call.ANSWER or one not in on_their_way)
+            return tuple(one for one in envelopes if one.call is Call.ANSWER or one not in in_flight)
 
         sent = fresh(self.action.sent)
         if sent == self.action.sent:

@@ -7,7 +7,7 @@ from typing import Any
 
 from .declaration import signature_of
 
-SEEN = "_has_room_at_definition"
+ORIGINAL_HAS_ROOM = "_has_room_at_definition"
 """Class attribute with the ``has_room`` that a protocol had when its class was created."""
 
 
@@ -32,7 +32,11 @@ def is_assigned_later(protocol: type, base: type) -> bool:
     for kind in protocol.__mro__[: protocol.__mro__.index(base)]:
         own = vars(kind)
         method = own.get("has_room")
-        is_new = method is not own.get(SEEN) if issubclass(kind, base) else "state_constraint" not in own
+        is_new = (
+            method is not own.get(ORIGINAL_HAS_ROOM)
+            if issubclass(kind, base)
+            else "state_constraint" not in own
+        )
         if is_new and method is not vars(base)["has_room"] and takes_world(method, protocol):
             return True
         if "state_constraint" in own:

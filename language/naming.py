@@ -13,9 +13,9 @@ from typing import Any
 
 import attrs
 
-LONGEST_SOURCE = 60
+MAX_LAMBDA_NAME_CHARS = 60
 """A lambda is named by its source, truncated to this many characters."""
-_HUMP = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
+_WORD_BOUNDARY = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
 
 
 def hyphenated(class_name: str) -> str:
@@ -24,7 +24,7 @@ def hyphenated(class_name: str) -> str:
     >>> hyphenated("PreCommit")
     'pre-commit'
     """
-    return _HUMP.sub("-", class_name).replace("_", "-").strip("-").lower()
+    return _WORD_BOUNDARY.sub("-", class_name).replace("_", "-").strip("-").lower()
 
 
 @lru_cache(maxsize=1 << 12)
@@ -34,7 +34,7 @@ def spaced(name: str) -> str:
     >>> spaced("ask_for_votes"), spaced("TransactionManager")
     ('ask for votes', 'transaction manager')
     """
-    return _HUMP.sub(" ", name).replace("_", " ").strip().lower()
+    return _WORD_BOUNDARY.sub(" ", name).replace("_", " ").strip().lower()
 
 
 def enumerated(words: list[str] | tuple[str, ...], last: str = "and") -> str:
@@ -75,7 +75,7 @@ def shown(value: Any) -> str:
         return "{" + ", ".join(shown(item) for item in sorted(value, key=order_key)) + "}"
     if isinstance(value, tuple):
         return "(" + ", ".join(shown(item) for item in value) + ")"
-    if attrs.has(type(value)) and not _has_words(value):
+    if attrs.has(type(value)) and not _defines_str(value):
         fields = (
             (field.name.replace("_", " "), getattr(value, field.name)) for field in attrs.fields(type(value))
         )
@@ -83,7 +83,7 @@ def shown(value: Any) -> str:
     return str(value)
 
 
-def _has_words(value: Any) -> bool:
+def _defines_str(value: Any) -> bool:
     """Return whether a value's class defines its own ``__str__``."""
     return any("__str__" in vars(kind) for kind in type(value).__mro__[:-1])
 
@@ -113,7 +113,7 @@ def _order_of(kind: Any) -> Callable[[Any], tuple[Any, ...]]:
     if issubclass(kind, (int, float)):
         return lambda value: (2, value)
     if issubclass(kind, str):
-        return _natural
+        return _natural_key
     if issubclass(kind, (tuple, list)):
         return lambda value: (5, tuple(map(order_key, value)))
     if issubclass(kind, (set, frozenset)):
@@ -125,7 +125,7 @@ def _order_of(kind: Any) -> Callable[[Any], tuple[Any, ...]]:
 
 
 @lru_cache(maxsize=1 << 14)
-def _natural(text: str) -> tuple[Any, ...]:
+def _natural_key(text: str) -> tuple[Any, ...]:
     """Return a sort key that puts P2 before P10 and is unique per name."""
     parts = [part.lstrip("0") if place % 2 else part for place, part in enumerate(re.split(r"(\d+)", text))]
     keys = [(1, len(part), part) if place % 2 else (0, part) for place, part in enumerate(parts)]
@@ -149,7 +149,7 @@ def _lambda_source(function: Any) -> str:
         body = node.body
         if (body.lineno, body.end_lineno, body.col_offset, body.end_col_offset) in spans:
             text = ast.unparse(body)
-            return text if len(text) <= LONGEST_SOURCE else f"{text[: LONGEST_SOURCE - 1]}…"
+            return text if len(text) <= MAX_LAMBDA_NAME_CHARS else f"{text[: MAX_LAMBDA_NAME_CHARS - 1]}…"
     return ""
 
 

@@ -21,8 +21,8 @@ T = TypeVar("T")
 
 SURVIVES = "everyway_survives_a_crash"
 """The key of a field's metadata that says whether the field survives a crash."""
-_IS_GIVEN = "everyway_sets_it"
-_GIVEN = {_IS_GIVEN: True, SURVIVES: False}
+_IS_MANAGED = "everyway_sets_it"
+_MANAGED = {_IS_MANAGED: True, SURVIVES: False}
 """The metadata of a volatile field that everyway manages and handlers must not set."""
 _REQUIRED: Any = object()
 
@@ -65,7 +65,7 @@ class Node(Watchable):
     differ from their defaults. Override ``__str__`` for another label.
     """
 
-    id: NodeId = field(default="", kw_only=True, repr=False, metadata={_IS_GIVEN: True})
+    id: NodeId = field(default="", kw_only=True, repr=False, metadata={_IS_MANAGED: True})
     """The node's name; set from the keys of the protocol's ``nodes()``."""
 
     role: ClassVar[str] = ""
@@ -141,7 +141,11 @@ class Node(Watchable):
         return True
 
     def __str__(self) -> str:
-        fields = [declared for declared in _as_declared(type(self)) if not is_managed_field(declared)]
+        fields = [
+            declared
+            for declared in _fields_in_declaration_order(type(self))
+            if not is_managed_field(declared)
+        ]
         varying = [declared for declared in fields if SURVIVES in declared.metadata]
         for declared in varying or fields:
             value = getattr(self, declared.name)
@@ -171,9 +175,9 @@ class Process(Node):
     take the callee's id.
     """
 
-    caller: NodeId | None = field(default=None, kw_only=True, metadata=_GIVEN)
+    caller: NodeId | None = field(default=None, kw_only=True, metadata=_MANAGED)
     """The sender of the request being served, or None; set by everyway."""
-    calls: frozenset[NodeId] = field(default=frozenset(), kw_only=True, metadata=_GIVEN)
+    calls: frozenset[NodeId] = field(default=frozenset(), kw_only=True, metadata=_MANAGED)
     """The nodes whose answers the process is waiting for; set by everyway."""
 
     def call(self, to: NodeId | Iterable[NodeId], request: Any) -> Step:
@@ -193,11 +197,11 @@ class Server(Process):
     number them as ``Calls`` does, and its message handlers receive the whole envelope.
     """
 
-    callers: frozenset[NodeId] = field(default=frozenset(), kw_only=True, metadata=_GIVEN)
+    callers: frozenset[NodeId] = field(default=frozenset(), kw_only=True, metadata=_MANAGED)
     """The nodes whose requests it is serving."""
 
 
-def _as_declared(kind: type[Node]) -> list[attrs.Attribute[Any]]:
+def _fields_in_declaration_order(kind: type[Node]) -> list[attrs.Attribute[Any]]:
     """Return the fields in the order of their first declaration.
 
     attrs moves a field to the end when a subclass, such as a variant, redeclares it.
@@ -208,7 +212,7 @@ def _as_declared(kind: type[Node]) -> list[attrs.Attribute[Any]]:
 
 def is_managed_field(field: attrs.Attribute[Any]) -> bool:
     """Return whether a field is set by everyway rather than by handlers."""
-    return _IS_GIVEN in field.metadata
+    return _IS_MANAGED in field.metadata
 
 
 def survives(field: attrs.Attribute[Any]) -> bool | None:
@@ -232,14 +236,14 @@ def after_crash(node: Node, initial: Node) -> Node:
     """
     fresh = {}
     for declared in attrs.fields(type(node)):
-        lasts = survives(declared)
+        is_durable = survives(declared)
         before, now = getattr(initial, declared.name), getattr(node, declared.name)
-        if lasts is None and now != before:
+        if is_durable is None and now != before:
             raise UndeclaredFieldError(
                 f"{type(node).__name__}.{declared.name} changed at node {node.id} before it crashed "
                 f"(from {shown(before)} to {shown(now)}), but the field does not say whether it survives.\n"
                 f"Declare it with durable(...) or volatile(...)."
             )
-        if lasts is False and now != before:
+        if is_durable is False and now != before:
             fresh[declared.name] = before
     return attrs.evolve(node, **fresh) if fresh else node

@@ -50,7 +50,7 @@ def plain_fields(value: Any) -> dict[str, Any]:
     }
 
 
-def agrees(told: Any, value: Any) -> bool:
+def agrees(data: Any, value: Any) -> bool:
     """Return whether JSON data is a valid description of a value.
 
     An object may list only some fields. An enum member may be given by name or by value, and a message by its class
@@ -60,35 +60,39 @@ def agrees(told: Any, value: Any) -> bool:
     True
     """
     if isinstance(value, Enum):
-        return (isinstance(told, str) and alike(told, value.name)) or agrees(told, value.value)
-    if isinstance(value, bool) or isinstance(told, bool) or value is None or told is None:
-        return told is value
+        return (isinstance(data, str) and alike(data, value.name)) or agrees(data, value.value)
+    if isinstance(value, bool) or isinstance(data, bool) or value is None or data is None:
+        return data is value
     if isinstance(value, (set, frozenset)):
-        return isinstance(told, list) and len(told) == len(value) and all(_any(one, value) for one in told)
-    if isinstance(value, (tuple, list)):
-        pairs = zip(told, value, strict=False)
-        return isinstance(told, list) and len(told) == len(value) and all(agrees(*pair) for pair in pairs)
-    if isinstance(value, Mapping):
-        plainly = {str(plain(key)): one for key, one in value.items()}
         return (
-            isinstance(told, dict)
-            and told.keys() == plainly.keys()
-            and all(agrees(told[k], plainly[k]) for k in told)
+            isinstance(data, list)
+            and len(data) == len(value)
+            and all(_agrees_with_any(one, value) for one in data)
+        )
+    if isinstance(value, (tuple, list)):
+        pairs = zip(data, value, strict=False)
+        return isinstance(data, list) and len(data) == len(value) and all(agrees(*pair) for pair in pairs)
+    if isinstance(value, Mapping):
+        by_key = {str(plain(key)): one for key, one in value.items()}
+        return (
+            isinstance(data, dict)
+            and data.keys() == by_key.keys()
+            and all(agrees(data[k], by_key[k]) for k in data)
         )
     if attrs.has(type(value)):
-        if not isinstance(told, dict):
-            return isinstance(told, str) and (alike(told, str(value)) or alike(told, type(value).__name__))
-        kind = told.get(TYPE)
+        if not isinstance(data, dict):
+            return isinstance(data, str) and (alike(data, str(value)) or alike(data, type(value).__name__))
+        kind = data.get(TYPE)
         is_kind = kind is None or any(alike(kind, one.__name__) for one in type(value).__mro__[:-1])
-        rest = {name: one for name, one in told.items() if name != TYPE}
+        rest = {name: one for name, one in data.items() if name != TYPE}
         return is_kind and all(
             hasattr(value, name) and agrees(one, getattr(value, name)) for name, one in rest.items()
         )
-    return bool(told == value) or str(value) == told
+    return bool(data == value) or str(value) == data
 
 
-def _any(told: Any, values: Any) -> bool:
-    return any(agrees(told, value) for value in values)
+def _agrees_with_any(data: Any, values: Any) -> bool:
+    return any(agrees(data, value) for value in values)
 
 
 def alike(one: Any, other: str) -> bool:
@@ -97,9 +101,9 @@ def alike(one: Any, other: str) -> bool:
     >>> alike("pre-commit", "PreCommit")
     True
     """
-    return isinstance(one, str) and _bare(one) == _bare(other)
+    return isinstance(one, str) and _normalise(one) == _normalise(other)
 
 
 @lru_cache(maxsize=1 << 12)
-def _bare(name: str) -> str:
+def _normalise(name: str) -> str:
     return re.sub(r"[\W_]+", "", name).lower()

@@ -11,7 +11,7 @@ from attrs import frozen
 from .assumption import Assumption
 from .deprecation import warn
 from .faults import Timeouts
-from .has_room import SEEN, bind, is_assigned_later, takes_world
+from .has_room import ORIGINAL_HAS_ROOM, bind, is_assigned_later, takes_world
 from .message import Envelope, NodeId
 from .model import Model
 from .network import Network
@@ -114,7 +114,7 @@ class Protocol(Model):
             return
         if not takes_world(method, cls):
             return
-        setattr(cls, SEEN, method)
+        setattr(cls, ORIGINAL_HAS_ROOM, method)
         if "state_constraint" not in own:
             warn(f"{cls.__name__}.has_room is deprecated: call it state_constraint.")
             override: Any = Protocol.state_constraint if method is Protocol.has_room else method
@@ -131,7 +131,7 @@ class Protocol(Model):
         """Deprecated: use ``state_constraint``."""
         warnings.warn("Protocol.has_room is deprecated: use state_constraint.", DeprecationWarning, 2)
         # An override may call this through super(), and its own state_constraint is that override.
-        own = (vars(kind) for kind in type(self).__mro__ if SEEN not in vars(kind))
+        own = (vars(kind) for kind in type(self).__mro__ if ORIGINAL_HAS_ROOM not in vars(kind))
         method = next((one["state_constraint"] for one in own if "state_constraint" in one), None)
         return method is None or bind(method, self, type(self))(world)
 

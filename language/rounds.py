@@ -20,7 +20,7 @@ MAX_LOOKAHEAD_WORLDS = 100_000
 
 
 @frozen(eq=False)
-class Round:
+class BottomComponent:
     """A bottom strongly connected component of the graph of steps other than timeouts, faults and repairs.
 
     Once the system is in it, only a timeout, a fault or a repair can take it out.
@@ -57,7 +57,7 @@ def is_sign_of_life(action: Action, *, is_changed: bool) -> bool:
     return is_changed or not has_answered or action.envelope.call is Call.ANSWER
 
 
-class Rounds:
+class BottomComponents:
     """Finds and caches the bottom SCCs of a system.
 
     Args:
@@ -72,37 +72,37 @@ class Rounds:
         is_within: Callable[[World], bool] = lambda _: True,
     ) -> None:
         self._all_steps, self._is_within = steps, is_within
-        self._known: dict[World, Round | None] = {}
+        self._known: dict[World, BottomComponent | None] = {}
 
     def _steps(self, world: World) -> Iterable[tuple[Action, World]]:
         return self._all_steps(world) if self._is_within(world) else ()
 
-    def of(self, world: World) -> Round | None:
+    def of(self, world: World) -> BottomComponent | None:
         """Return the bottom SCC that contains a world; None if the world is transient or the look-ahead finds none."""
         world = evolve(world, memory=()) if world.memory else world
         if not self._is_within(world):
             return None
-        if world not in self._known and not self._leads_to_an_end(world):
+        if world not in self._known and not self._path_terminates(world):
             self._search(world)
         return self._known[world]
 
-    def _leads_to_an_end(self, world: World) -> bool:
+    def _path_terminates(self, world: World) -> bool:
         """Follow one path, and return whether it ends in a quiescent or known world; earlier worlds are transient."""
-        way: dict[World, None] = {}
+        path: dict[World, None] = {}
         after: World | None = world
         while after is not None and after not in self._known:
-            if after in way or len(way) == MAX_LOOKAHEAD_WORLDS:
+            if after in path or len(path) == MAX_LOOKAHEAD_WORLDS:
                 return False
-            way[after] = None
-            steps = [there for _, there in self._steps(after)]
-            onward = [there for there in steps if there != after]
-            if steps and not onward:
+            path[after] = None
+            steps = [target for _, target in self._steps(after)]
+            successors = [target for target in steps if target != after]
+            if steps and not successors:
                 return False  # a self-loop that rewrites the same values
-            after = onward[-1] if onward else None
+            after = successors[-1] if successors else None
         if after is None:
-            end, _ = way.popitem()
-            self._known[end] = Round((end,))
-        self._known |= way  # transient: they reach a known world, but are not in its SCC
+            end, _ = path.popitem()
+            self._known[end] = BottomComponent((end,))
+        self._known |= path  # transient: they reach a known world, but are not in its SCC
         return True
 
     def _search(self, start: World) -> None:
@@ -119,8 +119,8 @@ class Rounds:
         group = (
             components_of(len(worlds), *zip(*inside, strict=True)).tolist() if inside else range(len(worlds))
         )
-        left = {group[number[before]] for before, _, after in steps if after not in number}
-        left |= {group[before] for before, after in inside if group[before] != group[after]}
+        transient = {group[number[before]] for before, _, after in steps if after not in number}
+        transient |= {group[before] for before, after in inside if group[before] != group[after]}
         heard: dict[int, set[tuple[NodeId, NodeId]]] = {}
         written: dict[int, set[tuple[NodeId, int]]] = {}
         for before, action, after in steps:
@@ -134,8 +134,8 @@ class Rounds:
         members: dict[int, list[World]] = {}
         for world in worlds:
             members.setdefault(group[number[world]], []).append(world)
-        for one, mine in members.items():
+        for one, component_worlds in members.items():
             pairs = frozenset(heard.get(one, ())), frozenset(written.get(one, ()))
-            found = None if one in left else Round(tuple(mine), *pairs)
-            for world in mine:
+            found = None if one in transient else BottomComponent(tuple(component_worlds), *pairs)
+            for world in component_worlds:
                 self._known[world] = found

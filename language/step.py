@@ -93,11 +93,11 @@ class Step:
 
     def named(self, label: str) -> Step:
         """Label the step in diagrams and statistics; by default it has its handler's name."""
-        return evolve(self, label=_words("named", label))
+        return evolve(self, label=_require_text("named", label))
 
     def because(self, note: str) -> Step:
         """Add the reason for the step, shown as the second line of its label in diagrams."""
-        return evolve(self, note=_words("because", note))
+        return evolve(self, note=_require_text("because", note))
 
     def weighted(self, weight: int | float | Fraction) -> Step:
         """Give the step a weight; its probability is the weight divided by the sum over all steps returned together.
@@ -118,7 +118,7 @@ class Step:
         return evolve(self, writes_last=True)
 
 
-def _words(method: str, text: Any) -> str:
+def _require_text(method: str, text: Any) -> str:
     if not isinstance(text, str):
         raise ModelError(f"{method}({text!r}) needs a string.")
     return text

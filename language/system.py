@@ -33,7 +33,7 @@ from .network import Link, Mailbox, Network
 from .node import Node, Process, Server, after_crash, role_of
 from .observer import Event, Observer
 from .protocol import TONES, Protocol
-from .rounds import Round, Rounds
+from .rounds import BottomComponent, BottomComponents
 from .timers import Clock, TimerUpdate, Wait, advance
 from .variables import lay_out_variables
 from .world import Roster, World
@@ -74,7 +74,7 @@ class System:
         self.fairness: Fairness = _setting(protocol, "fairness", fairness, Fairness.parsed)
         check_declared(protocol)
         _check_tones(protocol)
-        self._starts = [_named(protocol, start) for start in _starts(protocol)]
+        self._starts = [_name_nodes(protocol, start) for start in _starts(protocol)]
         first = self._starts[0]
         names = tuple(first)
         for start in self._starts:
@@ -85,7 +85,7 @@ class System:
                 )
         observers = _observers(protocol)
         position = {name: i for i, name in enumerate(names)}
-        layout, self._first_cells = lay_out_variables(protocol, World)
+        layout, self._initial_cells = lay_out_variables(protocol, World)
         for name in layout.places:
             if name in names:
                 raise ModelError(
@@ -93,7 +93,7 @@ class System:
                 )
         self.roster = Roster(names, tuple(observers), position, self.network, layout)
         self._memory = tuple(observers.values())
-        self._first_messages = _in_flight(protocol, names)
+        self._initial_messages = _in_flight(protocol, names)
         self.interchangeable = _interchangeable(protocol, names)
         """Groups of interchangeable nodes."""
         servers = frozenset(name for name, node in first.items() if isinstance(node, Server))
@@ -105,9 +105,9 @@ class System:
             self._seen_values.add(value)
         for name, observer in observers.items():
             self._seen_values.add(observer, name)
-        for envelope in self._first_messages:
+        for envelope in self._initial_messages:
             self._seen_values.add(envelope.message)
-        for place, values in enumerate(self._first_cells):
+        for place, values in enumerate(self._initial_cells):
             for value in values:
                 entry = layout.entry(place, value)
                 self._seen_values.add(entry, entry.variable)
@@ -145,8 +145,8 @@ class System:
         """Whether nodes may resend messages that are still in flight, as proofs assume. Searches omit such steps."""
         self._splits = tuple(self._partitions())
         self._boundary = boundary_of(protocol)
-        self._rounds = Rounds(self._changing_steps, self._is_within_boundary)
-        self._expiring: dict[Round, tuple[set[NodeId], bool]] = {}
+        self._bottom_components = BottomComponents(self._changing_steps, self._is_within_boundary)
+        self._expiring: dict[BottomComponent, tuple[set[NodeId], bool]] = {}
         """Caches ``_expiring_nodes`` for the most recent bottom SCC."""
 
     # Properties of the system.
@@ -233,7 +233,7 @@ class System:
         left = tuple(0 if budget is None else budget.count for budget in self._budgets())
         can_crash = bool(self.faults.crashes)
         for number, start in enumerate(self._starts):
-            for cells in itertools.product(*self._first_cells):
+            for cells in itertools.product(*self._initial_cells):
                 world = World(
                     roster=self.roster,
                     states=tuple(start.values()),
@@ -246,12 +246,12 @@ class System:
                     cells=cells,
                     clock=Clock() if self.clocked else None,
                 )
-                yield self.with_messages(world, self._first_messages)
+                yield self.with_messages(world, self._initial_messages)
 
     def steps(self, world: World) -> Iterator[tuple[Action, World]]:
         """Yield every step enabled in a world, faults last."""
         is_quiet = True
-        for action, after in self._own_steps(world):
+        for action, after in self._ordinary_steps(world):
             if not action.crashed and (action.writes or _changes_state(world, after)):
                 is_quiet = False
             yield action, after
@@ -265,7 +265,7 @@ class System:
         yield from self._repairs(world)
         yield from self._faults(world)
 
-    def _own_steps(self, world: World) -> Iterator[tuple[Action, World]]:
+    def _ordinary_steps(self, world: World) -> Iterator[tuple[Action, World]]:
         """Yield the steps other than timeouts, faults and repairs."""
         for outcome in self._node_steps(world):
             yield from self._apply_outcome(world, outcome)
@@ -273,7 +273,7 @@ class System:
 
     def _changing_steps(self, world: World) -> Iterator[tuple[Action, World]]:
         """Yield the ordinary steps that change a node or a message or write a variable, without crashes."""
-        for action, after in self._own_steps(world):
+        for action, after in self._ordinary_steps(world):
             if not action.crashed and (action.writes or _changes_state(world, after)):
                 yield action, after
 
@@ -285,27 +285,27 @@ class System:
         """Yield the outcomes of choices, deliveries and true suspicions."""
         for name, state, is_up in self._nodes_with_status(world):
             if is_up and name in self.clocked:
-                yield from self._given(world, self._behaviour.on_untriggered_choice, state)
+                yield from self._query(world, self._behaviour.on_untriggered_choice, state)
             elif is_up:
                 yield from self._on_occasion(world, Occasion.CHOICE, state)
         for mailbox in world.mailboxes:
             for envelope in mailbox.deliverable():
                 if world.is_up(envelope.to) and world.can_reach(*envelope.ends):
-                    yield from self._given(world, self._behaviour.on_delivery, world[envelope.to], envelope)
+                    yield from self._query(world, self._behaviour.on_delivery, world[envelope.to], envelope)
         if not all(world.up):
             for _, state, is_up in self._nodes_with_status(world):
                 for other in self.roster.names:
                     if is_up and not world.is_up(other):
                         suspect = partial(self._behaviour.on_suspicion, is_false=False)
-                        yield from self._given(world, suspect, state, other)
+                        yield from self._query(world, suspect, state, other)
 
     def _on_occasion(self, world: World, occasion: Occasion, state: Node) -> Iterator[HandlerOutcome]:
         """Yield the outcomes of a choice or a timeout."""
         for handlers in handler_groups(type(state), occasion):
             ask = partial(self._behaviour.on_occasion, occasion, handlers=handlers)
-            yield from self._given(world, ask, state)
+            yield from self._query(world, ask, state)
 
-    def _given(self, world: World, ask: Callable[..., Answer], *question: Any) -> tuple[HandlerOutcome, ...]:
+    def _query(self, world: World, ask: Callable[..., Answer], *question: Any) -> tuple[HandlerOutcome, ...]:
         """Query a node's behaviour, supplying the variables that it reads on demand."""
         seen = NOTHING
         while isinstance(answer := ask(*question, seen), NeedsCell):
@@ -336,24 +336,24 @@ class System:
         awaits. It also waits for an awaited node that is about to time out; in a cycle of waiting nodes any may go
         first. Timeouts that change nothing, or only send messages that will be dropped, do not delay others.
         """
-        ready = [] if self.timeouts is Timeouts.NEVER else list(self._armed(world))
+        ready = [] if self.timeouts is Timeouts.NEVER else list(self._running_timeouts(world))
         if not ready:
             return
         if self.timeouts is Timeouts.EARLY:
             yield from ready
             return
-        found = Round((world,)) if is_quiet else self._rounds.of(world)
+        found = BottomComponent((world,)) if is_quiet else self._bottom_components.of(world)
         if found is None:
             return
         if found not in self._expiring:
-            self._expiring = {found: self._who_expires(found)}
+            self._expiring = {found: self._expiring_nodes(found)}
         acting, is_anybody_first = self._expiring[found]
         for outcome in ready:
             waits = is_anybody_first and self._waits(outcome, acting, world)
-            if not waits and not self._hears(found, outcome):
+            if not waits and not self._is_reset(found, outcome):
                 yield outcome
 
-    def _who_expires(self, found: Round) -> tuple[set[NodeId], bool]:
+    def _expiring_nodes(self, found: BottomComponent) -> tuple[set[NodeId], bool]:
         """Return the nodes whose timeouts delay others in a bottom SCC, and whether one of them waits for no other.
 
         A timeout that only sends to crashed nodes changes the state once if they stay down, but after every drop while
@@ -361,22 +361,24 @@ class System:
         cycle of waiting nodes, as it does without restarts.
         """
         lasting: list[tuple[World, HandlerOutcome]] = []
-        futile: list[tuple[World, HandlerOutcome]] = []
-        for there in found.worlds:
-            for outcome in self._armed(there):
-                _, after = next(self._apply_outcome(there, outcome), (None, there))
-                if not self._hears(found, outcome) and _changes_state(there, after):
-                    is_lasting = _changes_state(*map(self._without_doomed, (there, after)))
-                    (lasting if is_lasting else futile).append((there, outcome))
+        dropped: list[tuple[World, HandlerOutcome]] = []
+        for member in found.worlds:
+            for outcome in self._running_timeouts(member):
+                _, after = next(self._apply_outcome(member, outcome), (None, member))
+                if not self._is_reset(found, outcome) and _changes_state(member, after):
+                    is_lasting = _changes_state(*map(self._without_droppable, (member, after)))
+                    (lasting if is_lasting else dropped).append((member, outcome))
         acting = {_actor(outcome) for _, outcome in lasting}
         while True:
-            waiting = acting | {_actor(outcome) for _, outcome in futile}
-            blocked = [(there, outcome) for there, outcome in futile if self._waits(outcome, waiting, there)]
-            if len(blocked) == len(futile):
-                return acting, any(not self._waits(outcome, waiting, there) for there, outcome in lasting)
-            futile = blocked
+            waiting = acting | {_actor(outcome) for _, outcome in dropped}
+            blocked = [
+                (member, outcome) for member, outcome in dropped if self._waits(outcome, waiting, member)
+            ]
+            if len(blocked) == len(dropped):
+                return acting, any(not self._waits(outcome, waiting, member) for member, outcome in lasting)
+            dropped = blocked
 
-    def _without_doomed(self, world: World) -> World:
+    def _without_droppable(self, world: World) -> World:
         """Return a world without the messages that can be dropped because their receiver is down."""
         if not self._has_left(world, "restarts"):
             return world
@@ -389,7 +391,7 @@ class System:
                         )
         return world
 
-    def _hears(self, found: Round, outcome: HandlerOutcome) -> bool:
+    def _is_reset(self, found: BottomComponent, outcome: HandlerOutcome) -> bool:
         """Return whether the steps of a bottom SCC keep resetting a timeout. They never reset timers of code."""
         name = _actor(outcome)
         return name not in self.clocked and found.is_heard(name, outcome.awaited, outcome.touched)
@@ -406,11 +408,11 @@ class System:
             name in acting and world.can_reach(name, _actor(outcome)) for name in self.awaited(outcome)
         )
 
-    def _armed(self, world: World) -> Iterator[HandlerOutcome]:
+    def _running_timeouts(self, world: World) -> Iterator[HandlerOutcome]:
         """Yield the outcomes of all running timeouts, whether or not they may fire now."""
         for name, state, is_up in self._nodes_with_status(world):
             if is_up and name in self.clocked:
-                yield from self._given(world, partial(self._behaviour.on_trigger, wait=Wait.UNTIL_DUE), state)
+                yield from self._query(world, partial(self._behaviour.on_trigger, wait=Wait.UNTIL_DUE), state)
             elif is_up:
                 yield from self._on_occasion(world, Occasion.TIMEOUT, state)
 
@@ -418,7 +420,7 @@ class System:
         """Yield the timed steps of code that need no time to pass: expired timers and starts of clients."""
         for name, state, is_up in self._nodes_with_status(world):
             if is_up and name in self.clocked:
-                yield from self._given(world, partial(self._behaviour.on_trigger, wait=Wait.NONE), state)
+                yield from self._query(world, partial(self._behaviour.on_trigger, wait=Wait.NONE), state)
 
     def _premature_timeouts(self, world: World, *, are_clocked: bool) -> Iterator[tuple[Action, World]]:
         """Yield the premature timeouts.
@@ -435,7 +437,7 @@ class System:
                 ):
                     for handlers in handler_groups(type(state), Occasion.TIMEOUT):
                         ask = partial(self._behaviour.on_premature_timeout, handlers=handlers)
-                        for outcome in self._given(world, ask, state):
+                        for outcome in self._query(world, ask, state):
                             spent = _spend_fault(world, "premature")
                             yield from self._apply_outcome(spent, outcome, before=world)
 
@@ -461,7 +463,7 @@ class System:
                         and self._concerns(self.faults.suspicions, other)
                     ):
                         suspect = partial(self._behaviour.on_suspicion, is_false=True)
-                        for outcome in self._given(world, suspect, state, other):
+                        for outcome in self._query(world, suspect, state, other):
                             yield from self._apply_outcome(
                                 _spend_fault(world, "suspicions"), outcome, before=world
                             )
@@ -503,13 +505,13 @@ class System:
         for mailbox in world.mailboxes:
             for envelope in mailbox.deliverable():
                 if envelope.to == name and world.can_reach(*envelope.ends):
-                    yield from self._given(world, self._behaviour.on_delivery, state, envelope)
+                    yield from self._query(world, self._behaviour.on_delivery, state, envelope)
         if self.timeouts is not Timeouts.NEVER:
             yield from self._on_occasion(world, Occasion.TIMEOUT, state)
         for other in self.roster.names:
             if other != name and (not world.is_up(other) or self._concerns(self.faults.suspicions, other)):
                 suspect = partial(self._behaviour.on_suspicion, is_false=world.is_up(other))
-                yield from self._given(world, suspect, state, other)
+                yield from self._query(world, suspect, state, other)
 
     def taken(self, world: World, outcome: HandlerOutcome) -> Iterator[tuple[Action, World]]:
         """Yield the step for an outcome, and its variants that a crash interrupts, each with the next world."""
@@ -520,19 +522,19 @@ class System:
 
     def crash(self, world: World, name: NodeId) -> tuple[Action, World]:
         """Return the step in which a node crashes."""
-        gone = self._crashed(world, name)
-        gone = self._with_changes(gone, endings(world[name], gone[name]))
-        return self._observed(world, Action(Kind.CRASH, node=name), gone, name)
+        after_failure = self._apply_crash(world, name)
+        after_failure = self._with_changes(after_failure, endings(world[name], after_failure[name]))
+        return self._observed(world, Action(Kind.CRASH, node=name), after_failure, name)
 
     def restarts(self, world: World, name: NodeId) -> Iterator[tuple[Action, World]]:
         """Yield the steps in which a crashed node restarts."""
-        risen = _spend_fault(_with(world, name, is_up=True), "restarts")
+        restarted = _spend_fault(_with_node(world, name, is_up=True), "restarts")
         recover = partial(self._behaviour.on_occasion, Occasion.RESTART)
-        outcomes = self._given(world, recover, world[name])
+        outcomes = self._query(world, recover, world[name])
         if not outcomes:
-            yield self._observed(world, Action(Kind.RESTART, node=name), risen, name)
+            yield self._observed(world, Action(Kind.RESTART, node=name), restarted, name)
         for outcome in outcomes:
-            yield from self._apply_outcome(risen, outcome, before=world)
+            yield from self._apply_outcome(restarted, outcome, before=world)
 
     # Taking a step.
 
@@ -555,22 +557,24 @@ class System:
             envelope = outcome.action.envelope
             base = self._with_link(base, *envelope.ends, self.link(world, *envelope.ends).take(envelope))
         if outcome.only_resends and not self.allows_resending:
-            on_their_way = {one for one in base.in_flight() if not self.is_kept(one)}
-            fresh = outcome.without(on_their_way, is_timed=self.is_timed)
+            in_transit = {one for one in base.in_flight() if not self.is_kept(one)}
+            fresh = outcome.without(in_transit, is_timed=self.is_timed)
             if fresh is None:
                 return
             outcome = fresh
         action = outcome.action
-        written = self._with_writes(_with(base, name, state=outcome.state), action)
-        yield self._observed(before or world, action, self._sent(outcome, action, written), name)
+        written = self._with_writes(_with_node(base, name, state=outcome.state), action)
+        yield self._observed(before or world, action, self._apply_sends(outcome, action, written), name)
         if (
             outcome.interrupted
             and self._has_left(world, "crashes")
             and self._concerns(self.faults.crashes, name)
         ):
             for cut in outcome.interrupted:
-                gone = self._crashed(written if cut.wrote else base, name)
-                yield self._observed(before or world, cut, self._sent(outcome, cut, gone), name)
+                after_failure = self._apply_crash(written if cut.wrote else base, name)
+                yield self._observed(
+                    before or world, cut, self._apply_sends(outcome, cut, after_failure), name
+                )
 
     def _with_writes(self, world: World, action: Action) -> World:
         if not action.writes:
@@ -580,7 +584,7 @@ class System:
             cells[self.roster.layout.place_of(entry)] = entry.value
         return evolve(world, cells=tuple(cells))
 
-    def _sent(self, outcome: HandlerOutcome, action: Action, world: World) -> World:
+    def _apply_sends(self, outcome: HandlerOutcome, action: Action, world: World) -> World:
         """Return the world after a step, possibly interrupted, has sent its messages and updated its calls."""
         changed = changes(outcome, action, world[_actor(outcome)])
         return self._with_changes(self.with_messages(world, action.sent), changed)
@@ -607,11 +611,11 @@ class System:
             world = self._with_link(world, *envelope.ends, link)
         return world
 
-    def _crashed(self, world: World, name: NodeId) -> World:
+    def _apply_crash(self, world: World, name: NodeId) -> World:
         left = after_crash(world[name], self._starts[world.start][name])
         if world.clock is not None:
             world = evolve(world, clock=advance(world.clock, name, TimerUpdate()))
-        return _spend_fault(_with(world, name, state=left, is_up=False), "crashes")
+        return _spend_fault(_with_node(world, name, state=left, is_up=False), "crashes")
 
     def _observed(
         self, before: World, action: Action, after: World, name: NodeId | None = None
@@ -670,22 +674,22 @@ class System:
     def _has_left(self, world: World, kind: str) -> bool:
         return world.left[FAULT_KINDS.index(kind)] > 0
 
-    def _concerns(self, budget: Budget, struck: NodeId | Envelope) -> bool:
+    def _concerns(self, budget: Budget, target: NodeId | Envelope) -> bool:
         """Return whether a budget covers a node or message; never if it involves a node with ``can_fail = False``."""
-        ends = (struck.sender, struck.to) if isinstance(struck, Envelope) else (struck,)
+        ends = (target.sender, target.to) if isinstance(target, Envelope) else (target,)
         if not self._infallible.isdisjoint(ends):
             return False
         if not budget.only:
             return True
         words: set[str] = set()
-        if isinstance(struck, Envelope):
-            message = type(struck.message)
+        if isinstance(target, Envelope):
+            message = type(target.message)
             words = {base.__name__ for base in message.__mro__} | {hyphenated(message.__name__)}
         for end in ends:
-            words |= self._words_for(end)
+            words |= self._names_for(end)
         return any(word in words for word in budget.only)
 
-    def _words_for(self, name: NodeId) -> set[str]:
+    def _names_for(self, name: NodeId) -> set[str]:
         """Return the names that refer to a node in budgets and links: its id, its role and its classes."""
         return {name, self._roles[name], *(kind.__name__ for kind in type(self._starts[0][name]).__mro__)}
 
@@ -697,7 +701,7 @@ class System:
                 f"{place} is a {type(declared).__name__}, but it maps two nodes to the network between them, such as "
                 f"{{('api', 'db'): Network.CONNECTION}}."
             )
-        words = {name: self._words_for(name) for name in self.roster.names}
+        words = {name: self._names_for(name) for name in self.roster.names}
         known = set[str]().union(*words.values()) - {"object"}
         found: dict[tuple[NodeId, NodeId], Network] = {}
         for ends, network in declared.items():
@@ -871,7 +875,7 @@ def _starts(protocol: Protocol) -> list[Mapping[NodeId, Node]]:
     return starts
 
 
-def _named(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId, Node]:
+def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId, Node]:
     named: dict[NodeId, Node] = {}
     for name, node in start.items():
         place = f"{type(protocol).__name__}.nodes: node '{name}'"
@@ -982,7 +986,7 @@ def _replaced(items: tuple[Any, ...], position: int, item: Any) -> tuple[Any, ..
     return (*items[:position], item, *items[position + 1 :])
 
 
-def _with(world: World, name: NodeId, state: Node | None = None, is_up: bool | None = None) -> World:
+def _with_node(world: World, name: NodeId, state: Node | None = None, is_up: bool | None = None) -> World:
     position = world.roster.position[name]
     if state is not None and state is not world.states[position]:
         world = evolve(world, states=_replaced(world.states, position, state))

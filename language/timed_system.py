@@ -110,8 +110,8 @@ class TimedSystem:
                 most = self._delay(envelope)[1]
                 if most is not None and age + ticks > most:
                     return None
-        copies = tuple((envelope, self._aged(envelope, age + ticks)) for envelope, age in state.copies)
-        timers = tuple((timer, self._waited(timer, age + ticks)) for timer, age in state.timers)
+        copies = tuple((envelope, self._capped_age(envelope, age + ticks)) for envelope, age in state.copies)
+        timers = tuple((timer, self._capped_wait(timer, age + ticks)) for timer, age in state.timers)
         return evolve(state, copies=copies, timers=timers)
 
     def rejects(self, run: Sequence[tuple[Any, World]], times: Sequence[int]) -> str:
@@ -139,12 +139,12 @@ class TimedSystem:
     def _delay(self, envelope: Envelope) -> tuple[int, int | None]:
         return self.bounds.ticks(self.bounds.delay_rule(envelope))
 
-    def _aged(self, envelope: Envelope, age: int) -> int:
+    def _capped_age(self, envelope: Envelope, age: int) -> int:
         """Return a message's age, capped where a higher one makes no difference."""
         low, high = self._delay(envelope)
         return min(age, low if high is None else high)
 
-    def _waited(self, timer: Timer, age: int) -> int:
+    def _capped_wait(self, timer: Timer, age: int) -> int:
         rule = self.bounds.timer_rule(*timer)
         low, high = self.bounds.ticks(rule) if rule else (0, None)
         return min(age, low if high is None else high)

@@ -154,8 +154,8 @@ class Bounds:
     def delay_rule(self, envelope: Envelope) -> Rule:
         """Return the rule for a message."""
         if envelope not in self._delays:
-            fitting = [rule for rule in self.timing.delays if self._is_about(rule.name, envelope)]
-            self._delays[envelope] = fitting[-1] if fitting else self.timing.delay
+            matching = [rule for rule in self.timing.delays if self._matches(rule.name, envelope)]
+            self._delays[envelope] = matching[-1] if matching else self.timing.delay
         return self._delays[envelope]
 
     def timer_rule(self, node: NodeId, handler: str) -> Rule | None:
@@ -182,7 +182,7 @@ class Bounds:
         role = self.system.roles[name]
         return {name, role, role.replace(" ", "-"), *classes}
 
-    def _is_about(self, name: str, envelope: Envelope) -> bool:
+    def _matches(self, name: str, envelope: Envelope) -> bool:
         sender, is_channel, to = name.partition(CHANNEL)
         if is_channel:
             return sender in self._names_of(envelope.sender) and to in self._names_of(envelope.to)

@@ -1,4 +1,4 @@
-"""A safety net for state that ``memory.py`` does not find.
+"""Detects hidden state that ``memory.py`` does not find, by replaying histories in a fresh interpreter.
 
 State that survives a run leaks into other histories and other processes. So the interpreter is forked before a check
 runs any code. Afterwards a sample of the histories is replayed, each in a fresh copy of that fork, and must have the

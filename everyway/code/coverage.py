@@ -12,7 +12,7 @@ from everyway.language.timers import MAX_OUTLIVED
 
 from .execution import Effects, Run
 from .messages import Failure
-from .program import Asked, Begun, Event, Fired, History, Program
+from .program import Event, Fired, History, Program, Requested, Started
 from .progress import Progress
 
 
@@ -35,8 +35,8 @@ class Coverage:
 
     def record_run(self, event: Event, run: Run) -> None:
         """Record how the functions and tasks of a run have ended."""
-        if isinstance(event, (Begun, Asked)):
-            self._endings.setdefault(event.name if isinstance(event, Begun) else event.request.method, {})
+        if isinstance(event, (Started, Requested)):
+            self._endings.setdefault(event.name if isinstance(event, Started) else event.request.method, {})
         for name, outcome in run.outcomes:
             ending = _exception(str(outcome), outcome.origin) if isinstance(outcome, Failure) else ""
             self._endings.setdefault(name, {})[ending] = None

@@ -15,7 +15,7 @@ from everyway.language.naming import enumerated
 from everyway.language.node import Node, Server
 from everyway.language.step import Step
 
-from .database_engine import STILL, DatabaseState, Engine
+from .database_engine import FROZEN_TIME, DatabaseState, Engine
 from .database_interruptions import reraising_interruptions
 from .messages import Request, at_node
 from .service import Service
@@ -44,7 +44,7 @@ class Database(Process):
         return step.answer(message).named(f"answer {message}")
 
     def query(self, sql: str, *parameters: Any) -> list[tuple[Any, ...]]:
-        """Return the rows of a read-only query, for properties: ``world["db"].query("SELECT status FROM payments")``."""
+        """Run a read-only query, for properties: ``world["db"].query("SELECT status FROM payments")``."""
         with reraising_interruptions():
             return self.engine.query(self.state, sql, parameters)
 
@@ -68,7 +68,7 @@ class Database(Process):
         if any(one.reads_clock for one in seen):
             yield _assumption(
                 "database-clock-still",
-                f"the SQL of {self.id} reads the clock, which stood still at {STILL} UTC, so nothing ever expired or "
+                f"the SQL of {self.id} reads the clock, which stood still at {FROZEN_TIME} UTC, so nothing ever expired or "
                 f"became due",
             )
         if any(one.generates_ids for one in seen):

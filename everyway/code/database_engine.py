@@ -20,7 +20,7 @@ from .adapter import run_on_event_loop, snapshot_adapter
 from .memory import refuse_open_connections
 from .messages import Failure, Request, Result
 
-STILL = "2000-01-01 00:00:00"
+FROZEN_TIME = "2000-01-01 00:00:00"
 """The fixed time, in UTC, that the SQL of adapters, schemas and promises sees."""
 
 Replay = tuple[Request | None, ...]

@@ -16,7 +16,7 @@ from attrs import frozen
 
 from everyway.language import ModelError
 
-from .instants import Deadline, Now
+from .instants import CurrentTime, Deadline
 from .mistakes import origin_of
 from .ownership import calling_library, calling_place
 from .sandbox import Sandbox
@@ -26,7 +26,7 @@ MAX_CALLBACKS = 100_000
 
 
 @frozen(eq=False)
-class Timer:
+class LoopTimer:
     """A callback that is scheduled after a delay."""
 
     handle: asyncio.TimerHandle
@@ -52,17 +52,17 @@ class _Numbered:
 
 
 class Future(_Numbered, asyncio.Future[Any]):
-    """A future of a ``StillLoop``."""
+    """A future of a ``ControlledLoop``."""
 
 
 class Task(_Numbered, asyncio.Task[Any]):
-    """A task of a ``StillLoop``."""
+    """A task of a ``ControlledLoop``."""
 
     job: Any
     """The request that it serves, inherited from the task that created it."""
 
 
-class StillLoop:
+class ControlledLoop:
     """The part of an event loop that asyncio's tasks, futures and locks need.
 
     Args:
@@ -70,7 +70,7 @@ class StillLoop:
     """
 
     def __init__(self, sandbox: Sandbox) -> None:
-        self.timers: list[Timer] = []
+        self.timers: list[LoopTimer] = []
         self.ready: deque[asyncio.Handle] = deque()
         self._sandbox = sandbox
         self._tasks: list[Task] = []
@@ -101,7 +101,7 @@ class StillLoop:
             self.ready.popleft()
         return not self.ready
 
-    def is_fresh(self, timer: Timer) -> bool:
+    def is_fresh(self, timer: LoopTimer) -> bool:
         """Return whether no time can have passed since a timer was set."""
         return timer.moment == self._moment and not self.is_idle
 
@@ -128,9 +128,9 @@ class StillLoop:
             if self.is_idle:
                 return
             self.run_callback()
-        raise endless()
+        raise infinite_loop_error()
 
-    def due(self) -> list[Timer]:
+    def due(self) -> list[LoopTimer]:
         """Return the timers that may fire next, shortest first.
 
         A timer cannot fire before one that was set no later with no longer a delay, so the results have distinct
@@ -149,7 +149,7 @@ class StillLoop:
             key=lambda timer: timer.delay,
         )
 
-    def fire(self, timer: Timer, *, at_once: bool) -> None:
+    def fire(self, timer: LoopTimer, *, at_once: bool) -> None:
         """Queue a timer's callback, or run it at once."""
         self.timers.remove(timer)
         if timer.deadline is not None:
@@ -200,7 +200,7 @@ class StillLoop:
         """Return the current time, from which only asyncio and anyio may compute deadlines."""
         if not str(sys._getframe(1).f_globals.get("__name__")).startswith(("asyncio.", "anyio.")):
             self.refuse_time()
-        now = Now()
+        now = CurrentTime()
         now.moment = self._moment
         return now
 
@@ -231,7 +231,7 @@ class StillLoop:
         elif seconds < math.inf:
             handle._scheduled = True  # type: ignore[attr-defined]
             deadline = delay if isinstance(delay, Deadline) else None
-            self.timers.append(Timer(handle, seconds, self._moment, deadline))
+            self.timers.append(LoopTimer(handle, seconds, self._moment, deadline))
         return handle
 
     def call_at(
@@ -313,7 +313,7 @@ class StillLoop:
         )
 
 
-def endless() -> ModelError:
+def infinite_loop_error() -> ModelError:
     """Return the error for code that never waits."""
     return ModelError(
         f"the code does not wait after {MAX_CALLBACKS:,} callbacks of its event loop. Does it loop for ever?"

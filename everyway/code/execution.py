@@ -22,17 +22,28 @@ from typing import Any, TypeVar
 from attrs import define, evolve, frozen
 
 from everyway.language import ModelError, NodeId
-from everyway.language.call_changes import Change, Ending, Filing
+from everyway.language.call_changes import CallEnd, Change, RequestNumbering
 from everyway.language.message import Call
 from everyway.language.naming import enumerated, order_key, spaced
 from everyway.language.step import Send
 
 from .choices import Choices, use_choices
-from .event_loop import MAX_CALLBACKS, StillLoop, Task, Timer, endless
-from .messages import Failure, Request, Result, answer, received, sent
+from .event_loop import MAX_CALLBACKS, ControlledLoop, LoopTimer, Task, infinite_loop_error
+from .messages import Failure, Request, Result, answer, decode_value, encode_value
 from .mistakes import describe_error, origin_of
 from .ownership import Owner, owner_of
-from .program import Answered, Asked, Begun, Event, Fired, History, Other, Program, Turn, parameters_of
+from .program import (
+    Answered,
+    Event,
+    Fired,
+    History,
+    NodeReference,
+    Program,
+    Requested,
+    Started,
+    Turn,
+    parameters_of,
+)
 from .sandbox import Sandbox
 from .snapshot import Snapshot
 
@@ -50,7 +61,7 @@ class _Job:
 
 
 @define(eq=False)
-class _Question:
+class _OpenCall:
     """An open call to another node."""
 
     callee: NodeId
@@ -82,9 +93,11 @@ class Effects:
         return evolve(self, mistakes=()) == evolve(other, mistakes=())
 
     def __str__(self) -> str:
-        deeds = [f"{'answer' if send.call is Call.ANSWER else 'call'} {send.message}" for send in self.sends]
-        deeds += [f"end {spaced(name)}" for name, _ in self.ended]
-        return enumerated([*deeds, "switch tasks"] if self.is_paused else deeds) or "wait"
+        actions = [
+            f"{'answer' if send.call is Call.ANSWER else 'call'} {send.message}" for send in self.sends
+        ]
+        actions += [f"end {spaced(name)}" for name, _ in self.ended]
+        return enumerated([*actions, "switch tasks"] if self.is_paused else actions) or "wait"
 
 
 class Remote:
@@ -99,8 +112,8 @@ class Remote:
 
         def call(*args: Any, **named: Any) -> Coroutine[Any, Any, Any]:
             place = f"a call of {self._id}.{method} passes"
-            values = tuple([sent(value, place) for value in args])
-            others = tuple([(name, sent(value, place)) for name, value in sorted(named.items())])
+            values = tuple([encode_value(value, place) for value in args])
+            others = tuple([(name, encode_value(value, place)) for name, value in sorted(named.items())])
             coroutine = self._run.ask(self._id, Request(method, values, others))
             coroutine.__qualname__ = f"{self._id}.{method}"  # type: ignore[attr-defined,unused-ignore]
             return coroutine
@@ -123,8 +136,8 @@ class Run:
         self.outcomes: list[tuple[str, Result | Failure]] = []
         """How each function has ended."""
         self._jobs: list[_Job] = []
-        self._calls: list[_Question] = []
-        self._loop = StillLoop(sandbox)
+        self._calls: list[_OpenCall] = []
+        self._loop = ControlledLoop(sandbox)
         self._inherited = contextvars.copy_context()
         self._context = self._inherited.copy()
         if any(
@@ -160,7 +173,7 @@ class Run:
             copy.deepcopy({name: program.given[name] for name in program.copied}) if program.copied else {}
         )
         given = {
-            name: Remote(self, value.id) if isinstance(value, Other) else copies.get(name, value)
+            name: Remote(self, value.id) if isinstance(value, NodeReference) else copies.get(name, value)
             for name, value in program.given.items()
         }
         for variables in program.namespaces:
@@ -197,7 +210,7 @@ class Run:
             yield count
             loop.run_callback()
             self._sandbox.check_awaited()
-        raise endless()
+        raise infinite_loop_error()
 
     def take(self, turn: Turn) -> None:
         """Repeat a recorded step."""
@@ -208,20 +221,20 @@ class Run:
     def _deliver(self, event: Event) -> None:
         """Queue the event's callback behind those that are ready, as a real loop does."""
         match event:
-            case Begun(name):
+            case Started(name):
                 self._begin(_Job(name, None, Request(name)))
-            case Asked(caller, request):
+            case Requested(caller, request):
                 self._begin(_Job(request.method, caller, request))
             case Answered(callee, number, message):
-                question = self._calls_of(callee)[number]
-                self._calls.remove(question)
-                if not question.future.done():  # its task was cancelled, and has not run since
-                    question.future.set_result(message)
+                open_call = self._calls_of(callee)[number]
+                self._calls.remove(open_call)
+                if not open_call.future.done():  # its task was cancelled, and has not run since
+                    open_call.future.set_result(message)
             case Fired(number):
                 timer = self.timers[number]
                 self._loop.fire(timer, at_once=self._only_wakes_a_task(timer))
 
-    def _only_wakes_a_task(self, timer: Timer) -> bool:
+    def _only_wakes_a_task(self, timer: LoopTimer) -> bool:
         """Return whether a timer's firing is invisible until its task runs, so that both can be one step."""
         callback: Any = timer.handle._callback  # type: ignore[attr-defined]
         if callback is asyncio.futures._set_result_unless_cancelled:  # type: ignore[attr-defined]
@@ -230,18 +243,18 @@ class Run:
         if not isinstance(timeout, asyncio.Timeout) or len(self._loop.timers) > 1:
             return False
         awaited = timeout._task._fut_waiter  # type: ignore[attr-defined]
-        return any(question.future is awaited for question in self._calls)
+        return any(open_call.future is awaited for open_call in self._calls)
 
     def effects(self) -> Effects:
         """Return what the process has done since the event."""
         changes: list[Change] = []
-        for question in reversed(self._calls):  # in reverse, so that the others keep their numbers
-            if question.is_over:
-                number = self._calls_of(question.callee).index(question)
-                changes.append(Ending(self.id, question.callee, by_caller=True, number=number))
+        for open_call in reversed(self._calls):  # in reverse, so that the others keep their numbers
+            if open_call.is_over:
+                number = self._calls_of(open_call.callee).index(open_call)
+                changes.append(CallEnd(self.id, open_call.callee, by_caller=True, number=number))
         if self._latest in self._jobs and self._latest.caller is not None:
             caller = self._latest.caller
-            changes.append(Filing(caller, self.id, self._jobs_of(caller).index(self._latest)))
+            changes.append(RequestNumbering(caller, self.id, self._jobs_of(caller).index(self._latest)))
         before = self._timers_before
         return Effects(
             tuple(self._sends),
@@ -260,7 +273,7 @@ class Run:
     # The state between two steps.
 
     @property
-    def timers(self) -> list[Timer]:
+    def timers(self) -> list[LoopTimer]:
         """The running timers, the shortest first."""
         return sorted(self._loop.timers, key=lambda timer: timer.delay)
 
@@ -291,16 +304,16 @@ class Run:
     @property
     def callees(self) -> tuple[NodeId, ...]:
         """The callee of each open call."""
-        return tuple(question.callee for question in self._open_calls)
+        return tuple(open_call.callee for open_call in self._open_calls)
 
     @property
-    def _open_calls(self) -> list[_Question]:
-        return [question for question in self._calls if not question.is_over]
+    def _open_calls(self) -> list[_OpenCall]:
+        return [open_call for open_call in self._calls if not open_call.is_over]
 
     @property
     def lines(self) -> tuple[tuple[str, int], ...]:
         """The running functions, each with the line at which it waits."""
-        return tuple(map(_where, self._jobs))
+        return tuple(map(_position, self._jobs))
 
     def snapshot(self) -> tuple[Any, frozenset[str]]:
         """Return a value that is equal only for runs with the same future, and the types that it could not compare."""
@@ -315,7 +328,7 @@ class Run:
         snapshot = Snapshot(self.program.memory.known, "unknown")
         snapshot.name(known)
         snapshot.inherited = self._inherited
-        snapshot.stands_for = {_Job: "ended job", _Question: "closed call"}
+        snapshot.stands_for = {_Job: "ended job", _OpenCall: "closed call"}
         handles: list[Any] = [timer.handle for timer in timers]
         content = snapshot.of(
             (
@@ -371,7 +384,7 @@ class Run:
                 f"{code.co_name} (line {code.co_firstlineno}) is a generator, so calling it runs none of its code.\n"
                 f"Give the process an async def function that iterates over it."
             )
-        return found if inspect.isawaitable(found) else _at_once(found)
+        return found if inspect.isawaitable(found) else _as_awaitable(found)
 
     def _end(self, job: _Job, outcome: Any) -> None:
         message = answer(outcome, job.name)
@@ -392,41 +405,41 @@ class Run:
 
     async def ask(self, callee: NodeId, request: Request) -> Any:
         """Call another node, and return its answer or raise its exception."""
-        question = self._open(callee, request)  # the only local, to keep frames comparable
+        open_call = self._open(callee, request)  # the only local, to keep frames comparable
         try:
-            await question.future
+            await open_call.future
         except asyncio.CancelledError:
-            question.is_over = True
+            open_call.is_over = True
             raise
-        return self._result(question.future.result())
+        return self._result(open_call.future.result())
 
     def _result(self, message: Any) -> Any:
         if isinstance(message, Failure):
             self._sandbox.received.append(message.error)
             raise self._sandbox.received[-1]
-        return received(message.value) if isinstance(message, Result) else message
+        return decode_value(message.value) if isinstance(message, Result) else message
 
-    def _open(self, callee: NodeId, request: Request) -> _Question:
+    def _open(self, callee: NodeId, request: Request) -> _OpenCall:
         """Open a call. Calls are sorted by callee and request, and then by the job that they are for."""
         job = getattr(asyncio.current_task(), "job", None)
-        question = _Question(callee, request, self._loop.create_future(), job)
+        open_call = _OpenCall(callee, request, self._loop.create_future(), job)
         places = {id(job): place for place, job in enumerate(self._jobs)}
         _insert(
             self._calls,
-            question,
+            open_call,
             lambda one: (order_key(one.callee), _key(one.request), places.get(id(one.job), -1)),
         )
-        number = self._calls_of(callee).index(question)
+        number = self._calls_of(callee).index(open_call)
         self._sends.append(Send((callee,), request, is_ordered=True, call=Call.REQUEST, number=number))
-        return question
+        return open_call
 
-    def _calls_of(self, callee: NodeId) -> list[_Question]:
-        return [question for question in self._calls if question.callee == callee]
+    def _calls_of(self, callee: NodeId) -> list[_OpenCall]:
+        return [open_call for open_call in self._calls if open_call.callee == callee]
 
 
 def _refuse_misuse(error: BaseException) -> None:
     """Raise ``ModelError`` if an exception shows that the code uses nodes or the event loop in an unsupported way."""
-    if isinstance(error, TypeError) and _OPENED.search(str(error)):
+    if isinstance(error, TypeError) and _CONTEXT_ERROR.search(str(error)):
         raise ModelError(
             f"opens something at another node that lasts over several calls, such as a transaction "
             f"({origin_of(error)}).\n"
@@ -438,11 +451,11 @@ def _refuse_misuse(error: BaseException) -> None:
         )
 
 
-_OPENED = re.compile("coroutine.*context manager|__aiter__.*coroutine")
+_CONTEXT_ERROR = re.compile("coroutine.*context manager|__aiter__.*coroutine")
 """Matches Python's errors for ``with``, ``async with`` and ``async for`` applied to a coroutine."""
 
 
-async def _at_once(value: Any) -> Any:
+async def _as_awaitable(value: Any) -> Any:
     return value
 
 
@@ -464,7 +477,7 @@ def _accepted(function: Callable[..., Any], given: Mapping[str, Any]) -> dict[st
     return {name: value for name, value in given.items() if name in names}
 
 
-def _where(job: _Job) -> tuple[str, int]:
+def _position(job: _Job) -> tuple[str, int]:
     """Return a job's function name, and the line of its file at which it waits; 0 if it has not started."""
     running: Any = job.task.get_coro() if job.task else None
     frames = []

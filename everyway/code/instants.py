@@ -27,12 +27,12 @@ class Deadline(float):
     """The number of the process step in which it was computed."""
 
     def __le__(self, other: float) -> bool:
-        return self.has_passed if isinstance(other, Now) else super().__le__(other)
+        return self.has_passed if isinstance(other, CurrentTime) else super().__le__(other)
 
     __add__ = __radd__ = __sub__ = __rsub__ = _refuse
 
 
-class Now(float):
+class CurrentTime(float):
     """The current time."""
 
     __slots__ = ("moment",)

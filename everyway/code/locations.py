@@ -139,7 +139,7 @@ class Namespace(Entries):
         return self._variables().keys(), self._variables().values()
 
     def differences(self) -> dict[str, Any]:
-        """Return the variables that differ from their initial values, ignoring those that Python itself caches there."""
+        """Return the variables that differ from their initial values, ignoring Python's own caches."""
         first, now = self.initial_entries(), self._variables()
         names = [name for name in {**first, **now} if not _is_bookkeeping(name)]
         return {

@@ -28,11 +28,11 @@ class Copied:
 
     def __str__(self) -> str:
         return re.sub(
-            r" object at 0x[0-9a-fA-F]+>", ">", shown(received(self))
+            r" object at 0x[0-9a-fA-F]+>", ">", shown(decode_value(self))
         )  # each copy has another address
 
 
-def sent(value: Any, place: str) -> Any:
+def encode_value(value: Any, place: str) -> Any:
     """Convert a value for use in a message. Raises ``ModelError``, starting with ``place``, if it cannot be sent."""
     if is_immutable(value):
         return value
@@ -95,7 +95,7 @@ def exact(value: Any) -> str:
     return f"{name}({','.join(exact(one) if is_immutable(one) else repr(one) for one in parts)})"
 
 
-def received(value: Any) -> Any:
+def decode_value(value: Any) -> Any:
     """Convert a value from a message back, unpickling a fresh copy if it is mutable."""
     return pickle.loads(value.pickled) if isinstance(value, Copied) else value
 
@@ -127,8 +127,8 @@ class Request(_Exact):
 
     def on(self, function: Callable[..., Any], given: Mapping[str, Any]) -> Any:
         """Call a function with the request's arguments, plus the keyword arguments in ``given``."""
-        named = {name: received(value) for name, value in self.named}
-        return function(*map(received, self.args), **given, **named)
+        named = {name: decode_value(value) for name, value in self.named}
+        return function(*map(decode_value, self.args), **given, **named)
 
 
 @frozen
@@ -171,9 +171,9 @@ class Failure(_Exact):
     def error(self) -> BaseException:
         """A new instance of the exception."""
         if self.whole is not None:
-            made: BaseException = received(self.whole)
+            made: BaseException = decode_value(self.whole)
             return made
-        args = tuple(map(received, self.args))
+        args = tuple(map(decode_value, self.args))
         made = self.kind.__new__(self.kind, *args)
         made.args = args
         return made
@@ -182,10 +182,10 @@ class Failure(_Exact):
 def answer(outcome: Any, place: str) -> Result | Failure:
     """Return the answer message for a method's return value or exception."""
     if not isinstance(outcome, BaseException):
-        return Result(sent(outcome, f"{place} returns"))
-    args = tuple(_sent_or_named(value) for value in outcome.args)
+        return Result(encode_value(outcome, f"{place} returns"))
+    args = tuple(_encode_or_name(value) for value in outcome.args)
     try:
-        whole = sent(outcome, place)
+        whole = encode_value(outcome, place)
     except ModelError:  # its class is local, or its constructor takes other arguments
         whole = None
     is_mistake = isinstance(outcome, PROGRAMMING_ERRORS) and outcome.__traceback__ is not None
@@ -194,10 +194,10 @@ def answer(outcome: Any, place: str) -> Result | Failure:
     )
 
 
-def _sent_or_named(argument: Any) -> Any:
+def _encode_or_name(argument: Any) -> Any:
     """Convert an exception's argument for a message, or return the name of its type if it cannot be sent."""
     try:
-        return sent(argument, "")
+        return encode_value(argument, "")
     except ModelError:
         return f"<{type(argument).__name__}>"
 

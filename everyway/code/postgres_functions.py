@@ -9,13 +9,13 @@ from typing import Any
 
 from everyway.language import ModelError
 
-from .database_engine import STILL, Observations
+from .database_engine import FROZEN_TIME, Observations
 from .postgres_sql import CLOCK_KEYWORDS, clock_literals
 
 _CLOCK, _ID, _RANDOM = "everyway: clock", "everyway: id", "everyway: random "
 INVALID_DATETIME_FORMAT = "22007"
 
-_NOW = f"RAISE INFO '{_CLOCK}'; RETURN timestamptz '{STILL}+00';"
+_NOW = f"RAISE INFO '{_CLOCK}'; RETURN timestamptz '{FROZEN_TIME}+00';"
 _NEXT = f"RAISE INFO '{_ID}'; RETURN "
 _UUID = f"{_NEXT} lpad(to_hex(nextval('everyway.ids')), 32, '0')::uuid;"
 _BODIES = {

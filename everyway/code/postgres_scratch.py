@@ -87,10 +87,10 @@ class Template:
             admin.execute(
                 f"RESET ALL; DISCARD TEMP; {ADMIN_SETTINGS}; SET session_replication_role = replica"
             )
-            self._steady(admin)
+            self._make_deterministic(admin)
             self.catalog = Catalog(admin)
 
-    def _steady(self, admin: Any) -> None:
+    def _make_deterministic(self, admin: Any) -> None:
         """Disable features that would make a call depend on the connection or on background work."""
         for name, kind, _, has_row_security in admin.execute(_RELATIONS).fetchall():
             self.observed.bypasses_row_security |= has_row_security

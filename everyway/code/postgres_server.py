@@ -70,9 +70,9 @@ def start_server() -> str:
     )
     atexit.register(server.communicate)
     assert server.stdout is not None
-    if trouble := server.stdout.read().strip():
+    if error_output := server.stdout.read().strip():
         raise UsageError(
-            f"PostgreSQL in {programs} does not start{', as the user nobody' if identity else ''}:\n{trouble}"
+            f"PostgreSQL in {programs} does not start{', as the user nobody' if identity else ''}:\n{error_output}"
         )
     # The empty hostaddr overrides PGHOSTADDR and service files, which would lead to another server.
     return f"postgresql://postgres@/postgres?host={folder}&port=5432&hostaddr="

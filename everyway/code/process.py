@@ -32,16 +32,16 @@ from everyway.language.step import Step
 from everyway.language.timers import ANY_TIME, TimerUpdate
 
 from .clean_replay import prepare_replay
-from .messages import Failure, Request, Result, exact, received
-from .program import Answered, Asked, Begun, Event, Fired, Other, Program, Resumed
+from .messages import Failure, Request, Result, decode_value, exact
+from .program import Answered, Event, Fired, NodeReference, Program, Requested, Resumed, Started
 from .progress import Progress, progress_after
-from .promise import ReportsMistakes
+from .promise import ReportsErrors
 from .promise import no_mistakes as no_mistakes
 from .runner import Runner
 
 
 @frozen
-class Code(ReportsMistakes, Server):
+class Code(ReportsErrors, Server):
     """A process that runs production code."""
 
     role = "process"
@@ -82,7 +82,7 @@ class Code(ReportsMistakes, Server):
                 f"{sender} calls {self.id}.{message.method}, but there is no such function."
                 f"{did_you_mean(message.method, program.functions)} Known: {', '.join(program.functions)}."
             )
-        return self._steps(Asked(sender, message))
+        return self._steps(Requested(sender, message))
 
     @choice
     def resume(self) -> Iterator[Step]:
@@ -132,7 +132,7 @@ class Code(ReportsMistakes, Server):
         return prepare_replay(runners)
 
     def _knows(self) -> Iterator[NodeId]:
-        return (value.id for value in self.runner.program.given.values() if isinstance(value, Other))
+        return (value.id for value in self.runner.program.given.values() if isinstance(value, NodeReference))
 
     def __str__(self) -> str:
         return str(self.progress)
@@ -146,7 +146,7 @@ class Results(Map[str, Any]):
 
     def get(self, key: Any, default: Any = None) -> Any:
         """Return the result of a function, or else ``default``."""
-        return received(super().get(key, default))
+        return decode_value(super().get(key, default))
 
     def merged(self, other: Mapping[str, Any]) -> Results:
         """Return a copy with further results, given in their message form."""
@@ -177,7 +177,7 @@ class Client(Code):
                 yield from self._start(name)
 
     def _start(self, name: str) -> Iterator[Step]:
-        return self._steps(Begun(name), trigger=ANY_TIME, begun=self.begun | {name})
+        return self._steps(Started(name), trigger=ANY_TIME, begun=self.begun | {name})
 
     def _with_results(self, ended: Iterable[tuple[str, Result | Failure]]) -> Self:
         results = {name: one.kind if isinstance(one, Failure) else one.value for name, one in ended}
@@ -201,7 +201,7 @@ class Worker(Client):
     def _start(self, name: str) -> Iterator[Step]:
         trigger = ANY_TIME if name in self.ever_begun else None  # a restart may take any amount of time
         return self._steps(
-            Begun(name), trigger, begun=self.begun | {name}, ever_begun=self.ever_begun | {name}
+            Started(name), trigger, begun=self.begun | {name}, ever_begun=self.ever_begun | {name}
         )
 
     def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterator[Finding]:
@@ -294,7 +294,7 @@ def _program(functions: tuple[Callable[..., Any], ...], given: dict[str, Any]) -
     program = Program(
         named,
         make,
-        {name: Other(value) if isinstance(value, str) else value for name, value in given.items()},
+        {name: NodeReference(value) if isinstance(value, str) else value for name, value in given.items()},
     )
     if len(named) < len(functions):
         raise UsageError(

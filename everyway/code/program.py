@@ -20,14 +20,14 @@ from .snapshot import Snapshot
 
 
 @frozen
-class Begun:
+class Started:
     """The process starts one of its own functions."""
 
     name: str
 
 
 @frozen
-class Asked:
+class Requested:
     """A request arrives."""
 
     caller: NodeId
@@ -57,7 +57,7 @@ class Resumed:
     """The event loop continues with the callbacks that are ready."""
 
 
-Event = Begun | Asked | Answered | Fired | Resumed
+Event = Started | Requested | Answered | Fired | Resumed
 
 
 @frozen(cache_hash=True)
@@ -74,7 +74,7 @@ History = tuple[Turn, ...]
 
 
 @frozen
-class Other:
+class NodeReference:
     """A placeholder for another node among a program's arguments."""
 
     id: NodeId
@@ -101,11 +101,11 @@ class Program:
         self.copied = [
             name
             for name, value in given.items()
-            if not isinstance(value, Other) and not Memory().add(value, f"the argument '{name}'")
+            if not isinstance(value, NodeReference) and not Memory().add(value, f"the argument '{name}'")
         ]
         """The arguments that cannot be restored in place, such as iterators; each run gets a copy."""
         for name, value in given.items():
-            if not isinstance(value, Other):
+            if not isinstance(value, NodeReference):
                 self.memory.add(type(value) if name in self.copied else value, f"the argument '{name}'")
         for name, code in ({make.__name__: make} if make else functions).items():
             self.memory.add(code, f"a variable of {name}")

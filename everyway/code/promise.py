@@ -12,7 +12,7 @@ from everyway.language import Action, UsageError, World
 from .messages import Failure
 
 
-class ReportsMistakes:
+class ReportsErrors:
     """Mixin for nodes that run code. Their field ``_expected`` lists the programming errors raised on purpose."""
 
     __slots__ = ()
@@ -39,11 +39,11 @@ def no_mistakes(_before: World, action: Action, after: World) -> bool | Broken:
     if action.node is None:
         return True
     node = after[action.node]
-    mistakes = getattr(node, "mistakes", None) if isinstance(node, ReportsMistakes) else None
+    mistakes = getattr(node, "mistakes", None) if isinstance(node, ReportsErrors) else None
     if mistakes is None:  # a service or a database
         failures = [one.message for one in action.sent if isinstance(one.message, Failure)]
         mistakes = [(failure.kind, failure.traceback) for failure in failures if failure.traceback]
     for kind, text in mistakes:
-        if not issubclass(kind, node._expected if isinstance(node, ReportsMistakes) else ()):  # type: ignore[attr-defined]
+        if not issubclass(kind, node._expected if isinstance(node, ReportsErrors) else ()):  # type: ignore[attr-defined]
             return broken(text, action.node)
     return True

@@ -154,10 +154,10 @@ class Runner:
         effects, after = known[0]
         turn = after.history[-1]
         # One interleaving stands for all others that run the same lines.
-        question = (progress.lines, after.lines, effects) if progress.is_paused else progress, id, turn.event
-        if question in self._confirmed:
+        call_key = (progress.lines, after.lines, effects) if progress.is_paused else progress, id, turn.event
+        if call_key in self._confirmed:
             return
-        with confirming(self._confirmed, question):
+        with confirming(self._confirmed, call_key):
             again = with_run(self.program, id, progress.history, lambda run, _: effects_of(run, turn))
             if set_order_was_used(keep=True) and not again.matches(effects):
                 raise ModelError(

@@ -161,7 +161,7 @@ class Sandbox:
             if collects:
                 gc.enable()
 
-        with _undone(self._memory.restore), _undone(leave):
+        with _undo_on_exit(self._memory.restore), _undo_on_exit(leave):
             self._memory.begin_run()
             gc.disable()  # finalizers of earlier runs must not run inside this one
             logging.disable(logging.CRITICAL)
@@ -173,7 +173,7 @@ class Sandbox:
 
     @contextmanager
     def traced(self) -> Iterator[None]:
-        """Return a context that traces a new step, to discover the memory that it uses and the errors that it raises."""
+        """Return a context that traces a new step, to discover the memory that it uses and its errors."""
         with _hooks(self._on_call, self._on_native_call):
             yield
 
@@ -301,7 +301,7 @@ def _hooks(trace: Any, profile: Any) -> Iterator[None]:
         if can_profile:
             sys.setprofile(profile)
 
-    with _undone(lambda: install(outer_trace, outer_profile)):
+    with _undo_on_exit(lambda: install(outer_trace, outer_profile)):
         install(trace, profile)
         yield
 
@@ -360,7 +360,7 @@ def _caller() -> FrameType:
 
 
 @contextmanager
-def _undone(undo: Callable[[], None]) -> Iterator[None]:
+def _undo_on_exit(undo: Callable[[], None]) -> Iterator[None]:
     """Call ``undo`` on exit, and again if it is interrupted: the time limit can raise once, at any point."""
     try:
         yield

@@ -17,17 +17,17 @@ from everyway.language.step import Step
 
 from .choices import Choices, each_execution, use_choices
 from .choices import pick as pick
-from .event_loop import StillLoop
+from .event_loop import ControlledLoop
 from .layout import is_immutable
 from .locations import Cache
 from .memory import Memory, describe_change
 from .messages import Request, answer, at_node, method_of
-from .promise import ReportsMistakes
+from .promise import ReportsErrors
 from .sandbox import Sandbox, run_sandboxed
 from .snapshot import Snapshot
 
 
-class Content:
+class ServiceState:
     """The immutable state of a service's object. A call works on a copy.
 
     Args:
@@ -48,13 +48,13 @@ class Content:
         return copy.deepcopy(self._value)
 
     def __eq__(self, other: object) -> bool:
-        return self is other or (isinstance(other, Content) and self._snapshot == other._snapshot)
+        return self is other or (isinstance(other, ServiceState) and self._snapshot == other._snapshot)
 
     def __hash__(self) -> int:
         return self._hash
 
     def __reduce__(self) -> Any:
-        return Content, (self._value, self.history)
+        return ServiceState, (self._value, self.history)
 
     def __repr__(self) -> str:
         return f"<{self}>"
@@ -62,17 +62,18 @@ class Content:
     def __str__(self) -> str:
         fields = vars(self._value) if hasattr(self._value, "__dict__") else {}
         shown_fields = {spaced(name): value for name, value in fields.items() if not name.startswith("_")}
-        return _written(shown_fields) or "-"
+        return _format_fields(shown_fields) or "-"
 
 
-def _written(held: Mapping[Any, Any]) -> str:
+def _format_fields(held: Mapping[Any, Any]) -> str:
     pairs = [
-        (key, _written(value) if isinstance(value, Mapping) else shown(value)) for key, value in held.items()
+        (key, _format_fields(value) if isinstance(value, Mapping) else shown(value))
+        for key, value in held.items()
     ]
     return ", ".join(f"{shown(key)} {value}" for key, value in pairs if value)
 
 
-class _Surroundings:
+class _OuterMemory:
     """The memory outside services, which they may read but not change. All instances compare equal."""
 
     _is_compared_exactly = True
@@ -82,24 +83,24 @@ class _Surroundings:
         self.memory = Memory()
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, _Surroundings)
+        return isinstance(other, _OuterMemory)
 
     def __hash__(self) -> int:
         return 0
 
     def __reduce__(self) -> Any:
-        return _Surroundings, ()
+        return _OuterMemory, ()
 
     def __repr__(self) -> str:
         return "<surroundings>"
 
 
 @frozen
-class Service(ReportsMistakes, Process):
+class Service(ReportsErrors, Process):
     """A node that answers each request atomically, and whose state survives a crash."""
 
-    state: Content = durable()
-    _surroundings: _Surroundings = field(factory=_Surroundings, repr=False)
+    state: ServiceState = durable()
+    _surroundings: _OuterMemory = field(factory=_OuterMemory, repr=False)
     _expected: tuple[type, ...] = field(default=(), repr=False)
 
     @on(Request)
@@ -108,11 +109,13 @@ class Service(ReportsMistakes, Process):
         memory, [kind] = self._surroundings.memory, self._runs()
         with at_node(self.id, kind):
             memory.add(kind, f"an attribute of the class {kind.__name__}")
-            ways = list(each_execution(lambda way: run_sandboxed(memory, partial(self._call, request, way))))
-        for state, message in ways:
+            results = list(
+                each_execution(lambda choices: run_sandboxed(memory, partial(self._call, request, choices)))
+            )
+        for state, message in results:
             yield self.become(state=state).answer(message).named(f"answer {message}")
 
-    def _call(self, request: Request, choices: Choices, sandbox: Sandbox) -> tuple[Content, Message]:
+    def _call(self, request: Request, choices: Choices, sandbox: Sandbox) -> tuple[ServiceState, Message]:
         """Return the state after a call, and the answer."""
         target = self.state.copy()
         method = method_of(target, request)
@@ -120,7 +123,7 @@ class Service(ReportsMistakes, Process):
         use_choices(choices)
         try:
             with sandbox.traced():
-                outcome = _finished(request.on(method, {}), sandbox)
+                outcome = _run_to_completion(request.on(method, {}), sandbox)
         except ModelError:
             raise
         except Exception as error:
@@ -129,7 +132,7 @@ class Service(ReportsMistakes, Process):
         sandbox.check_awaited()
         self._refuse_outside_state(sandbox)
         message = answer(outcome, request.method)
-        return Content(target, (*self.state.history, (request, choices.made))), message
+        return ServiceState(target, (*self.state.history, (request, choices.made))), message
 
     def _refuse_outside_state(self, sandbox: Sandbox) -> None:
         """Raise ``ModelError`` if the call changed a user's variable; for a library's, record an assumption."""
@@ -180,7 +183,7 @@ def service(fake: Any) -> Service:
 
     Raises ``UsageError`` if the object cannot be deep-copied.
     """
-    state = Content(fake() if isinstance(fake, type) else fake)
+    state = ServiceState(fake() if isinstance(fake, type) else fake)
     try:
         state.copy()
     except Exception as error:
@@ -190,11 +193,11 @@ def service(fake: Any) -> Service:
     return Service(state=state)
 
 
-def _finished(outcome: Any, sandbox: Sandbox) -> Any:
+def _run_to_completion(outcome: Any, sandbox: Sandbox) -> Any:
     """Return a method's result, running it to completion if it is a coroutine. Timers fire immediately."""
     if not inspect.iscoroutine(outcome):
         return outcome
-    loop = StillLoop(sandbox)
+    loop = ControlledLoop(sandbox)
     try:
         loop.open()
         task = loop.create_task(outcome)

@@ -27,7 +27,7 @@ from typing import Any
 from everyway.language import ModelError
 from everyway.language.determinism import position_of
 
-from .instants import Deadline, Now
+from .instants import CurrentTime, Deadline
 from .layout import ATOMS, UNSET, VALUES, attributes_of, cache_entries, is_immutable, native_base, per_class
 from .task_sets import AnyOrderSet
 
@@ -311,7 +311,7 @@ _WITHOUT_ATTRIBUTES = (
     asyncio.Handle,
     asyncio.TimerHandle,
     Deadline,
-    Now,
+    CurrentTime,
 )
 
 

@@ -18,7 +18,7 @@ from .adapter import call_method, construct, require_one_transaction, resolve, w
 from .database_engine import Content, DatabaseState, Engine, Observations
 from .messages import Failure, Request, Result
 from .sqlite_content import COUNTERS_TABLE, Image, dump, plain_rows
-from .sqlite_sandbox import COUNTER_FUNCTIONS, Sandbox
+from .sqlite_sandbox import COUNTER_FUNCTIONS, SQLiteSandbox
 
 T = TypeVar("T")
 
@@ -79,11 +79,11 @@ class SQLite(Engine):
 
 
 @lru_cache(maxsize=256)
-def _reader(image: Image, observed: Observations) -> tuple[sqlite3.Connection, Sandbox]:
+def _reader(image: Image, observed: Observations) -> tuple[sqlite3.Connection, SQLiteSandbox]:
     connection = image.open()
     connection.isolation_level = None
     connection.execute("PRAGMA query_only = ON")
-    return connection, Sandbox(connection, observed)
+    return connection, SQLiteSandbox(connection, observed)
 
 
 class SQLiteSession:
@@ -96,7 +96,7 @@ class SQLiteSession:
         self._raw: sqlite3.Connection
         self._run: Callable[[Callable[[], Any]], Any] = lambda work: work()
         """Calls a function in the thread of the raw connection."""
-        self._sandbox: Sandbox
+        self._sandbox: SQLiteSandbox
         self._keeps_last_rowid = "last_insert_rowid" in engine.counters_named
         self.adapter: Any = None
         self.constructor_ran_sql = False
@@ -197,7 +197,7 @@ class SQLiteSession:
         for _, file in self._databases():
             if file:
                 raise _file_refused(file)
-        self._sandbox = Sandbox(raw, self._engine.observed)
+        self._sandbox = SQLiteSandbox(raw, self._engine.observed)
         if self._engine.schema_affects_connection is None:
             before = self._settings()
             self._run_schema()

@@ -11,7 +11,7 @@ from typing import Any
 
 from everyway.language import ModelError
 
-from .database_engine import STILL, Observations
+from .database_engine import FROZEN_TIME, Observations
 from .sqlite_content import STORED_PRAGMAS
 
 COUNTER_FUNCTIONS = ("changes", "total_changes", "last_insert_rowid")
@@ -34,7 +34,7 @@ _INTERNAL = re.compile(
 """The queries that virtual table modules run while another statement is being prepared."""
 
 
-class Sandbox:
+class SQLiteSandbox:
     """Installs hooks on an SQLite connection. Call its methods in the connection's thread.
 
     Args:
@@ -133,10 +133,10 @@ class Sandbox:
             given.insert(first, "now")
         for place in range(first, min(len(given), 2 if name == "timediff" else first + 1)):
             if isinstance(given[place], str | bytes) and given[place].lower() in ("now", b"now"):
-                given[place] = STILL
+                given[place] = FROZEN_TIME
                 self._observed.reads_clock = True
         call = f"SELECT {_KEYWORDS.get(name, name)}({', '.join('?' * len(given))})"
-        return _calculator(os.getpid()).execute(call, given).fetchone()[0]
+        return _builtin_connection(os.getpid()).execute(call, given).fetchone()[0]
 
     def _random(self) -> int:
         self._refusal = (
@@ -155,6 +155,6 @@ class Sandbox:
 
 
 @cache
-def _calculator(process: int) -> sqlite3.Connection:
+def _builtin_connection(process: int) -> sqlite3.Connection:
     """Return a connection with SQLite's built-in functions; each operating system process has one."""
     return sqlite3.Connection(":memory:", check_same_thread=False)

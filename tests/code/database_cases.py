@@ -1,6 +1,6 @@
 """Adapters and helpers for the tests of database nodes."""
 
-from everyway.code.messages import Failure, Request, received
+from everyway.code.messages import Failure, Request, decode_value
 
 
 class SqliteSql:
@@ -35,7 +35,7 @@ class PostgresSql:
 def call(db, state, *arguments, method="run"):
     """Return the state after a call, and its result or the class of its exception."""
     state, answer = db.engine.called(state, Request(method, arguments))
-    return state, answer.kind if isinstance(answer, Failure) else received(answer.value)
+    return state, answer.kind if isinstance(answer, Failure) else decode_value(answer.value)
 
 
 def after(db, *statements):

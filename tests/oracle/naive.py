@@ -25,7 +25,7 @@ from generated_systems import (
     Sending,
 )
 
-MOST = 1_000
+MAX_LOOKAHEAD_STATES = 1_000
 """How many states ahead are looked at before it is said that there is no end of them."""
 KINDS = ("losses", "duplicates", "crashes", "restarts", "partitions", "heals", "suspicions", "premature")
 
@@ -78,7 +78,7 @@ class State(NamedTuple):
     table: tuple[int, ...] = ()
 
 
-class Move(NamedTuple):
+class NaiveStep(NamedTuple):
     """One thing that can happen."""
 
     what: str
@@ -122,14 +122,14 @@ class Model:
                     found.append(state)
         return found
 
-    def moves(self, state: State) -> list[Move]:
+    def moves(self, state: State) -> list[NaiveStep]:
         """Everything that can happen."""
         moves = self.own_moves(state)
         if self.timeouts == "early":
             moves += [move for name in self.names for _, _, move in self.timeouts_of(state, name)]
         elif self.timeouts == "late":
             moves += self.late_timeouts(state)
-            if any(self.is_news(state, move) for move in self.own_moves(state)):
+            if any(self.has_effect(state, move) for move in self.own_moves(state)):
                 moves += self.premature_timeouts(state)
         moves += self.restarts(state)
         moves += self.heals(state)
@@ -139,12 +139,12 @@ class Model:
         moves += self.partitions(state)
         return moves
 
-    def own_moves(self, state: State) -> list[Move]:
+    def own_moves(self, state: State) -> list[NaiveStep]:
         """What can happen without timeouts, faults and repairs."""
         suspicions = self.suspicions(state, are_true=True)
         return [*self.choices(state), *self.deliveries(state), *suspicions, *self.drops(state)]
 
-    def is_change(self, state: State, move: Move) -> bool:
+    def is_change(self, state: State, move: NaiveStep) -> bool:
         """Whether a step changes a node, a message or the table, and no crash interrupts it."""
         before, after = ((one.actors, one.flight, one.calls, one.table) for one in (state, move.after))
         return not move.is_fault and before != after
@@ -152,10 +152,10 @@ class Model:
     def onward(self, state: State) -> list[State]:
         """What may come next when the system is left to itself."""
         if state not in self.nexts:
-            self.nexts[state] = [move.after for move in self.own_moves(state) if self.is_news(state, move)]
+            self.nexts[state] = [move.after for move in self.own_moves(state) if self.has_effect(state, move)]
         return self.nexts[state]
 
-    def is_news(self, state: State, move: Move) -> bool:
+    def has_effect(self, state: State, move: NaiveStep) -> bool:
         """Whether it does so, or at least writes to the table what is there already."""
         return self.is_change(state, move) or (not move.is_fault and bool(move.writes))
 
@@ -164,7 +164,7 @@ class Model:
         state = state._replace(ledger=None)
         if state not in self.futures:
             seen, waiting = {state}, [state]
-            while waiting and len(seen) < MOST:
+            while waiting and len(seen) < MAX_LOOKAHEAD_STATES:
                 for after in self.onward(waiting.pop()):
                     if after not in seen:
                         seen.add(after)
@@ -172,7 +172,7 @@ class Model:
             self.futures[state] = None if waiting else seen
         return self.futures[state]
 
-    def round_of(self, state: State) -> set[State]:
+    def bottom_component(self, state: State) -> set[State]:
         """The states between which the system goes round, if it always comes back to this one; else none."""
         future = self.ahead(state) or set()
         state = state._replace(ledger=None)
@@ -180,13 +180,13 @@ class Model:
 
     # What nodes do.
 
-    def choices(self, state: State) -> Iterator[Move]:
+    def choices(self, state: State) -> Iterator[NaiveStep]:
         for name in self.up(state):
             for handler in CHOICES:
                 for reply in self.offers(state, name, handler):
                     yield from self.taken(state, "choice", name, reply)
 
-    def deliveries(self, state: State) -> Iterator[Move]:
+    def deliveries(self, state: State) -> Iterator[NaiveStep]:
         for letter in self.deliverable(state):
             if letter.to not in self.up(state) or not self.connected(state, letter.sender, letter.to):
                 continue
@@ -256,7 +256,7 @@ class Model:
                     if is_silent or not self.is_same(state, received, call.callee, reply):
                         yield call.callee, call.caller
 
-    def suspicions(self, state: State, are_true: bool) -> Iterator[Move]:
+    def suspicions(self, state: State, are_true: bool) -> Iterator[NaiveStep]:
         spent = state
         if not are_true:
             if not self.has(state, "suspicions"):
@@ -287,7 +287,7 @@ class Model:
                     return looked
         return looked
 
-    def impatience(self, state: State, name: str) -> Iterator[tuple[set[str], set[int], Reply, str]]:
+    def timeout_replies(self, state: State, name: str) -> Iterator[tuple[set[str], set[int], Reply, str]]:
         """What a node may do when it has waited too long: for whom it waited, and for writes to which cells of the
         table; and the call that ends thereby."""
         if name not in self.up(state):
@@ -301,23 +301,23 @@ class Model:
             for reply in self.offers(state, name, CALL_TIMEOUT, callee, ended=callee):
                 yield {callee}, set(), reply, callee
 
-    def timeouts_of(self, state: State, name: str) -> Iterator[tuple[set[str], set[int], Move]]:
-        for awaits, cells, reply, ended in self.impatience(state, name):
+    def timeouts_of(self, state: State, name: str) -> Iterator[tuple[set[str], set[int], NaiveStep]]:
+        for awaits, cells, reply, ended in self.timeout_replies(state, name):
             for move in self.taken(state, "timeout", name, reply, ended=ended):
                 yield awaits, cells, move
 
-    def premature_timeouts(self, state: State) -> Iterator[Move]:
+    def premature_timeouts(self, state: State) -> Iterator[NaiveStep]:
         """While something else can happen, a timeout is a fault."""
         if self.has(state, "premature"):
             for name in self.up(state):
                 if self.strikes("premature", self.node_words(name)):
-                    for _, _, reply, ended in self.impatience(state, name):
+                    for _, _, reply, ended in self.timeout_replies(state, name):
                         spent = self.spend(state, "premature")
                         yield from self.taken(
                             spent, "timeout", name, reply, before=state, is_false=True, ended=ended
                         )
 
-    def late_timeouts(self, state: State) -> list[Move]:
+    def late_timeouts(self, state: State) -> list[NaiveStep]:
         """Late timeouts fire where the system, left to itself, only goes round, or where nothing more happens.
 
         A timeout does not fire if its node hears from one that it awaits; if it names none, from anybody. It hears
@@ -325,16 +325,16 @@ class Model:
         awaits, if they can reach it and are about to time out themselves. Timeouts that change nothing count for
         nothing. One that only sends what will be dropped holds nobody back, but may close a cycle of waiting nodes.
         """
-        heard = {pair for here in self.round_of(state) for pair in self.signs_of_life(here)}
+        heard = {pair for here in self.bottom_component(state) for pair in self.signs_of_life(here)}
         written = {
             (move.who, cell)
-            for here in self.round_of(state)
+            for here in self.bottom_component(state)
             for move in self.own_moves(here)
             for cell, _ in move.writes
             if not move.is_fault
         }
 
-        def expiring(here: State) -> Iterator[tuple[str, set[str], Move]]:
+        def expiring(here: State) -> Iterator[tuple[str, set[str], NaiveStep]]:
             for name in self.up(here):
                 for named, cells, move in self.timeouts_of(here, name):
                     if not any(
@@ -346,7 +346,7 @@ class Model:
 
         changing = [
             (name, awaited, self.surviving(here) != self.surviving(move.after))
-            for here in self.round_of(state)
+            for here in self.bottom_component(state)
             for name, awaited, move in expiring(here)
             if self.is_change(here, move)
         ]
@@ -358,7 +358,7 @@ class Model:
             for size in range(len(futile) + 1)
             for some in combinations(futile, size)
         )
-        if not self.round_of(state):
+        if not self.bottom_component(state):
             return []
         return [move for _, awaited, move in expiring(state) if not (is_anybody_first and awaited & acting)]
 
@@ -376,7 +376,7 @@ class Model:
         ]
         return state.actors, state.table, flight, [call for call in state.calls if call.callee not in down]
 
-    def restarts(self, state: State) -> Iterator[Move]:
+    def restarts(self, state: State) -> Iterator[NaiveStep]:
         if not self.has(state, "restarts"):
             return
         for name in self.names:
@@ -392,7 +392,7 @@ class Model:
 
     # What the environment does.
 
-    def drops(self, state: State) -> Iterator[Move]:
+    def drops(self, state: State) -> Iterator[NaiveStep]:
         """Messages arrive at a node that is down, if it could come up again and would have missed them."""
         if not self.has(state, "restarts"):
             return
@@ -419,7 +419,7 @@ class Model:
             if number != place and not (breaks and number > place and other[:2] == letter[:2])
         )
 
-    def losses_and_duplicates(self, state: State) -> Iterator[Move]:
+    def losses_and_duplicates(self, state: State) -> Iterator[NaiveStep]:
 
         def words_for(sender: str, to: str, note: Any) -> set[str]:
             words = self.node_words(sender) | self.node_words(to) | {type(note).__name__.lower()}
@@ -455,12 +455,12 @@ class Model:
                     copied = self.spend(state._replace(flight=flight), "duplicates")
                     yield self.move(state, copied, "duplication", "", is_fault=True)
 
-    def crashes(self, state: State) -> Iterator[Move]:
+    def crashes(self, state: State) -> Iterator[NaiveStep]:
         for name in self.up(state):
             if self.can_crash(state, name):
                 yield self.move(state, self.crashed(state, name), "crash", name, is_fault=True)
 
-    def partitions(self, state: State) -> Iterator[Move]:
+    def partitions(self, state: State) -> Iterator[NaiveStep]:
         if not self.has(state, "partitions") or state.cut:
             return
         for size in range(1, len(self.names)):
@@ -472,7 +472,7 @@ class Model:
                     split = self.spend(state._replace(cut=frozenset(side)), "partitions")
                     yield self.move(state, split, "partition", "", is_fault=True)
 
-    def heals(self, state: State) -> Iterator[Move]:
+    def heals(self, state: State) -> Iterator[NaiveStep]:
         if not state.cut:
             return
         healed = state._replace(cut=frozenset())
@@ -558,7 +558,7 @@ class Model:
         is_false: bool = False,
         is_repair: bool = False,
         ended: str = "",
-    ) -> Iterator[Move]:
+    ) -> Iterator[NaiveStep]:
         """The step itself, and, while crashes are left, the step with a crash between any two of its sends."""
         before = state if before is None else before
         said = self.said(before, state, name, reply, ended)
@@ -731,7 +731,7 @@ class Model:
         is_fault: bool = False,
         is_repair: bool = False,
         is_crash: bool = False,
-    ) -> Move:
+    ) -> NaiveStep:
         if after.ledger is not None:
             writer, vanished, struck = after.ledger
             if who:
@@ -741,7 +741,7 @@ class Model:
             if what in ("loss", "drop"):
                 vanished = min(vanished + 1, 2)
             after = after._replace(ledger=(writer, vanished, struck or is_crash or what == "crash"))
-        return Move(what + (" and crash" if is_crash else ""), who, is_fault, is_repair, after)
+        return NaiveStep(what + (" and crash" if is_crash else ""), who, is_fault, is_repair, after)
 
     # Small questions.
 
@@ -787,7 +787,7 @@ class Space:
         self.model = model
         self.starts = model.initial()
         self.depths: dict[State, int] = dict.fromkeys(self.starts, 0)
-        self.moves: dict[State, list[Move]] = {}
+        self.moves: dict[State, list[NaiveStep]] = {}
         layer, depth = self.starts, 0
         while layer and (max_depth is None or depth < max_depth):
             depth += 1
@@ -822,7 +822,7 @@ class Space:
         """The fewest steps to a state that satisfies the predicate."""
         return min((depth for state, depth in self.depths.items() if predicate(state)), default=None)
 
-    def nearest_step(self, predicate: Callable[[State, Move], bool]) -> int | None:
+    def nearest_step(self, predicate: Callable[[State, NaiveStep], bool]) -> int | None:
         """The fewest steps of a schedule whose last step satisfies the predicate."""
         return min(
             (

@@ -37,7 +37,7 @@ OF_THE_LIBRARY = [
 """These have symmetry, observers, promises over time, shared variables, calls and promises of steps."""
 
 
-def told(found):
+def summary(found):
     """Return all that a search says, but for the time that it took."""
     verdicts = [(v.outcome, v.path, v.broken, v.why, v.loop, len(v.trapped)) for v in found.verdicts()]
     found.statistics.seconds = 0
@@ -49,7 +49,7 @@ def together(check, **keeping):
     if not RANKS.is_first:
         return team.RankWorker(RANKS, check).serve()
     found = explore(check, ranks=RANKS, **keeping)
-    said = told(found)
+    said = summary(found)
     found.store.all("dismiss")
     return said
 
@@ -62,7 +62,7 @@ def compare(make, *, spills, stops_at):
             keeping = {"checkpoints": Path(folder, "kept"), "resumes": limits.max_states != stops_at}
             said = together(evolve(make(), limits=limits, spill=spill), **keeping)
             if RANKS.is_first:
-                assert said == told(explore(evolve(make(), limits=limits)))
+                assert said == summary(explore(evolve(make(), limits=limits)))
 
 
 def drawn(count):

@@ -114,12 +114,12 @@ def test_a_larger_budget_removes_no_step(kind, case, how):
 
 def waiting_nodes(seed: int) -> Case:
     """Return three nodes that wait for each other, and retry towards a fourth that may crash."""
-    dice, names = random.Random(seed), "ABC"
-    has_calls, has_table = dice.random() < 0.4, dice.random() < 0.3
+    rng, names = random.Random(seed), "ABC"
+    has_calls, has_table = rng.random() < 0.4, rng.random() < 0.3
     ping = (Sending("D", Ping()),)
 
     def script(name: str) -> Script:
-        awaited = (tuple(dice.sample([other for other in "ABCD" if other != name], dice.choice([1, 1, 2]))),)
+        awaited = (tuple(rng.sample([other for other in "ABCD" if other != name], rng.choice([1, 1, 2]))),)
         writes = ((0, names.index(name) + 1),) if has_table else ()
         gives_up = Rule("tire", disk=0, replies=(Reply(disk=1, writes=writes),))
         retries = Rule("tire", replies=(Reply(sends=ping),))
@@ -129,13 +129,13 @@ def waiting_nodes(seed: int) -> Case:
         )
         polls = Rule("act_otherwise", replies=(Reply(sends=ping),))
         kinds = [(gives_up,), (gives_up,), calls if has_calls else (retries,), (retries,), (gives_up, polls)]
-        return Script(dice.choice(kinds), awaited=awaited, shares=has_table)
+        return Script(rng.choice(kinds), awaited=awaited, shares=has_table)
 
     protocol = Scripted(
         (*((name, script(name)) for name in names), ("D", Script((Rule("hear_ping", replies=None),)))),
         (((0, 0),) * 4,),
         has_calls=has_calls,
-        cables=((("A", "D"), dice.choice(list(Network))),),
+        cables=((("A", "D"), rng.choice(list(Network))),),
         table=(0,) if has_table else (),
     )
     return Case(protocol, Faults(crashes=at_most(1, "D")))

@@ -16,40 +16,40 @@ from everyway.explorer.implementations.log_search import Line, Reconstruction
 from everyway.language.plain import plain_fields
 
 DOWN = frozenset({Kind.RESTART}), frozenset({Kind.CRASH})
-LONGEST = 9
-MOST = 4_000
+MAX_STEPS = 9
+MAX_NAIVE_STATES = 4_000
 """States that the naive search may visit."""
 
 
-def walk(case: Any, chance: random.Random) -> list[tuple[Any, Any]]:
+def walk(case: Any, rng: random.Random) -> list[tuple[Any, Any]]:
     """Return a random run, in which little fails."""
     timeouts = "never" if case.timeouts.value == "never" else "early"
     faults = Faults(crashes=1, restarts=1, losses=1)
     system = System(case.protocol, faults, timeouts=timeouts, network=case.network)
     system.allows_resending = True
-    world = chance.choice(list(system.initial()))
+    world = rng.choice(list(system.initial()))
     run = []
-    for _ in range(LONGEST):
+    for _ in range(MAX_STEPS):
         steps = list(system.steps(world))
         if not steps:
             break
         plain = [step for step in steps if not step[0].is_fault]
-        action, world = chance.choice(plain if plain and chance.random() < 0.8 else steps)
+        action, world = rng.choice(plain if plain and rng.random() < 0.8 else steps)
         run.append((action, world))
     return run
 
 
-def logged(run: list[tuple[Any, Any]], chance: random.Random, lost: int) -> dict[str, list[Line]]:
+def logged(run: list[tuple[Any, Any]], rng: random.Random, lost: int) -> dict[str, list[Line]]:
     """Return what the nodes may have logged of a run: of each step something, and nothing of some before a crash."""
     logs: dict[str, list[Line]] = {}
     for action, world in run:
         lines = logs.setdefault(action.node, []) if action.node else []
         if action.kind is Kind.RESTART:
-            del lines[len(lines) - chance.randint(0, min(lost, trailing(lines))) :]
-        if action.kind is Kind.DELIVERY and not action.handler and chance.random() < 0.4:
+            del lines[len(lines) - rng.randint(0, min(lost, trailing(lines))) :]
+        if action.kind is Kind.DELIVERY and not action.handler and rng.random() < 0.4:
             continue  # nobody need log what he ignores
-        if action.node and (action.kind is not Kind.CRASH or chance.random() < 0.3):
-            lines.append(line(action, world, chance))
+        if action.node and (action.kind is not Kind.CRASH or rng.random() < 0.3):
+            lines.append(line(action, world, rng))
     return logs
 
 
@@ -59,29 +59,29 @@ def trailing(lines: list[Line]) -> int:
     return len(lines) - max(down, default=0)
 
 
-def line(action: Any, world: Any, chance: random.Random) -> Line:
+def line(action: Any, world: Any, rng: random.Random) -> Line:
     """Return a line that tells some of what there is to tell of a step."""
     told: dict[str, Any] = {}
-    if chance.random() < 0.5 and action.kind is not Kind.CRASH:
+    if rng.random() < 0.5 and action.kind is not Kind.CRASH:
         told["handlers"] = frozenset({action.handler})
-    if action.envelope and chance.random() < 0.7:
+    if action.envelope and rng.random() < 0.7:
         told["messages"] = (type(action.envelope.message),)
-        if chance.random() < 0.7:
+        if rng.random() < 0.7:
             told["content"] = plain_fields(action.envelope.message)
-    if action.envelope and chance.random() < 0.7:
+    if action.envelope and rng.random() < 0.7:
         told["sender"] = action.envelope.sender
-    if not action.crashed and action.kind is not Kind.CRASH and chance.random() < 0.7:
+    if not action.crashed and action.kind is not Kind.CRASH and rng.random() < 0.7:
         fields = plain_fields(world[action.node])
-        told["state"] = {name: fields[name] for name in fields if chance.random() < 0.6}
+        told["state"] = {name: fields[name] for name in fields if rng.random() < 0.6}
     return Line(action.node, frozenset({action.kind}), **told)
 
 
-def tampered(logs: dict[str, list[Line]], chance: random.Random) -> dict[str, list[Line]]:
+def tampered(logs: dict[str, list[Line]], rng: random.Random) -> dict[str, list[Line]]:
     """Return the logs with one thing changed."""
     logs = {name: list(lines) for name, lines in logs.items()}
-    lines = chance.choice([lines for lines in logs.values() if lines])
-    at = chance.randrange(len(lines))
-    match chance.randrange(4):
+    lines = rng.choice([lines for lines in logs.values() if lines])
+    at = rng.randrange(len(lines))
+    match rng.randrange(4):
         case 0:
             del lines[at]
         case 1:
@@ -89,7 +89,7 @@ def tampered(logs: dict[str, list[Line]], chance: random.Random) -> dict[str, li
         case 2:
             lines.append(lines.pop(at))
         case _:
-            lines[at] = evolve(lines[at], state={"memory": chance.randrange(3), "disk": chance.randrange(2)})
+            lines[at] = evolve(lines[at], state={"memory": rng.randrange(3), "disk": rng.randrange(2)})
     return logs
 
 
@@ -104,7 +104,7 @@ def is_explained(search: Reconstruction, lost: int) -> bool | None:
         world, at, missing = waiting.popleft()
         if sum(at) == search.total:
             return True
-        if len(seen) > MOST:
+        if len(seen) > MAX_NAIVE_STATES:
             return None
         for i, name in enumerate(names):  # a line may tell of the crash that cut the step before it short
             lines = logs[i][max(at[i] - 1, 0) : at[i] + 1]
@@ -190,13 +190,13 @@ def cleared(numbers: tuple[int, ...], i: int) -> tuple[int, ...]:
 
 @tried(8, 80, case=cases(), seed=st.integers(0, 1 << 30), lost=st.sampled_from([0, 0, 1]))
 def test_a_log_is_explained_if_a_naive_search_finds_a_run_for_it(case, seed, lost):
-    chance = random.Random(seed)
-    run = walk(case, chance)
-    logs = logged(run, chance, lost)
+    rng = random.Random(seed)
+    run = walk(case, rng)
+    logs = logged(run, rng, lost)
     search = Reconstruction(case.protocol, logs, network=case.network, lost=lost).run()
     assert search.is_explained
     if any(logs.values()):
-        wrong = tampered(logs, chance)
+        wrong = tampered(logs, rng)
         search = Reconstruction(case.protocol, wrong, network=case.network, lost=lost).run()
         expected = is_explained(search, lost)
         assert expected in (None, search.is_explained)

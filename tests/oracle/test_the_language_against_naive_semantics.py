@@ -7,7 +7,7 @@ from itertools import pairwise
 from generated_systems import SMALL, Case, cases
 from hypothesis import event
 from hypothesis import strategies as st
-from naive import Actor, Call, Letter, Model, Move, Space, State
+from naive import Actor, Call, Letter, Model, NaiveStep, Space, State
 from random_cases import tried
 
 from everyway import (
@@ -74,11 +74,11 @@ def calls_in(world: World) -> Iterator[Call]:
                     yield Call(caller.id, node.id, "at work" if is_at_work else "silent", True)
 
 
-def text(case: Case, action, after: World) -> Move:
+def text(case: Case, action, after: World) -> NaiveStep:
     """Return a step as the naive semantics writes it."""
     what = action.kind.value + (" and crash" if action.crashed else "")
     writes = frozenset((entry.key, entry.value) for entry in action.writes)
-    return Move(what, action.node or "", action.is_fault, action.is_repair, seen(case, after), writes)
+    return NaiveStep(what, action.node or "", action.is_fault, action.is_repair, seen(case, after), writes)
 
 
 def explored(case: Case, search: str = "bfs", properties=(), limits: Limits = SMALL) -> Exploration:
@@ -171,7 +171,7 @@ def expected(space: Space, goal) -> dict[str, tuple[Outcome, int | None]]:
             return Outcome.VIOLATED, violation
         return (Outcome.HOLDS if space.is_complete else Outcome.UNKNOWN), None
 
-    def shrinks(state: State, move: Move) -> bool:
+    def shrinks(state: State, move: NaiveStep) -> bool:
         return any(one.disk > other.disk for one, other in zip(state.actors, move.after.actors, strict=True))
 
     nearest = space.nearest(goal)

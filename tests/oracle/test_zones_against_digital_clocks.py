@@ -25,10 +25,10 @@ from everyway.language.timed_system import TICK, TimedSystem
 from everyway.language.timing import Rule, Timing
 from everyway.models.three_phase_commit import ThreePhaseCommit
 
-MOST = 400
+MAX_STATES = 400
 
 
-def depths(timed: TimedSystem, most: int = MOST) -> dict[Any, int] | None:
+def depths(timed: TimedSystem, most: int = MAX_STATES) -> dict[Any, int] | None:
     """Return the fewest steps to each world, ticks not counted; None if there is too much to see."""
     order = itertools.count()
     waiting = [(0, next(order), state) for state in timed.initial()]
@@ -97,7 +97,7 @@ def test_zones_reach_what_digital_clocks_reach_in_as_many_steps(case: Case, data
     timing = data.draw(timings(system))
     expected = depths(TimedSystem(system, timing))
     assume(expected is not None)
-    search = TimedSearch(system.again(), timing, limits=Limits(max_states=3 * MOST)).run()
+    search = TimedSearch(system.again(), timing, limits=Limits(max_states=3 * MAX_STATES)).run()
     assume(search.is_complete)
     assert search.worlds == expected
 
