@@ -103,7 +103,7 @@ class Property:
 
     def __attrs_post_init__(self) -> None:
         if not isinstance(self.name, str):
-            raise ModelError(f"a property's name is a string, not {self.name!r}.")
+            raise ModelError(f"a property's name must be a string, not {self.name!r}.")
         if self.when is not None and not callable(self.when):
             raise ModelError(
                 f"property '{self.name}': when= takes a function of the state, not {_describe(self.when)}."
@@ -267,13 +267,11 @@ def _property_of(
 ) -> Property:
     if isinstance(predicate, Property):
         raise ModelError(
-            f"'{predicate.name}' is a promise already, but '{kind.value}' needs a function that judges a state, or a "
+            f"'{predicate.name}' is a promise already, but '{kind.value}' needs a predicate over a state or a "
             f"step.\nOnly promises over time nest: for always(eventually(p)) write always_eventually(p)."
         )
     if not callable(predicate):
-        raise ModelError(
-            f"a property is made of a function that judges a state, or a step, not of {predicate!r}."
-        )
+        raise ModelError(f"a property needs a predicate over a state or a step, not {predicate!r}.")
     words = name or function_name(predicate)
     if not words:
         raise ModelError("a property made from a lambda needs a name: always(lambda world: ..., name='...').")
@@ -390,5 +388,5 @@ def no_deadlock(is_final: Predicate) -> Property:
         "no deadlock",
         PropertyKind.NO_DEADLOCK,
         is_final,
-        "Where nothing can happen any more, the protocol is done.",
+        "Every state in which nothing more can happen is a final state.",
     )

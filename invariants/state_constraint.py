@@ -64,7 +64,7 @@ def _constraint_of(system: Any) -> Predicate | None:
     def checked(world: Any) -> bool:
         answer = constraint(world)
         if not isinstance(answer, bool):
-            raise ModelError(f"{place} returned {answer!r}, but it returns True or False.")
+            raise ModelError(f"{place} returned {answer!r}, but it must return True or False.")
         return answer
 
     return checked

@@ -399,7 +399,7 @@ def _operand(promise: Any, operator: str) -> Formula:
     if not isinstance(promise, Property):
         what = f"the function {getattr(promise, '__name__', promise)}" if callable(promise) else repr(promise)
         raise ModelError(
-            f"{operator} combines promises, but {what} is not one. Say when a predicate is true: always(p), "
+            f"{operator} combines promises, but {what} is not one. Wrap the predicate in always(p), "
             f"eventually(p), ..."
         )
     if promise.kind in _COMBINABLE:

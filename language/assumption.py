@@ -44,5 +44,7 @@ def assume(*promises: str, **at_most: int) -> Assumption:
                 f"Known: {', '.join(FAULT_KINDS)}."
             )
     if not at_most:
-        raise UsageError("assume(...) needs the most faults of some kind, such as assume(losses=0).")
+        raise UsageError(
+            "assume(...) needs a limit for at least one kind of fault, such as assume(losses=0)."
+        )
     return Assumption(promises, tuple(at_most.items()))

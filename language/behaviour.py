@@ -252,8 +252,8 @@ class Behaviour:
                 total = _total_weight(invocation, handler, steps)
                 if total and len(answers) > 1:
                     raise ModelError(
-                        f"{_place(invocation, handler)} gives steps a weight and picks, too.\n"
-                        f"What is left to chance is a choice among several steps: return them all, without now.pick."
+                        f"{_place(invocation, handler)} uses both weighted steps and now.pick.\n"
+                        f"Weights apply to steps that are returned together: return all of them, without now.pick."
                     )
                 for step in steps:
                     outcome = self._make_outcome(invocation, handler, position, step, awaited, total, writes)
@@ -379,7 +379,7 @@ class Behaviour:
         node = invocation.state.id
         if type(step.state) is not type(invocation.state):
             raise ModelError(
-                f"{place()} becomes a {type(step.state).__name__}; a node stays of the class that it has in nodes(), "
+                f"{place()} becomes a {type(step.state).__name__}; a node must keep the class that it has in nodes(), "
                 f"{type(invocation.state).__name__}."
             )
         state, sends = step.state if step.state.id == node else evolve(step.state, id=node), step.sends
@@ -390,7 +390,7 @@ class Behaviour:
                 raise ModelError(f"{place()} {error}") from None
         elif any(send.call for send in sends):
             raise ModelError(
-                f"{place()} calls or answers, which takes a Process: write class {type(state).__name__}(Process)."
+                f"{place()} calls or answers, which requires a Process: write class {type(state).__name__}(Process)."
             )
         state = self._intern(state, place)
         groups = [self._make_envelopes(node, place, send) for send in sends]
@@ -535,12 +535,12 @@ def _with_writes(invocation: Invocation, handler: Handler, steps: Any) -> Any:
     if steps is LATER:
         raise ModelError(
             f"{_place(invocation, handler)} writes variables and returns LATER.\n"
-            f"What is written is written in a step: leave the message for later before anything is written."
+            f"A deferred message has no effect: return LATER before writing any variable."
         )
     if len(steps) > 1:
         raise ModelError(
-            f"{_place(invocation, handler)} writes variables and returns {len(steps)} steps, so it does not say which "
-            f"belongs to which.\nReturn one step, and choose by now.pick(options): every option is tried."
+            f"{_place(invocation, handler)} writes variables and returns {len(steps)} steps, so it is unclear which "
+            f"step the writes belong to.\nReturn one step, and choose with now.pick(options): every option is tried."
         )
     return steps or (Step(invocation.state),)
 

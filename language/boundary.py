@@ -28,7 +28,7 @@ class Boundary:
                 f"{self._place} raised {type(error).__name__}: {error} ({origin(error)}).", code="raised"
             ) from error
         if not isinstance(answer, bool):
-            raise ModelError(f"{self._place} returned {answer!r}, but it returns True or False.")
+            raise ModelError(f"{self._place} returned {answer!r}, but it must return True or False.")
         return answer
 
 
@@ -40,5 +40,5 @@ def boundary_of(system: Any) -> Boundary | None:
         return None
     place = f"{type(model).__name__}.within_boundary"
     if not callable(method):
-        raise ModelError(f"{place} is {method!r}, but it is a method: def within_boundary(self, state).")
+        raise ModelError(f"{place} is {method!r}, but it must be a method: def within_boundary(self, state).")
     return Boundary(method, place)

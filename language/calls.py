@@ -34,7 +34,7 @@ def after_step(before: Process, after: Node, step: Step) -> tuple[Node, tuple[Se
     caller, calls = before.caller, before.calls
     if not isinstance(after, Process) or (after.caller, after.calls) != (caller, calls):
         raise ModelError(
-            "sets 'caller' or 'calls', which everyway does. Write self.call(...) and self.answer(...)."
+            "sets 'caller' or 'calls', which everyway manages. Use self.call(...) and self.answer(...)."
         )
     if step.hangs_up:
         calls = frozenset()
@@ -47,7 +47,7 @@ def after_step(before: Process, after: Node, step: Step) -> tuple[Node, tuple[Se
         elif send.call is Call.ANSWER:
             if caller is None:
                 raise ModelError(
-                    f"answers {send.message}, but it works on no request: nobody called, or it has answered already."
+                    f"answers {send.message}, but it has no open request: it was not called, or has already answered."
                 )
             send = evolve(send, to=(caller,))
             caller = None

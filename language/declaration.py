@@ -68,7 +68,7 @@ def check_declared(value: Any) -> None:
     with suppress(Exception):  # an exception is reported later, when the text is needed
         text = kind.__str__(value)
     if text is None:
-        raise ModelError(f"{kind.__name__}.__str__ returned None, but it returns a string.")
+        raise ModelError(f"{kind.__name__}.__str__ returned None, but it must return a string.")
     _declared.add(kind)
 
 

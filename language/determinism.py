@@ -269,7 +269,7 @@ def _refuse(function: Any, purpose: str) -> NoReturn:
     line = f"{Path(frame.f_code.co_filename).name}, line {frame.f_lineno}"
     raise ModelError(
         f"{line}, calls {place}.{function.__name__}(){purpose}, which returns something else each time.\n"
-        f"Model time and chance as a choice: return several steps, or use @timeout. Production code gets them passed "
+        f"Model time and randomness as a choice: return several steps, or use @timeout. For production code, pass them "
         f"in, such as process(pay, now=...).",
         code="impure",
     )

@@ -64,7 +64,7 @@ def parse_interval(words: str, option: str) -> Interval:
         )
     found = Interval(times[0], None if is_range and len(ends) == 1 else times[-1])
     if found.high is not None and found.low > found.high:
-        raise UsageError(f"{option} ends before it begins: {words.strip()}. The shorter time comes first.")
+        raise UsageError(f"{option} ends before it begins: {words.strip()}. Put the shorter time first.")
     return found
 
 

@@ -94,7 +94,7 @@ def describe_difference(difference: tuple[str, Any, Any], where: str) -> str:
         )
     return (
         f"{place} is {_describe(one)} in one state and {_describe(other)} in another, which are equal in Python, so "
-        f"the two states would count as one.\nUse values that differ, such as members of an Enum, or of one type only."
+        f"the two states would count as one.\nUse values of one type, or distinct ones such as members of an Enum."
     )
 
 
@@ -178,7 +178,7 @@ def _refuse_mutable(value: Any, place: str, depth: int = 0) -> None:
     if depth > MAX_NESTING:
         raise ModelError(
             f"{place} holds a value that is nested more than {MAX_NESTING} deep.\n"
-            f"Does every state contain the one before it? Then keep less; else write the value as a flat tuple."
+            f"If each state contains the previous one, keep less history; otherwise use a flat tuple."
         )
     kind: Any = type(value)
     if kind is str or kind is int:

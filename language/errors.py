@@ -73,7 +73,7 @@ def forbid_exit() -> Iterator[None]:
         if not place:
             raise
         raise ModelError(
-            f"{place}: the model ends the program (SystemExit: {error.code}), which would be taken for a verdict.\n"
+            f"{place}: the model ends the program (SystemExit: {error.code}), which would be mistaken for a verdict.\n"
             f"Raise another exception if something is wrong; a handler that has nothing to do returns None."
         ) from error
 

@@ -48,7 +48,8 @@ def _names(value: Any) -> frozenset[str]:
 def _fairness_unit(value: Any) -> str:
     if value not in FAIRNESS_UNITS:
         raise UsageError(
-            f"fairness per '{value}' makes no sense.{did_you_mean(str(value), FAIRNESS_UNITS)} Known: {', '.join(FAIRNESS_UNITS)}."
+            f"fairness per '{value}' is unknown.{did_you_mean(str(value), FAIRNESS_UNITS)} "
+            f"Known: {', '.join(FAIRNESS_UNITS)}."
         )
     return str(value)
 
@@ -121,7 +122,7 @@ class Fairness:
             return words
         if not isinstance(words, str):
             raise UsageError(
-                f"fairness is Fairness(...), or words such as 'strong,restarts=weak', not {words!r}."
+                f"fairness must be Fairness(...), or text such as 'strong,restarts=weak', not {words!r}."
             )
         parts: dict[str, Any] = {}
         known = [declared.name for declared in attrs.fields(cls)]
@@ -139,7 +140,7 @@ class Fairness:
                 parts[name] = _strength(value)
             else:
                 raise UsageError(
-                    f"fairness of '{name}' makes no sense.{did_you_mean(name, known)} Known: {', '.join(known)}; "
+                    f"fairness of '{name}' is unknown.{did_you_mean(name, known)} Known: {', '.join(known)}; "
                     f"or a strength for all: none, weak, strong."
                 )
         return cls(**parts)
@@ -221,4 +222,8 @@ def describe_fairness(system: Any) -> str:
     if not hasattr(system, "fair"):
         return "no fairness"
     strength = (getattr(system, "fairness", None) or Fairness()).choices
-    return "no fairness" if strength is Strength.NONE else f"{strength.value} fairness, as the system says"
+    return (
+        "no fairness"
+        if strength is Strength.NONE
+        else f"{strength.value} fairness, as declared by the system"
+    )

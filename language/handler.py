@@ -52,12 +52,12 @@ class Trigger:
 def _marked(method: Method, trigger: Trigger) -> Method:
     if not callable(method):
         raise ModelError(
-            f"a handler's decorator, such as @choice, stands right above its def, not above a {type(method).__name__}."
+            f"a decorator such as @choice must be directly above the def, not above a {type(method).__name__}."
         )
     if hasattr(method, _MARK):
         raise ModelError(
             f"{method.__qualname__} has two decorators, but only one can apply. For several messages write "
-            f"@on(Yes, No); for another occasion write another method."
+            f"@on(Yes, No); for another kind of event write another method."
         )
     setattr(method, _MARK, trigger)
     return method

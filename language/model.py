@@ -142,7 +142,7 @@ class Model:
             hints = get_type_hints(cls)
         except NameError as error:
             raise ModelError(
-                f"{cls.__name__}: a parameter's type is unknown: {error}. Import it where the module runs, not "
+                f"{cls.__name__}: a parameter's type is unknown: {error}. Import it at run time, not "
                 f"only for type checkers."
             ) from error
         found = []

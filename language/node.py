@@ -241,7 +241,7 @@ def after_crash(node: Node, initial: Node) -> Node:
         if is_durable is None and now != before:
             raise UndeclaredFieldError(
                 f"{type(node).__name__}.{declared.name} changed at node {node.id} before it crashed "
-                f"(from {shown(before)} to {shown(now)}), but the field does not say whether it survives.\n"
+                f"(from {shown(before)} to {shown(now)}), but the field does not declare whether it survives.\n"
                 f"Declare it with durable(...) or volatile(...)."
             )
         if is_durable is False and now != before:

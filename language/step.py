@@ -107,7 +107,7 @@ class Step:
         """
         is_number = isinstance(weight, (int, float, Fraction)) and not isinstance(weight, bool)
         if not is_number or not 0 < weight < float("inf"):
-            raise ModelError(f"a weight is a positive number, not {weight!r}.")
+            raise ModelError(f"a weight must be a positive number, not {weight!r}.")
         return evolve(self, weight=Fraction(weight) if isinstance(weight, int) else weight)
 
     def sending_first(self) -> Step:

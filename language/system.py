@@ -89,7 +89,7 @@ class System:
         for name in layout.places:
             if name in names:
                 raise ModelError(
-                    f"{type(protocol).__name__}.variables: '{name}' is the name of a node already."
+                    f"{type(protocol).__name__}.variables: '{name}' is already the name of a node."
                 )
         self.roster = Roster(names, tuple(observers), position, self.network, layout)
         self._memory = tuple(observers.values())
@@ -134,8 +134,8 @@ class System:
                 if handler.uses_variables and not layout.names:
                     raise ModelError(
                         f"{handler.full_name} takes 'now', the variables that nodes share, but "
-                        f"{type(protocol).__name__} has none. Define them in a method variables(self), or call the "
-                        f"parameter otherwise."
+                        f"{type(protocol).__name__} has none. Define them in a method variables(self), or rename the "
+                        f"parameter."
                     )
         self._check_budgets()
         self._check_fairness()
@@ -657,8 +657,8 @@ class System:
             ) from error
         if not isinstance(after, Observer):
             raise ModelError(
-                f"observer {name}: {type(observer).__name__}.observe returned {type(after).__name__}; it returns the "
-                f"observer's next state, or self."
+                f"observer {name}: {type(observer).__name__}.observe returned {type(after).__name__}; it must return "
+                f"the observer's next state, or self."
             )
         return after
 
@@ -698,7 +698,7 @@ class System:
         place, declared = f"{type(self.protocol).__name__}.links", self.protocol.links
         if not isinstance(declared, Mapping):
             raise ModelError(
-                f"{place} is a {type(declared).__name__}, but it maps two nodes to the network between them, such as "
+                f"{place} is a {type(declared).__name__}, but it must map pairs of nodes to networks, such as "
                 f"{{('api', 'db'): Network.CONNECTION}}."
             )
         words = {name: self._names_for(name) for name in self.roster.names}
@@ -706,7 +706,9 @@ class System:
         found: dict[tuple[NodeId, NodeId], Network] = {}
         for ends, network in declared.items():
             if not isinstance(ends, tuple) or len(ends) != 2:
-                raise ModelError(f"{place} names {ends!r}, but a link is between two, such as ('api', 'db').")
+                raise ModelError(
+                    f"{place} names {ends!r}, but a link needs two nodes, such as ('api', 'db')."
+                )
             for word in ends:
                 if word not in known:
                     raise ModelError(
@@ -728,7 +730,7 @@ class System:
     def _check_budgets(self) -> None:
         if self.faults.premature and self.timeouts is not Timeouts.LATE:
             raise UsageError(
-                f"premature timeouts are for late ones; {self.timeouts.value} timeouts "
+                f"premature timeouts need timeouts='late'; {self.timeouts.value} timeouts "
                 f"{'may fire at any time' if self.timeouts is Timeouts.EARLY else 'never fire'}."
             )
         nodes = {*self.roster.names, *self._roles.values()}
@@ -841,7 +843,7 @@ def _check_tones(protocol: Protocol) -> None:
     tones, place = protocol.tones, f"{type(protocol).__name__}.tones"
     if not isinstance(tones, Mapping):
         raise ModelError(
-            f"{place} is a {type(tones).__name__}, but it maps the text of each state to its tone."
+            f"{place} is a {type(tones).__name__}, but it must map the text of each state to its tone."
         )
     for words, tone in tones.items():
         if tone not in TONES:
@@ -869,7 +871,7 @@ def _starts(protocol: Protocol) -> list[Mapping[NodeId, Node]]:
         is_empty = not starts or any(isinstance(start, Mapping) and not start for start in starts)
         text = "no nodes" if is_empty else type(made).__name__
         raise ModelError(
-            f"{type(protocol).__name__}.nodes returned {text}, but it returns the nodes by name, "
+            f"{type(protocol).__name__}.nodes returned {text}, but it must return the nodes by name, "
             f"such as {{'C': Coordinator(...), 'P1': Participant(...)}}, or several such mappings."
         )
     return starts
@@ -880,7 +882,7 @@ def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId
     for name, node in start.items():
         place = f"{type(protocol).__name__}.nodes: node '{name}'"
         if not isinstance(name, str) or not name:
-            raise ModelError(f"{place}: a node's name is a word such as 'P1', not {name!r}.")
+            raise ModelError(f"{place}: a node's name must be a string such as 'P1', not {name!r}.")
         if not isinstance(node, Node) or type(node) is Node:
             hint = f" Write {node.__name__}(...)." if isinstance(node, type) else ""
             raise ModelError(
@@ -896,14 +898,14 @@ def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId
                 raise ModelError(
                     f"{place} is given '{other}', but there is no such node.{did_you_mean(other, start)} "
                     f"The nodes are {', '.join(start)}.\n"
-                    f"Text that names no node is bound to the function: functools.partial(pay, currency='EUR').",
+                    f"To pass a plain string, bind it to the function: functools.partial(pay, currency='EUR').",
                     code="unknown-node",
                 )
         own = type(node).__mro__[: type(node).__mro__.index(Node)]
         if any("id" in own_annotations(kind) for kind in own):
             raise ModelError(
                 f"{place}: {type(node).__name__} declares a field 'id', but self.id is the node's name, '{name}'. "
-                f"Call the field otherwise."
+                f"Rename the field."
             )
         named[name] = evolve(node, id=name)
         check_hashable(named[name], lambda: place)  # noqa: B023  called at once
@@ -914,7 +916,7 @@ def _in_flight(protocol: Protocol, names: Sequence[NodeId]) -> tuple[Envelope, .
     found, place = call_declaration(protocol, "in_flight"), f"{type(protocol).__name__}.in_flight"
     if not _is_collection(found) or not all(isinstance(envelope, Envelope) for envelope in found):
         raise ModelError(
-            f"{place} returned {found!r}, but it returns the messages in flight at the start, such as "
+            f"{place} returned {found!r}, but it must return the messages in flight at the start, such as "
             f"[Envelope('C', 'P1', Request())], or () if there are none."
         )
     for envelope in found:
@@ -931,7 +933,7 @@ def _observers(protocol: Protocol) -> Mapping[str, Observer]:
     observers, place = call_declaration(protocol, "observers"), f"{type(protocol).__name__}.observers"
     if not isinstance(observers, Mapping):
         raise ModelError(
-            f"{place} returned {type(observers).__name__}, but it returns the observers by name, such as "
+            f"{place} returned {type(observers).__name__}, but it must return the observers by name, such as "
             f"{{'log': Log()}}, or {{}} if there are none."
         )
     for name, observer in observers.items():
@@ -950,7 +952,7 @@ def _interchangeable(protocol: Protocol, names: Sequence[NodeId]) -> tuple[tuple
     )
     if not _is_collection(groups) or not all(map(_is_collection, groups)):
         raise ModelError(
-            f"{place} returned {groups!r}, but it returns groups of names, such as [['P1', 'P2']], or () if there are "
+            f"{place} returned {groups!r}, but it must return groups of names, such as [['P1', 'P2']], or () for "
             f"none."
         )
     found = tuple(tuple(group) for group in groups)

@@ -127,7 +127,7 @@ class Bounds:
             issubclass(kind, Process) for kind in system.node_classes
         ):
             raise UsageError(
-                "time bounds know no connections yet, and no calls of a Process; check it without them."
+                "time bounds do not support connections or calls of a Process; check without time bounds."
             )
         self._check_delays()
         self.handlers = {
@@ -222,7 +222,7 @@ class Bounds:
             if not has:
                 waiting = {self.system.roles[name] for name, own in self.handlers.items() if own}
                 roles = ", ".join(sorted(waiting)) or "nobody"
-                raise UsageError(f"timeout: {who} never times out in this model. Who does: {roles}.")
+                raise UsageError(f"timeout: {who} never times out in this model. Roles that do: {roles}.")
             if which and which not in has:
                 raise UsageError(
                     f"timeout: {who} has no timeout called '{which}'.{did_you_mean(which, has)} "

@@ -79,9 +79,9 @@ def require_one_transaction(method: str, first_statements: Sequence[str]) -> Non
     """Raise ``ModelError`` if a call made several transactions, given the first statement of each."""
     if len(first_statements) > 1:
         raise ModelError(
-            f"{method} makes {len(first_statements)} transactions, between which others may come: "
-            f"{'; then '.join(first_statements)}.\nA call is checked as one: put all of it between BEGIN and COMMIT, "
-            f"or into methods of their own."
+            f"{method} makes {len(first_statements)} transactions, which other calls could interleave with: "
+            f"{'; then '.join(first_statements)}.\nA call must be atomic: put all of it between BEGIN and COMMIT, "
+            f"or split it into several methods."
         )
 
 

@@ -154,7 +154,7 @@ class CleanReplay:
 _LEAK = (
     "remembers something from other runs or other processes: {}.\n"
     "It keeps state where everyway cannot find it, such as in a C extension or in a module of the standard library, or "
-    "it depends on time or chance. Keep that state in a global variable, or put it behind a node."
+    "it depends on time or randomness. Keep that state in a global variable, or put it behind a node."
 )
 
 

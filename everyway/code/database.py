@@ -68,8 +68,8 @@ class Database(Process):
         if any(one.reads_clock for one in seen):
             yield _assumption(
                 "database-clock-still",
-                f"the SQL of {self.id} reads the clock, which stood still at {FROZEN_TIME} UTC, so nothing ever expired or "
-                f"became due",
+                f"the SQL of {self.id} reads the clock, which stood still at {FROZEN_TIME} UTC, so nothing ever "
+                f"expired or became due",
             )
         if any(one.generates_ids for one in seen):
             yield _assumption(
@@ -166,7 +166,7 @@ def read_schema(schema: str | Path) -> str:
     """Return the SQL of a schema, which may be in a file."""
     if isinstance(schema, str):
         if schema.endswith(".sql") and len(schema.split()) == 1:
-            raise UsageError(f"the schema is SQL or a Path; for a file write Path({schema!r}).")
+            raise UsageError(f"the schema must be SQL or a Path; for a file write Path({schema!r}).")
         return schema
     try:
         return schema.read_text(encoding="utf-8-sig")

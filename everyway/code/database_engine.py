@@ -233,7 +233,7 @@ class Engine(ABC):
             attributes, _ = await snapshot_adapter(session.adapter, session.connections)
         if self._new_session is not None and attributes != self._new_session[1]:
             raise ModelError(
-                f"after a call of {request.method}, a new adapter has other attributes than the first one had.\n"
+                f"after a call of {request.method}, a new adapter's attributes differ from those of the first one.\n"
                 f"Let the constructor create whatever the methods change, and use no clock or random value in it.",
                 code="impure",
             )

@@ -309,7 +309,7 @@ class ControlledLoop:
             raise AttributeError(name)
         self._sandbox.refuse(
             f"uses the event loop's {name}, which reaches beyond its process: threads, sockets, files and other "
-            f"programs cannot be checked.\nPut it behind an object that the code is given, which is a node here."
+            f"programs cannot be checked.\nMove it into an object that is passed to the code, and make that a node."
         )
 
 

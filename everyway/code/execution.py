@@ -443,7 +443,7 @@ def _refuse_misuse(error: BaseException) -> None:
         raise ModelError(
             f"opens something at another node that lasts over several calls, such as a transaction "
             f"({origin_of(error)}).\n"
-            f"A call has one answer, and happens at once there: put the transaction into one method of an adapter."
+            f"Each call is atomic and has one answer: put the transaction into one method of an adapter."
         )
     if isinstance(error, RuntimeError) and "cannot be called from a running event loop" in str(error):
         raise ModelError(

@@ -66,14 +66,14 @@ class Cluster:
             given = psycopg.conninfo.conninfo_to_dict(url)
         except psycopg.Error:  # its message may quote the password
             raise UsageError(
-                "url= is no connection string of PostgreSQL. Write 'postgresql://user:password@host:5432/postgres' or "
+                "url= is not a PostgreSQL connection string. Write 'postgresql://user:password@host:5432/postgres' or "
                 "'host=... user=...', without the name of a driver such as '+asyncpg'."
             ) from None
         with _as_usage_error("url= cannot be used"), postgres_cleanup.connect(url) as connection:
             info = connection.info
             if info.parameter_status("is_superuser") != "on":
                 raise UsageError(
-                    f"url= names the user {info.user}, who is no superuser. Name one, or leave out url= to have a "
+                    f"url= names the user {info.user}, who is not a superuser. Use one, or omit url= to have a "
                     f"temporary server started."
                 )
             resolved = info.get_parameters()
@@ -130,7 +130,7 @@ class Cluster:
             connection.close()
             raise UsageError(
                 f"url= leads to the database {reached} when {database} is asked for, as a connection pooler may do. "
-                f"Nothing was run there. Name the server itself."
+                f"Nothing was run there. Connect to the server directly."
             )
         connection.execute(postgres_cleanup.ADMIN_SETTINGS)
         return connection

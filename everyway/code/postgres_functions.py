@@ -108,6 +108,6 @@ def refuse_clock_literals(admin: Any, sql: str, who: str) -> None:
 def real_clock_error(who: str, expression: str) -> ModelError:
     """Return the error for an expression whose clock cannot be stopped."""
     return ModelError(
-        f"{who} reads the real clock by {expression}, while all other SQL sees one that stands still.\n"
+        f"{who} reads the real clock by {expression}, while all other SQL sees a frozen clock.\n"
         f"Write now() instead."
     )

@@ -86,8 +86,8 @@ def _programs() -> Path:
     initdb = shutil.which("initdb", path=os.pathsep.join(places))
     if initdb is None:
         raise UsageError(
-            "there is no PostgreSQL server, as initdb is not on PATH. Install one by 'apt install postgresql', "
-            "'brew install postgresql' or 'micromamba install -c conda-forge postgresql', or name one that runs: "
+            "there is no PostgreSQL server, as initdb is not on PATH. Install one with 'apt install postgresql', "
+            "'brew install postgresql' or 'micromamba install -c conda-forge postgresql', or use a running one: "
             "postgres(..., url=...)."
         )
     return Path(initdb).resolve().parent

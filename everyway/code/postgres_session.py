@@ -201,7 +201,7 @@ class PostgresSession:
         if leftovers:
             raise ModelError(
                 f"{method} leaves {leftovers} on its connection, but a check has one connection for all callers.\n"
-                f"Use what ends with the transaction, such as ON COMMIT DROP or pg_advisory_xact_lock()."
+                f"Use a form that ends with the transaction, such as ON COMMIT DROP or pg_advisory_xact_lock()."
             )
         if not is_logged or any("client_min_messages" in one.text.lower() for _, one in log.statements):
             raise ModelError(
@@ -210,8 +210,8 @@ class PostgresSession:
             )
         if log.inner_commit:
             raise ModelError(
-                f"{method} makes several transactions, between which others may come: {log.inner_commit}.\n"
-                f"A call is checked as one: remove that statement."
+                f"{method} makes several transactions, which other calls could interleave with: {log.inner_commit}.\n"
+                f"A call must be atomic: remove that statement."
             )
         for _, statement in log.statements:
             if stop_clock(statement.text) != statement.text:

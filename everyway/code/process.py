@@ -69,7 +69,7 @@ class Code(ReportsErrors, Server):
         program = self.runner.program
         if not isinstance(message, Request):
             raise ModelError(
-                f"gets {message} from {sender}, but production code is called by the names of functions."
+                f"gets {message} from {sender}, but production code accepts only calls of its functions."
             )
         if message.method not in program.functions:
             method = getattr(program.make, message.method, None) if program.make else None
@@ -298,13 +298,13 @@ def _program(functions: tuple[Callable[..., Any], ...], given: dict[str, Any]) -
     )
     if len(named) < len(functions):
         raise UsageError(
-            f"{enumerated([_name(function) for function in functions])} do not all have different names, by which "
-            f"they are called and reported. Define one function for each."
+            f"{enumerated([_name(function) for function in functions])} need distinct names, because "
+            f"they are called and reported by name. Define a separate function for each."
         )
     for name in program.replaced:
         if all(name not in variables for variables in program.namespaces):
             raise UsageError(
-                f"{enumerated([_name(function) for function in functions])} takes no '{name}', and knows no global "
+                f"{enumerated([_name(function) for function in functions])} takes no '{name}', and uses no global "
                 f"variable of this name.{did_you_mean(name, program.parameters)}"
             )
     return program

@@ -168,7 +168,7 @@ class Runner:
         if not again.matches(effects):
             raise ModelError(
                 f"does something else when it is run again with the same answers: first it would {effects}, then "
-                f"{again}.\nWhat code does may depend on nothing but its arguments and the answers that it gets. Pass "
+                f"{again}.\nThe code may depend only on its arguments and on the answers to its calls. Pass "
                 f"everything else in, such as process(pay, now=...).",
                 code="impure",
             )

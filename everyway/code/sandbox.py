@@ -250,7 +250,7 @@ class Sandbox:
     def _refuse_impure(self, function: str) -> NoReturn:
         self.refuse(
             f"calls {function}(), which returns something else each time.\n"
-            f"Pass time and chance in, such as process(pay, now=...), or use asyncio.timeout(...) and pick(...).",
+            f"Pass time and randomness in, such as process(pay, now=...), or use asyncio.timeout(...) and pick(...).",
             code="impure",
         )
 

@@ -142,7 +142,7 @@ class Service(ReportsErrors, Process):
             where = describe_change(location)
             if location.is_users:
                 raise ModelError(
-                    f"{where} changed, but the state of a service is only what its object holds.\n"
+                    f"{where} changed, but a service may keep state only in its own object.\n"
                     f"Keep the value in an attribute that __init__ sets.",
                     code="impure",
                 )
@@ -216,6 +216,6 @@ def _run_to_completion(outcome: Any, sandbox: Sandbox) -> Any:
     if not task.done():
         raise ModelError(
             "waits for something other than time, but a service answers at once.\n"
-            "What calls other nodes is a process: write process(...)."
+            "Code that calls other nodes must be a process(...)."
         )
     return task.result()

@@ -234,8 +234,8 @@ class SQLiteSession:
             if not is_always_open or any(map(_may_write, transactions[-1])):
                 after = f"raises {message} and " if isinstance(message, Failure) else ""
                 raise ModelError(
-                    f"{method} {after}leaves a transaction open, which later calls would go on with.\n"
-                    f"Commit it or roll it back, for example by: with connection."
+                    f"{method} {after}leaves a transaction open, which later calls would continue.\n"
+                    f"Commit it or roll it back, for example in a 'with connection:' block."
                 )
         require_one_transaction(method, [statements[0] for statements in transactions if statements])
 
