@@ -1,4 +1,4 @@
-"""Agreement: that the table engine, however it is run, gives what the reference explorer gives."""
+"""Asserts that the table engine, in every configuration, agrees with the reference explorer."""
 
 from everyway.explorer import Exploration
 from everyway.explorer.tables.search import TableSearch
@@ -8,13 +8,13 @@ WAYS = [
     {"block": 1},
     {"block": 5},
 ]
-"""How the table engine may be run."""
+"""The configurations of the table engine."""
 
 
 def assert_agree(make, properties=(), limits=None) -> Exploration:
-    """See that the table engine, however it is run, gives what the reference gives; return the reference's search.
+    """Assert that every configuration of the table engine agrees with the reference; return the reference's search.
 
-    Every search has a system of its own, so that none profits from what another one asked.
+    Each search gets its own system, so that they share no cached results.
     """
     system = make()
     reference = Exploration(system, properties, limits=limits).run()

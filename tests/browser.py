@@ -1,4 +1,4 @@
-"""Chromium without a window, driven over a pipe by its own DevTools protocol: no library is needed."""
+"""Headless Chromium, driven over a pipe with the DevTools protocol, so that no library is needed."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Browser:
         self._numbers = itertools.count(1)
         self._width, self._height, self._theme = width, height, theme
         self.errors: list[str] = []
-        """What the page complained about."""
+        """The errors that the page reported."""
 
     def __enter__(self) -> Self:
         assert PROGRAM is not None
@@ -33,7 +33,8 @@ class Browser:
         self._from, from_browser = os.pipe()
 
         def wired() -> None:
-            # It reads from 3 and writes to 4; copies keep one from covering the other.
+            # Chromium reads from fd 3 and writes to fd 4. Duplicate both ends first, so that neither overwrites the
+            # other.
             ends = os.dup(to_browser), os.dup(from_browser)
             ends = os.dup2(ends[0], 33), os.dup2(ends[1], 44)
             os.dup2(ends[0], 3)
@@ -101,7 +102,7 @@ class Browser:
         return found
 
     def resize(self, width: int, height: int) -> None:
-        """Make the page this large; up to 600 pixels it is that of a phone."""
+        """Set the page size in pixels; a width below 600 emulates a phone."""
         size = {"width": width, "height": height, "deviceScaleFactor": 2 if width < 600 else 1.4}
         self.send("Emulation.setDeviceMetricsOverride", mobile=width < 600, **size)
 
@@ -137,5 +138,5 @@ class Browser:
         return found
 
     def picture(self) -> bytes:
-        """Return what is to be seen as PNG."""
+        """Return a screenshot as PNG."""
         return base64.b64decode(self.send("Page.captureScreenshot", format="png")["data"])

@@ -1,4 +1,4 @@
-"""Nodes that count, each for itself."""
+"""Nodes with independent counters."""
 
 from attrs import frozen
 from markets import Order
@@ -22,7 +22,7 @@ class Counter(Node):
 
 @frozen
 class Counters(Protocol):
-    """Many counters, each on its own."""
+    """Many independent counters."""
 
     many: int = 40
 
@@ -36,7 +36,7 @@ class Flooding(Counter):
 
     @choice
     def go_on(self):
-        """What changes a node is sent although the same is still on its way."""
+        """A step that changes the node sends its message even if an equal one is in flight."""
         return self.become(count=1 - self.count).send(self.to, Order())
 
 

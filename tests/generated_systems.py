@@ -1,15 +1,15 @@
-"""Small random protocols, written in the ordinary language, for holding one engine against another.
+"""Small random protocols, written in the ordinary language, for differential testing of the engines.
 
-A ``Case`` is a protocol with its faults, timeouts and network. Its nodes are ``Actor``s that look up what
-they do in a ``Script``: rules that a naive interpreter can read just as well. A case prints as the expression
-that makes it, so that a failing one can be pasted into a test.
+A ``Case`` is a protocol with its faults, timeouts and network. Its nodes are ``Actor``s that follow a ``Script``: rules
+that a naive interpreter can also read. A case prints as the expression that creates it, so that a failing one can be
+pasted into a test.
 
     @given(cases())
     def test_both_engines_agree(case):
         system = case.system()
         ...
 
-Nearly all cases are finite and small; those that are not must be stopped by a limit (``SMALL``), not filtered out.
+Nearly all cases are finite and small. The others must be stopped by a limit (``SMALL``), not filtered out.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ from everyway import (
 from everyway.language import REMOVED, Budget
 
 SMALL = Limits(max_states=1_200)
-"""What a test explores of a case; few cases have more."""
+"""The state limit for a case; few cases exceed it."""
 
 
 # The messages and the rules.
@@ -59,7 +59,7 @@ SMALL = Limits(max_states=1_200)
 
 @frozen
 class Note(Message):
-    """What all messages of generated protocols are."""
+    """The base of all messages of generated protocols."""
 
     number: int = 0
 
@@ -71,7 +71,7 @@ class Ping(Note):
 
 @frozen
 class Pong(Note):
-    """Another."""
+    """A second class of messages."""
 
 
 @frozen
@@ -93,7 +93,7 @@ class Reply:
     calls: tuple[Sending, ...] = ()
     """Requests, sent after the messages."""
     answer: Note | None = None
-    """The answer to the request that the node is at, sent last; nothing if it is at none."""
+    """The answer to the current request, sent last; omitted if there is no request."""
     hangs_up: bool = False
     sends_first: bool = False
     writes: tuple[tuple[int, int], ...] = ()
@@ -102,21 +102,21 @@ class Reply:
 
 @frozen
 class Rule:
-    """What a handler answers in some states; the first rule that fits counts, and without one it answers None."""
+    """A handler's result in certain states. The first matching rule applies; without one the handler returns None."""
 
     handler: str
     memory: int | None = None
-    """Fits only if the volatile field has this value; None fits any."""
+    """Matches only if the volatile field has this value; None matches any."""
     disk: int | None = None
     about: int | NodeId | None = None
-    """Fits only a message of this number or from this sender, or the suspicion of this node; None fits any."""
+    """Matches only a message with this number or sender, or the suspicion of this node; None matches any."""
     replies: tuple[Reply, ...] | None = ()
-    """The steps; none at all throws a message away, and None (for messages only) leaves it for later."""
+    """The steps. An empty tuple discards a message, and None (for messages only) defers it."""
     cells: tuple[tuple[int, int], ...] = ()
-    """Fits only if these cells of the shared table have these values."""
+    """Matches only if these cells of the shared table have these values."""
 
     def fits(self, handler: str, memory: int, disk: int, about: tuple[Any, ...]) -> bool:
-        """Return whether the rule says what the handler answers."""
+        """Return whether the rule matches this handler call."""
         return (
             self.handler == handler
             and self.memory in (None, memory)
@@ -133,14 +133,14 @@ class Script:
     without: frozenset[str] = frozenset()
     """Handlers that the node's class does not have."""
     awaited: tuple[tuple[NodeId, ...], ...] = ()
-    """By the value of the volatile field: the nodes that the timeout ``tire`` waits for; none if too short."""
+    """The nodes that the timeout ``tire`` waits for, indexed by the volatile field; none beyond the end."""
     shares: bool = False
     """Whether it reads and writes the shared table."""
 
     def answer(
         self, handler: str, memory: int, disk: int, *about: Any, table: Any = ()
     ) -> tuple[Reply, ...] | None:
-        """Return the replies of the first rule that fits; None is for later."""
+        """Return the replies of the first matching rule; None defers the message."""
         for rule in self.rules:
             if rule.fits(handler, memory, disk, about) and all(
                 table[cell] == now for cell, now in rule.cells
@@ -309,7 +309,7 @@ def actor_class(base: type, name: NodeId, script: Script) -> type:
 
 @frozen
 class Ledger(Observer):
-    """Remembers who wrote to its disk last, how often messages vanished, and whether anybody was struck down."""
+    """Records who last wrote to its disk, how often messages vanished, and whether any node crashed."""
 
     writer: NodeId = ""
     vanished: int = 0
@@ -339,9 +339,9 @@ class Scripted(Protocol):
     """The networks of single links."""
 
     table: tuple[int, ...] = ()
-    """What the cells of the shared table may hold at first; nothing if there is no table."""
+    """The possible initial values of the shared table's cells; empty if there is no table."""
     letters: tuple[tuple[NodeId, NodeId, Note], ...] = ()
-    """The sender, the receiver and the message of what is in flight at the start."""
+    """The initial messages in flight, as (sender, receiver, message)."""
 
     @property
     def links(self):
@@ -370,7 +370,7 @@ class Scripted(Protocol):
 
 @frozen
 class Case:
-    """A generated protocol and everything that bounds it."""
+    """A generated protocol with its bounds."""
 
     protocol: Scripted
     faults: Faults = field(factory=Faults)
@@ -418,7 +418,7 @@ def _cases(draw: Any, fixed: dict[str, Any]) -> Case:
 
 @st.composite
 def _scripts(draw: Any, name: NodeId, names: tuple[NodeId, ...], has_calls: bool, has_table: bool) -> Script:
-    # Without a start and without answers nothing happens, and the case says nothing.
+    # Without a starting rule and replies nothing would happen, and the case would test nothing.
     first = (
         draw(st.sampled_from((*TIMEOUTS, "tire", *CHOICES)))
         if name != names[0]
@@ -428,7 +428,7 @@ def _scripts(draw: Any, name: NodeId, names: tuple[NodeId, ...], has_calls: bool
     rules = [Rule(first, 0, None, None, (draw(_replies(name, names, has_calls, 0, False)),))]
     rules += draw(st.lists(_rules(name, names, has_calls, (*MESSAGE_HANDLERS,)), min_size=2, max_size=4))
     rules += draw(st.lists(_rules(name, names, has_calls, (*known, "doubt", "rise")), max_size=4))
-    if has_calls:  # else most calls would go unheard
+    if has_calls:  # otherwise most calls would be ignored
         if draw(st.integers(0, 3)) > 0:
             rules.append(Rule("hear_anything", replies=(Reply(answer=draw(_notes())),)))
         if draw(st.booleans()):
@@ -454,7 +454,7 @@ def _sharing(draw: Any, rule: Rule) -> Rule:
     cells = draw(some)
 
     def writing(reply: Reply) -> Reply:
-        # Who only sends, and counts in the table how often, never comes to an end.
+        # A step that only sends and changes the table could repeat without bound.
         makes_progress = rule.memory is not None and (reply.memory or 0) > rule.memory
         is_free = makes_progress or not reply.sends
         return evolve(reply, writes=draw(some) if is_free else cells[: draw(st.integers(0, 1))])
@@ -468,8 +468,8 @@ def _rules(
 ) -> Rule:
     """Draw a rule.
 
-    What starts things of its own accord, sending messages, makes progress as well; answers to messages send at
-    most one unless they make progress. So most cases are finite.
+    A spontaneous step that sends messages also makes progress, and a reply sends at most one message unless it makes
+    progress. This keeps most cases finite.
     """
     handler = draw(st.sampled_from(handlers))
     is_answer = handler in MESSAGE_HANDLERS
@@ -495,7 +495,7 @@ def _replies(
     if memory is not None and memory < 2 and draw(st.integers(0, 5)) > 0:
         after, fewest, most = draw(st.integers(memory + 1, 2)), draw(st.sampled_from([1, 1, 1, 1, 0])), 2
     elif is_reaction:
-        # Going back invites starting over, and with more in flight each time; so it is rare.
+        # Going back lets the node start over with more messages in flight each time, so it is drawn rarely.
         anywhere = [None, None, 2, 2, memory or 2] * 4 + [0, 1]
         after, fewest, most = draw(st.sampled_from(anywhere)), 0, 1
     else:

@@ -1,4 +1,4 @@
-"""A desk that writes to shops, with promises of every kind: the system of many tests of the table engine."""
+"""A desk that sends orders to shops, with promises of every kind; shared by many tests of the table engine."""
 
 from attrs import frozen
 
@@ -33,7 +33,7 @@ class Bill(Message):
 
 @frozen
 class Desk(Node):
-    """Tells everybody once; remembers some of it, forgets the rest."""
+    """Sends an order to every shop once. It has durable and volatile fields."""
 
     to: tuple[NodeId, ...] | frozenset[NodeId] = ("B", "C")
     has_ordered: bool = durable(False)
@@ -73,7 +73,7 @@ class Market(Protocol):
 
 
 def market(desk=None, shop=Shop, network="bag", timeouts="never", kind=Market, **faults):
-    """Return what makes a market anew each time."""
+    """Return a function that creates a new market system."""
     return lambda: System(kind(desk or Desk(), shop), Faults(**faults), network=network, timeouts=timeouts)
 
 
@@ -97,7 +97,7 @@ PROMISES = (in_debt, calm, orderly, busy, served)
 
 @frozen
 class Returning(Shop):
-    """Comes back with a bill in its hand, in either of two moods."""
+    """Sends a bill when it restarts, and chooses one of two moods."""
 
     @restart
     def rise(self):
@@ -115,7 +115,7 @@ class Wary(Shop):
 
 @frozen
 class Starting(Protocol):
-    """A market that opens in one of several moods, two of them alike."""
+    """A market with several initial states, two of them equal."""
 
     desk: Node = Desk()
     shop: type = Shop

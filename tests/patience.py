@@ -1,4 +1,4 @@
-"""Explanations have little time, so on a busy machine some are left out; tests of what they say wait for them."""
+"""Raises the time limit for explanations, which would otherwise be left out on a loaded machine."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests on random cases: a few of them in the quick run, many in the slow one, and the same ones every time."""
+"""Tests on reproducible random cases: a few in the quick run, and many in the slow run."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from hypothesis.strategies import SearchStrategy
 
 
 def tried(few: int, many: int, **drawn: SearchStrategy[Any]) -> Callable[[Callable[..., None]], Any]:
-    """Try a test on a few random cases, and on many as a slow test.
+    """Run a test on a few random cases, and on many as a slow test.
 
-    Only the slow test looks for a smaller case where one fails; that can take minutes.
+    Only the slow test shrinks a failing case, which can take minutes.
 
     Args:
-        few: how many cases there are in the quick run.
-        many: how many there are in the slow run.
-        drawn: where the test's arguments come from; the others are fixtures.
+        few: the number of cases in the quick run.
+        many: the number of cases in the slow run.
+        drawn: the strategies for the test's arguments; other arguments are fixtures.
     """
 
     def decorated(test: Callable[..., None]) -> Any:

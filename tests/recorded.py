@@ -18,7 +18,7 @@ Run = list[tuple[Any, Any]]
 
 
 def random_run(protocol: Protocol, steps: int, seed: int, *, crashes: int = 0) -> Run:
-    """Return actions, each with the world after it; little fails, and messages may overtake each other."""
+    """Return a run as (action, next world) pairs, with few faults and with reordered messages."""
     system = System(protocol, Faults(crashes=crashes, restarts=crashes), timeouts="early")
     system.allows_resending = True
     chance, run = random.Random(seed), Run()
@@ -33,7 +33,7 @@ def random_run(protocol: Protocol, steps: int, seed: int, *, crashes: int = 0) -
 
 
 def write(run: Run, folder: Path, *, keys: tuple[str, ...] = ("message", "from", "state")) -> list[Path]:
-    """Write a log for each node, with what ``keys`` name beside the event; return the files."""
+    """Write a log for each node, with the event and the fields in ``keys``; return the files."""
     logs: dict[str, list[dict[str, Any]]] = {}
     for number, (action, world) in enumerate(run):
         if not action.node or action.kind is Kind.CRASH:

@@ -42,7 +42,7 @@ class Transfer(Protocol):
 
 
 class Careful(Transfer):
-    """It trusts the network not to repeat itself."""
+    """Assumes that the network does not duplicate messages."""
 
     variant = "careful"
     assumes = (assume(duplicates=0),)

@@ -1,4 +1,4 @@
-"""What tests of production code need to be installed."""
+"""Fixtures for the programs that tests of production code need."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from everyway.code.postgres_server import own_server
 
 @pytest.fixture(scope="session")
 def installed_postgres():
-    """Skip a test where there is no PostgreSQL; one that does not start is an error."""
+    """Skip the test if PostgreSQL is not installed; a server that fails to start is an error."""
     try:
         own_server()
     except UsageError as error:

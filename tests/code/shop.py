@@ -9,7 +9,7 @@ from everyway.explorer import Exploration
 
 @define
 class Shop:
-    """What the functions of these tests call."""
+    """The service that the tested functions call."""
 
     sold: int = 0
     log: tuple[str, ...] = ()
@@ -42,7 +42,7 @@ class Trade(Protocol):
 
 
 def ends(buy, *sell, shared=(), **faults):
-    """Return all ways in which it can end: what the customer has heard, and what the shop has noted or sold."""
+    """Return all final outcomes: the customer's results, and the shop's notes or sales."""
     protocol = Trade((buy,) if callable(buy) else tuple(buy), sell, tuple(shared))
     worlds = Exploration(System(protocol, Faults(**faults))).run().states
     return {
@@ -54,7 +54,7 @@ def ends(buy, *sell, shared=(), **faults):
 
 @frozen
 class Nodes(Protocol):
-    """The nodes that a function makes."""
+    """A protocol whose nodes come from a function."""
 
     make: object
 

@@ -18,7 +18,7 @@ INSERT INTO accounts VALUES ('ann', 1);
 
 
 class Accounts:
-    """As it is written for the sqlite3 of Python."""
+    """An adapter written for Python's sqlite3."""
 
     def __init__(self, connection):
         self.connection = connection
@@ -85,7 +85,7 @@ class Bank(Protocol):
 
 
 def result(customer, database=partial(sqlite, Accounts, SCHEMA), query="SELECT * FROM accounts"):  # noqa: B008
-    """Return the only way in which it can end: what the customer has heard, and what stands in the table."""
+    """Return the single final outcome: the customer's result and the table's rows."""
 
     @possible
     def ends(world):
@@ -130,7 +130,7 @@ async def look(db):
         (look, [{"name": "ann", "balance": 1}], 1),
     ],
 )
-def test_the_adapters_sql_decides(customer, heard, balance):
+def test_the_adapters_own_sql_determines_the_result(customer, heard, balance):
     assert result(customer) == (heard, [("ann", balance)])
 
 
@@ -249,7 +249,7 @@ CREATE TRIGGER stamp AFTER DELETE ON plain BEGIN INSERT INTO stamped VALUES (dat
         (["INSERT INTO plain VALUES (randomblob(4))"], ["database-ids-fixed"]),
     ],
 )
-def test_the_verdict_says_what_the_sql_took_for_granted(statements, codes):
+def test_the_verdict_states_its_assumptions_about_the_sql(statements, codes):
     nodes = {"a": running(*statements), "b": running(*statements), "db": sqlite(SqliteSql, TIMED)}
     assert list(findings(nodes)) == codes
 
@@ -303,6 +303,6 @@ def test_a_crash_of_the_database_resets_the_adapter_and_keeps_the_rows():
 @pytest.mark.parametrize(
     "read", [lambda db: db.accounts, lambda db: db["accounts"], lambda db: db.balances()]
 )
-def test_a_promise_that_reads_a_database_in_another_way_is_told_how(read):
+def test_a_promise_that_reads_a_database_without_query_gets_advice(read):
     with pytest.raises(Exception, match=r'A promise reads a database with SQL: world\["db"\].query\("SELECT'):
         check(Bank(take), [always(lambda world: bool(read(world["db"])), name="reads")])

@@ -1,4 +1,4 @@
-"""Code that did not run is not green: programming errors are violations, and what cannot be checked is refused."""
+"""Programming errors are violations, and code that cannot be checked is refused."""
 
 import asyncio
 import os
@@ -96,7 +96,7 @@ def test_a_programming_error_in_a_fake_is_a_violation():
     assert report["no mistakes"].broken.nodes == ("shop",)
 
 
-def test_errors_that_are_handled_by_name_or_declared_are_no_mistakes():
+def test_errors_that_are_handled_by_name_or_declared_are_not_violations():
     async def handled(shop):
         try:
             try:
@@ -316,7 +316,7 @@ def test_a_fake_that_sleeps_is_an_assumption():
     assert [one.code for one in report.assumptions] == ["service-sleep-skipped"]
 
 
-def test_code_that_depends_on_the_order_of_a_set_is_told_to_sort():
+def test_code_that_depends_on_set_order_gets_the_advice_to_sort():
     async def notes(shop):
         for name in set("ab"):
             await shop.note(name)

@@ -20,7 +20,7 @@ INSERT INTO owners VALUES ('ann'), ('bob');
 
 
 class Accounts:
-    """As it is written for psycopg."""
+    """An adapter written for psycopg."""
 
     def __init__(self, connection):
         self.connection = connection
@@ -103,7 +103,7 @@ class Bank(Protocol):
 
 
 def result(customer, *database):
-    """Return the only way in which it can end: what the customer has heard, and what stands in the table."""
+    """Return the single final outcome: the customer's result and the table's rows."""
 
     @possible
     def ends(world):
@@ -116,9 +116,9 @@ def result(customer, *database):
     )
 
 
-def test_the_adapters_sql_decides():
+def test_the_adapters_own_sql_determines_the_result():
     assert result(open_two) == ((1, 2), [(1, "ann", 1), (2, "bob", 1)])
-    # The number that failed is used up.
+    # The failed insert still consumes a sequence number.
     assert result(open_twice) == (("accounts_owner_key", 3), [(1, "ann", 1), (3, "bob", 1)])
     assert result(take_too_much) == (psycopg.errors.CheckViolation, [(1, "ann", 1)])
     assert result(forget) == (1, [(1, "ann", 1)])

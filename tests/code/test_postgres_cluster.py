@@ -92,7 +92,7 @@ def test_calls_run_in_the_scratch_database(monkeypatch):
     assert last_result(db, "DELETE FROM orders RETURNING id") == []
 
 
-def test_a_url_that_leads_elsewhere_all_the_same_is_refused(monkeypatch):
+def test_a_url_that_reaches_another_database_is_refused(monkeypatch):
     cluster = Cluster("dbname=shop", is_temporary=True)
     monkeypatch.setattr(cluster, "url_of", lambda _: "dbname=shop")
     with pytest.raises(UsageError, match="url= leads to the database shop when other is asked for"):
@@ -179,7 +179,7 @@ sys.stdin.read()
 
 
 @pytest.mark.parametrize("is_killed", [False, True])
-def test_nothing_stays_behind_not_even_from_forks(shop, is_killed):
+def test_no_database_or_role_is_left_behind_even_by_forks(shop, is_killed):
     before = shared(shop)
     command = [sys.executable, "-c", PROGRAM]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:

@@ -1,4 +1,4 @@
-"""The state of a PostgreSQL database is all of its state."""
+"""The saved state of a PostgreSQL database is complete."""
 
 import pickle
 import random
@@ -83,7 +83,7 @@ def test_changes_of_the_catalog_stay_in_their_branch(change, query, before, then
     assert call(db, pickle.loads(pickle.dumps(changed)), query) == (changed, [(then,)])
 
 
-def test_what_leaves_no_trace_makes_no_new_state():
+def test_a_call_without_a_lasting_effect_creates_no_new_state():
     db = postgres(PostgresSql, SCHEMA)
     for statements in (
         ["CREATE TABLE late (k text PRIMARY KEY)", "DROP TABLE late"],

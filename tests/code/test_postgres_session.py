@@ -67,7 +67,7 @@ def test_several_transactions_are_refused(statements, says):
 
 
 class Asyncpg:
-    """Serves a connection as well as a pool."""
+    """Works with a connection or a pool."""
 
     def __init__(self, connection):
         self.connection = connection

@@ -1,4 +1,4 @@
-"""Production functions as nodes: what a request does, and what crashes, losses and timeouts leave of it."""
+"""Production functions as nodes: requests, and the effects of crashes, losses and timeouts on them."""
 
 import asyncio
 import itertools
@@ -41,7 +41,7 @@ def test_an_answer_comes_back_through_a_process():
     assert ends(order, sell_one) == {(1, 1)}
 
 
-def test_two_requests_of_one_caller_are_at_work_at_once():
+def test_two_requests_of_one_caller_run_concurrently():
     async def again(agent):
         return await agent.sell_one()
 
@@ -61,7 +61,7 @@ def test_an_exception_reaches_whoever_awaits_the_call():
     assert ends(ask, careless) == {("sold out", 0)}
 
 
-def test_a_mistake_that_only_some_run_shows_is_found():
+def test_a_programming_error_in_only_some_runs_is_found():
     async def careless(shop):
         sold = await shop.sell()
         return {1: "first"}.get(sold).upper()
@@ -80,7 +80,7 @@ def test_a_mistake_that_only_some_run_shows_is_found():
     )
 
 
-def test_what_nobody_catches_is_the_result():
+def test_an_uncaught_exception_is_the_result():
     async def careless(shop):
         await shop.fail()
 
@@ -126,7 +126,7 @@ def test_the_engines_agree_on_code(faults):
     assert fast.states > 100
 
 
-def test_gather_asks_at_once_and_keeps_the_answers_apart():
+def test_gather_makes_concurrent_calls_and_matches_their_answers():
     async def both(shop):
         return tuple(await asyncio.gather(shop.sell(), shop.sell()))
 
@@ -243,7 +243,7 @@ def test_a_class_is_a_process_with_a_state_of_its_own():
     assert ends(twice, Agent) == {((11, 22), 2)}
 
 
-def test_shorter_timers_ring_first():
+def test_shorter_timers_fire_first():
     async def wait(shop):
         async with asyncio.timeout(1):
             await asyncio.sleep(2)
@@ -256,7 +256,7 @@ def test_shorter_timers_ring_first():
     assert ends(sleep) == {("awake", 0)}
 
 
-def test_cleaning_up_awaits_as_well():
+def test_cleanup_code_may_await():
     @asynccontextmanager
     async def noted(shop):
         await shop.note("begin")
@@ -272,7 +272,7 @@ def test_cleaning_up_awaits_as_well():
     assert ends(tidy) == {(ValueError, ("begin", "end"))}
 
 
-def test_a_crash_ends_all_without_cleaning_up():
+def test_a_crash_ends_all_tasks_without_cleanup():
     async def tidy(shop):
         try:
             return await shop.sell()
@@ -382,7 +382,7 @@ async def in_a_thread(shop):
     ],
 )
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
-def test_code_that_depends_on_anything_else_is_found_out(function, says):
+def test_impure_code_is_detected(function, says):
     with pytest.raises(ModelError, match=says):
         check(Trade((function,)))
 
@@ -396,7 +396,7 @@ def test_code_may_log(caplog):
     assert not caplog.records
 
 
-def test_mistakes_in_the_model_are_named():
+def test_errors_in_the_model_are_named():
     with pytest.raises(UsageError, match=r"sell_one takes no 'shpo', .* Did you mean 'shop'?"):
         process(sell_one, shpo="shop")
 

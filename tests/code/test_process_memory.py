@@ -1,4 +1,4 @@
-"""Whatever a process can remember is its own, part of its state, and restored after every run."""
+"""A process's memory is private to it, part of its state, and restored after every run."""
 
 import collections
 import contextvars
@@ -182,7 +182,7 @@ def test_a_module_that_the_code_imports_first_is_memory_too(tmp_path, monkeypatc
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
-def test_state_in_a_hiding_place_is_found_by_a_replay_in_a_clean_interpreter(monkeypatch):
+def test_hidden_state_is_found_by_a_replay_in_a_clean_interpreter(monkeypatch):
     monkeypatch.setattr(collections, "hidden", {}, raising=False)
 
     async def log_in():
@@ -278,7 +278,7 @@ def test_a_service_may_not_keep_state_outside_of_its_object():
         await shop.sell()
 
     with pytest.raises(
-        ModelError, match=r"'bounded' of test_process_memory.py changed, but the state of a service"
+        ModelError, match=r"'bounded' of test_process_memory.py changed, but a service may keep state only"
     ):
         check(Nodes(lambda: {"user": client(buy, shop="shop"), "shop": service(Forgetful)}))
 

@@ -11,7 +11,7 @@ from everyway.code import client, pick, service
 
 
 class Bank:
-    """Accepts a card or not, and remembers what it has done."""
+    """Accepts or declines a card, and records its charges."""
 
     def __init__(self):
         self.charged = {}
@@ -59,7 +59,7 @@ def results(customer, **faults):
     ]
 
 
-def test_every_way_to_pick_is_tried_and_remembered():
+def test_every_option_of_pick_is_explored_and_recorded():
     async def pay(bank):
         return await bank.charge("p1")
 
@@ -77,7 +77,7 @@ def test_an_exception_reaches_the_caller():
     assert results(refund) == [KeyError]
 
 
-def test_what_it_holds_survives_a_crash_and_can_be_read():
+def test_service_state_survives_a_crash_and_can_be_read():
     async def pay(bank):
         return await bank.charge("p1")
 
@@ -111,7 +111,7 @@ async def waits(bank):
         (waits, "a service answers at once"),
     ],
 )
-def test_mistakes_are_named(customer, says):
+def test_model_errors_are_named(customer, says):
     with pytest.raises(ModelError, match=says):
         check(Payment(customer))
 
@@ -120,7 +120,7 @@ def test_outside_of_a_check_it_picks_at_random():
     assert {pick(1, 2) for _ in range(100)} == {1, 2}
 
 
-def test_what_cannot_be_copied_is_no_state():
+def test_an_object_that_cannot_be_copied_is_refused():
     class Bank:
         def __init__(self):
             self.lock = threading.Lock()

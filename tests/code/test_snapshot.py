@@ -1,4 +1,4 @@
-"""Two runs have equal snapshots only if no code can tell them apart."""
+"""Two runs have equal snapshots only if no code can distinguish them."""
 
 import asyncio
 import random
@@ -85,12 +85,12 @@ def of(value):
         (ValueError, "a", "b"),
     ],
 )
-def test_what_code_can_tell_apart_is_told_apart(make, one, other):
+def test_distinguishable_values_have_different_snapshots(make, one, other):
     assert of(make(one)) == of(make(one))
     assert of(make(one)) != of(make(other))
 
 
-def test_a_coroutine_is_where_it_stands_and_what_it_holds():
+def test_a_coroutine_is_compared_by_its_position_and_its_variables():
     assert of(begun(1)) == of(begun(1))
     assert of(begun(1)) != of(begun(2))
     assert of(begun(None)) != of(begun(None, is_bound=False))

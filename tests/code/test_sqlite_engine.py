@@ -1,4 +1,4 @@
-"""The state of an SQLite database is all of its state."""
+"""The saved state of an SQLite database is complete."""
 
 import pickle
 import random
@@ -131,7 +131,7 @@ def test_memory_that_adapters_share_is_refused():
             self.connection, self.cache = connection, cache
 
     db = sqlite(partial(Given, cache={}), "")
-    with pytest.raises(ModelError, match="after a call of cached, a new adapter has other attributes"):
+    with pytest.raises(ModelError, match="after a call of cached, a new adapter's attributes differ"):
         call(db, db.state, "SELECT 1", method="cached")
 
 
@@ -218,7 +218,7 @@ def test_an_interruption_within_a_callback_is_not_lost(monkeypatch):
     def interrupted(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("everyway.code.sqlite_sandbox.Sandbox._time", interrupted)
+    monkeypatch.setattr("everyway.code.sqlite_sandbox.SQLiteSandbox._time", interrupted)
     db = sqlite(SqliteSql, "CREATE TABLE interrupted (x)")
     for use in (db.query, partial(last_result, db)):
         with pytest.raises(KeyboardInterrupt):

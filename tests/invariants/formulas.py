@@ -1,4 +1,4 @@
-"""Formulas over time, and words that they may be true of, drawn."""
+"""Hypothesis strategies for temporal formulas, and for the words to evaluate them on."""
 
 from hypothesis import strategies as st
 

@@ -1,4 +1,4 @@
-"""The automaton of a formula accepts exactly the endless runs on which the formula is true."""
+"""The automaton of a formula accepts exactly the infinite runs on which the formula is true."""
 
 from formulas import formulas, letters
 from hypothesis import strategies as st
@@ -62,14 +62,14 @@ def test_the_automaton_accepts_exactly_the_runs_on_which_the_formula_is_true(for
 
 
 @tried(50, 200, formula=formulas, word=letters, data=st.data())
-def test_going_round_once_more_changes_no_truth(formula, word, data):
+def test_unrolling_the_loop_does_not_change_the_truth_value(formula, word, data):
     loop = data.draw(st.integers(0, len(word) - 1))
     longer = [*word, *word[loop:]]
     assert truth(formula, longer, len(word))[: len(word)] == truth(formula, word, loop)
 
 
 def naive_truth(formula, word, loop, k, depth):
-    """Follow the run for so many steps: enough to come through the loop twice."""
+    """Evaluate a formula by unrolling the run for ``depth`` steps, which must cover the loop twice."""
     after = k + 1 if k + 1 < len(word) else loop
     match formula:
         case Atom(prop, is_negated):
@@ -93,6 +93,6 @@ def naive_truth(formula, word, loop, k, depth):
 
 
 @tried(50, 200, formula=formulas, word=letters, data=st.data())
-def test_truth_is_what_following_the_run_finds(formula, word, data):
+def test_truth_agrees_with_naive_evaluation(formula, word, data):
     loop = data.draw(st.integers(0, len(word) - 1))
     assert truth(formula, word, loop)[0] == naive_truth(formula, word, loop, 0, 0)

@@ -1,4 +1,4 @@
-"""What is left of a promise after some states of a run says of its end what the whole promise says of the run."""
+"""Formula progression along a finite run gives the same verdict as evaluating the whole formula."""
 
 from formulas import formulas, letters
 from random_cases import tried
@@ -8,7 +8,7 @@ from everyway.invariants.temporal import truth
 
 
 @tried(16, 66, formula=formulas, word=letters)
-def test_wherever_a_run_stops_it_is_known_whether_it_keeps_the_promise(formula, word):
+def test_progression_decides_the_formula_wherever_a_run_stops(formula, word):
     progression, left = Progression(formula), 0
     for at, letter in enumerate(word):
         left, is_kept = progression.step(left, letter)

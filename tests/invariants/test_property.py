@@ -1,4 +1,4 @@
-"""What each kind of property says of a system, and how a predicate may say why not."""
+"""The meaning of each kind of property, and how a predicate explains a violation."""
 
 from enum import Enum
 
@@ -113,7 +113,7 @@ def test_a_premise_limits_what_is_claimed():
     )
 
 
-# Reasons and the guilty.
+# Reasons and responsible nodes.
 
 
 def test_a_reason_may_stand_for_false():
@@ -129,7 +129,7 @@ def test_a_reason_may_stand_for_false():
     assert (found.outcome, found.length, found.broken.reason) == (Outcome.VIOLATED, 2, "both are green")
 
 
-def test_the_guilty_may_be_named_by_their_ids_or_by_themselves():
+def test_responsible_nodes_may_be_given_as_ids_or_as_nodes():
     def safe(world):
         return len(greens(world)) < 2 or broken("both are green", greens(world))
 
@@ -160,7 +160,7 @@ def test_what_is_neither_true_nor_false_is_refused(make, answer):
         make(undecided).judge(next(iter(check(Crossing(), []).system.initial())))
 
 
-def test_a_premise_that_answers_rubbish_is_refused():
+def test_a_premise_that_returns_no_truth_value_is_refused():
     with pytest.raises(ModelError, match="property 'vain' returned None"):
         verdict(always(lambda world: True, name="vain", when=lambda world: None))
 

@@ -123,7 +123,7 @@ def test_paxos_with_a_minority_does_not(paxos):
 
 
 class Clock:
-    """A specification: hours that go round."""
+    """A specification: hours that wrap around."""
 
     def __init__(self, hours=3, starts=(0,)):
         self.hours = hours
@@ -152,7 +152,7 @@ def test_steps_that_change_nothing_of_the_specification_are_stutters():
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_start_that_is_none_of_the_specification_is_told(engine):
+def test_an_initial_state_outside_the_specification_is_reported(engine):
     claim = implements(Clock(starts=(1,)), lambda state: 0)
     report = check(gray_lamport.TwoPhase(managers=2), claim, engine=engine)
     (verdict,) = report.verdicts
@@ -196,7 +196,7 @@ steps = st.lists(st.tuples(st.integers(0, 3), st.integers(0, 3)), max_size=8).ma
     images=st.lists(st.integers(0, 3), min_size=4, max_size=4),
     begin=st.sets(st.integers(0, 3), min_size=1),
 )
-def test_it_is_what_looking_at_every_step_finds(table, specification, images, begin):
+def test_refinement_agrees_with_a_brute_force_check_of_every_step(table, specification, images, begin):
     system, kind = Table(table), Table(specification, tuple(begin))
     reached, waiting = {0}, [0]
     is_simulated = images[0] in begin

@@ -1,4 +1,4 @@
-"""A bound of the model that is used up does not pass for the protocol being stuck."""
+"""Exhausting a bound of the model is not reported as a deadlock of the protocol."""
 
 from functools import partialmethod
 
@@ -21,7 +21,7 @@ from everyway import (
 
 @frozen
 class Gambler(Node):
-    """Tosses a coin until it wins, but a model has only so many tosses."""
+    """Tosses a coin until it wins; the model bounds the number of tosses."""
 
     tosses: int
     tossed: int = volatile(0)
@@ -92,12 +92,12 @@ def test_a_used_up_bound_is_neither_a_trap_nor_a_deadlock(engine):
     assert [verdict.length for verdict in report.verdicts] == [3, 3]
     report = check(Bounded(), can_win, engine=engine)
     assert report.outcome is Outcome.HOLDS
-    # After no, one and two tosses that were lost, and after winning at the first or the second.
+    # The states after zero, one and two lost tosses, and after winning the first or the second.
     assert report.statistics.premises["can win"] == 5
 
 
 @pytest.mark.parametrize("engine", ["auto", "reference"])
-def test_a_real_trap_is_still_found_where_there_is_room(engine):
+def test_a_real_trap_is_still_found_within_the_constraint(engine):
     report = check(Lost(), can_win, engine=engine)
     assert [(verdict.property.name, verdict.length) for verdict in report.verdicts] == [
         ("can win", 1),
@@ -106,12 +106,12 @@ def test_a_real_trap_is_still_found_where_there_is_room(engine):
     assert report.trace(report.verdicts[0]).steps
 
 
-def test_what_must_never_happen_must_not_happen_at_a_bound_either():
+def test_safety_properties_are_checked_outside_the_constraint_too():
     assert check(Bounded(tosses=1), never_loses)["never loses"].length == 1
     assert check(Bounded(), wins)["wins"].length == 1
 
 
-def test_if_there_never_was_room_that_is_told():
+def test_a_constraint_that_is_never_true_is_reported():
     report = check(Bounded(tosses=0), can_win)
     assert [finding.code for finding in report.findings if "can win" in finding.text] == [
         "premise-never-true"

@@ -1,4 +1,4 @@
-"""A desk that tells shops, in every network and under every fault: the system of many tests."""
+"""A desk that sends orders to shops, on any network and under any faults; shared by many tests."""
 
 from attrs import frozen
 
@@ -31,7 +31,7 @@ class Number(Message):
 
 @frozen
 class Desk(Node):
-    """Tells everybody once; remembers some of it, forgets the rest."""
+    """Sends an order to every shop once. It has durable and volatile fields."""
 
     to: tuple[NodeId, ...] | frozenset[NodeId] = ()
     has_ordered: bool = durable(False)
@@ -74,5 +74,5 @@ def market(desk=None, network="bag", shop=Shop, shops=("B", "C"), timeouts="neve
 
 
 def only(system, world, *kinds):
-    """Return what can happen of these kinds, in words."""
+    """Return the descriptions of the enabled actions of these kinds."""
     return [str(action) for action, _ in system.steps(world) if action.kind in kinds]

@@ -1,4 +1,4 @@
-"""At-least-once links: the budget ``duplicates`` strikes the requests of calls."""
+"""At-least-once links: the ``duplicates`` budget applies to the requests of calls."""
 
 import pytest
 from attrs import frozen
@@ -73,7 +73,7 @@ def outcomes(protocol, **options):
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("duplicates", [0, 1, 2])
-def test_each_duplicate_is_carried_out_and_the_caller_gets_one_answer(duplicates, engine):
+def test_each_duplicate_is_executed_and_the_caller_gets_one_answer(duplicates, engine):
     expected = {(0, 0)} | {(credits, answers) for credits in range(1, duplicates + 2) for answers in (0, 1)}
     assert outcomes(Webhook(), duplicates=duplicates, engine=engine) == expected
 

@@ -1,4 +1,4 @@
-"""What becomes of a message: which handlers are asked, and what their answers mean on each network."""
+"""Message delivery: which handlers are called, and what their results mean on each network."""
 
 import pytest
 from attrs import frozen
@@ -70,7 +70,7 @@ CALL = (Call(),)
 
 
 def line(hear=None, messages=CALL, network="bag", **methods):
-    """Return a system in which B hears with this method."""
+    """Return a system in which B handles messages with this method."""
     if hear:
         methods = {"hear": on(Call)(hear), **methods}
     kind = type("Ear", (Callee,), methods)
@@ -86,11 +86,11 @@ ALL = list(Network)
 TAKING = [Network.BAG, Network.FIFO]
 
 
-# Thrown away, left for later, taken.
+# Discarded, deferred and consumed messages.
 
 
 @pytest.mark.parametrize("network", TAKING)
-def test_a_handler_that_answers_none_throws_the_message_away(network):
+def test_a_handler_that_returns_none_discards_the_message(network):
     system = line(lambda self: None, network=network)
     world = ring(system)
     assert offered(system, world) == ["B receives call from A: ignore it"]
@@ -147,7 +147,7 @@ def test_on_a_set_network_a_message_is_delivered_again_and_again():
 
 
 @pytest.mark.parametrize("answer", [lambda self: (), lambda self: [], lambda self: iter(())])
-def test_an_empty_answer_is_none(answer):
+def test_an_empty_iterable_of_steps_means_none(answer):
     system = line(answer)
     assert offered(system, ring(system)) == ["B receives call from A: ignore it"]
 
@@ -167,7 +167,7 @@ def test_several_steps_are_alternatives():
     ]
 
 
-def test_equal_steps_are_told_apart_though_they_lead_to_one_world():
+def test_equal_steps_are_distinguished_although_they_lead_to_one_world():
     system = line(lambda self: [self.become(heard=1), self.become(heard=1)])
     steps = list(system.steps(ring(system)))
     assert len(steps) == 2
@@ -192,12 +192,12 @@ def test_several_handlers_of_one_message_are_a_union():
 
 
 @pytest.mark.parametrize("silent", [lambda self: None, lambda self: LATER])
-def test_a_silent_handler_does_not_hinder_another(silent):
+def test_a_handler_without_steps_does_not_disable_another(silent):
     system = line(lambda self: self.become(heard=1), gossip=on(Call)(silent))
     assert offered(system, ring(system)) == ["B receives call from A: hear"]
 
 
-def test_one_handler_that_wants_it_later_keeps_a_message_that_another_throws_away():
+def test_a_message_stays_if_one_handler_defers_it_and_another_discards_it():
     system = line(lambda self: None, gossip=on(Call)(lambda self: LATER))
     assert offered(system, ring(system)) == []
 
@@ -367,7 +367,7 @@ def test_a_queue_keeps_the_order_of_each_sender_and_mixes_senders():
 
 
 @pytest.mark.parametrize("network", TAKING)
-def test_a_message_that_is_put_off_holds_up_only_its_queue(network):
+def test_a_deferred_message_blocks_only_its_own_queue(network):
     def hear(self, message):
         return LATER
 
@@ -387,7 +387,7 @@ def test_a_node_may_send_to_itself():
     assert world["B"].heard == 1
 
 
-def test_a_step_names_itself_and_says_why():
+def test_a_step_may_have_a_label_and_a_note():
     system = line(lambda self: self.become(heard=1).named("pick up").because("it rang"))
     (action, _) = next(iter(system.steps(ring(system))))
     assert (action.label, action.note, action.handler) == ("pick up", "it rang", "hear")

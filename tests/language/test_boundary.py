@@ -174,6 +174,6 @@ def test_a_boundary_must_return_a_truth_value(engine):
             return None
 
     with pytest.raises(
-        ModelError, match=r"Forgetful.within_boundary returned None, but it returns True or False"
+        ModelError, match=r"Forgetful.within_boundary returned None, but it must return True or False"
     ):
         check(Forgetful(), [], engine=engine)

@@ -1,4 +1,4 @@
-"""Calls between processes: who gets an answer, and what a crash, a loss or an early timeout leaves of a call."""
+"""Calls between processes: who receives an answer, and the effects of crashes, losses and early timeouts."""
 
 from typing import ClassVar
 
@@ -46,7 +46,7 @@ class Done(Message):
 
 @frozen
 class Customer(Process):
-    """Orders once, tries again if nothing is heard, and remembers the answer."""
+    """Orders once, retries on a timeout, and records the answer."""
 
     shops: frozenset[str] = frozenset({"shop"})
     orders: int = durable(0)
@@ -111,7 +111,7 @@ def test_an_answer_reaches_only_the_call_that_asked(engine, fault):
 
 
 @engines
-def test_a_request_is_carried_out_though_its_caller_has_given_up(engine):
+def test_a_request_is_executed_although_its_caller_has_given_up(engine):
     @never
     def packed_twice(world):
         return of(world, "packed") == (1, 2) and of(world, "heard") == (2,)
@@ -123,7 +123,7 @@ def test_a_request_is_carried_out_though_its_caller_has_given_up(engine):
 
 
 @engines
-def test_a_request_is_carried_out_though_its_caller_has_crashed(engine):
+def test_a_request_is_executed_although_its_caller_has_crashed(engine):
     @never
     def packed_for_nobody(world):
         return of(world, "packed") == (1,) and not world.is_up("customer") and not world.in_flight()
@@ -185,7 +185,7 @@ def test_an_answer_that_comes_too_late_is_seen_in_the_trace():
     assert (answer.fate.value, answer.lost_by) == ("too late", 4)
 
 
-# Mistakes.
+# Model errors.
 
 
 def made(nodes):
@@ -229,9 +229,9 @@ class Caller(Process):
 @pytest.mark.parametrize(
     ("nodes", "words"),
     [
-        ({"a": Chatty()}, "answers done 0, but it works on no request"),
+        ({"a": Chatty()}, "answers done 0, but it has no open request"),
         ({"a": Narcissus()}, "calls itself"),
-        ({"a": Forger(), "b": Shop()}, "sets 'caller' or 'calls', which everyway does"),
+        ({"a": Forger(), "b": Shop()}, "sets 'caller' or 'calls', which everyway manages"),
         ({"a": Plain(), "b": Shop()}, r"write class Plain\(Process\)"),
         (
             {"a": Caller(), "b": Plain()},
@@ -240,13 +240,13 @@ class Caller(Process):
         ({"a": Caller(calls=frozenset({"b"})), "b": Shop()}, "begins with a call"),
     ],
 )
-def test_mistakes_are_told(nodes, words):
+def test_misuse_of_calls_is_reported(nodes, words):
     with pytest.raises(ModelError, match=words):
         check(made(nodes), [never(lambda world: False, name="nothing")])
 
 
-def test_time_bounds_know_no_calls():
-    with pytest.raises(UsageError, match="no calls of a Process"):
+def test_time_bounds_do_not_support_calls():
+    with pytest.raises(UsageError, match="do not support connections or calls of a Process"):
         check(Market(), [one_answer], timing=Timing("1..2ms"), timeouts="early")
 
 
@@ -282,7 +282,7 @@ class Wired(Talk):
 
 
 def heard(protocol, **options):
-    """Return all that the ear can have heard."""
+    """Return all sequences of messages that the node "ear" can receive."""
     return {world["ear"].heard for world in Exploration(System(protocol, **options)).run().states}
 
 
@@ -292,7 +292,7 @@ def test_a_link_has_a_network_of_its_own():
     assert heard(Wired()) == heard(Wired(), network="set") == heard(Talk(), network="connection") == in_order
 
 
-def test_a_connection_repeats_nothing_and_breaks_off_as_a_whole():
+def test_a_connection_never_duplicates_and_loses_all_later_messages():
     assert heard(Wired(), faults=Faults(duplicates=1)) == {(), (1,), (1, 2)}
     # The second message may have been sent after the connection broke off.
     assert heard(Wired(), faults=Faults(losses=1)) == {(), (1,), (1, 2), (2,)}
@@ -303,12 +303,12 @@ def test_a_connection_repeats_nothing_and_breaks_off_as_a_whole():
     ("links", "words"),
     [
         ({("moth", "ear"): "fifo"}, "names 'moth', but there is no such node. Did you mean 'mouth'"),
-        ({"ear": "fifo"}, "a link is between two"),
-        (3, "links is a int, but it maps two nodes"),
+        ({"ear": "fifo"}, "a link needs two nodes"),
+        (3, "links is a int, but it must map pairs of nodes"),
         ({("mouth", "ear"): "queue"}, "unknown network 'queue'"),
     ],
 )
-def test_mistakes_in_links_are_told(links, words):
+def test_errors_in_links_are_reported(links, words):
     class Wrong(Talk):
         pass
 

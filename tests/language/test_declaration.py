@@ -1,4 +1,4 @@
-"""A model's own fields may be called like something of the language."""
+"""A model's fields may have the same names as attributes of the language."""
 
 from __future__ import annotations
 

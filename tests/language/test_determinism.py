@@ -1,4 +1,4 @@
-"""A handler that is not a function of its state and message is found out, and told so by name."""
+"""A handler that is not a pure function of its state and message is detected and named."""
 
 import itertools
 import random
@@ -49,13 +49,13 @@ class Four(Protocol):
 
 
 def complaint(kind):
-    """Return what a check says of a class of nodes."""
+    """Return the error message of a check on a node class."""
     with pytest.raises(ModelError) as caught:
         check(Four(kind))
     return str(caught.value)
 
 
-def test_a_handler_that_assigns_to_self_is_told_to_become():
+def test_a_handler_that_assigns_to_self_gets_the_advice_to_use_become():
     class Assigning(Talker):
         @choice
         def speak(self):
@@ -67,7 +67,7 @@ def test_a_handler_that_assigns_to_self_is_told_to_become():
     assert "self.become(" in text
 
 
-def test_a_handler_that_changes_its_state_behind_the_back_is_told_the_field():
+def test_a_handler_that_mutates_its_state_is_reported_with_the_field():
     class Forcing(Talker):
         @choice
         def speak(self):
@@ -165,13 +165,13 @@ class Listing(Talker):
 
 @pytest.mark.parametrize("kind", [Choosing, Offering, Listing])
 def test_a_handler_that_relies_on_the_order_of_a_set_is_refused_whatever_the_hash_seed(kind):
-    # The order is turned round for the second call, so this does not depend on how the strings hash.
+    # The second call reverses the order, so this does not depend on the strings' hashes.
     text = complaint(kind)
     assert f"{kind.__name__}.speak (on choice, at node A)" in text
     assert "no iteration over a set without sorting it" in text
 
 
-def test_a_set_inside_a_tuple_and_inside_a_message_is_turned_round_too():
+def test_a_set_inside_a_tuple_or_a_message_is_reordered_too():
     @frozen
     class Crowd(Message):
         names: tuple[frozenset[str], int] = (frozenset({"x", "y"}), 1)
@@ -244,7 +244,7 @@ def test_what_another_hash_seed_would_change_is_refused_whatever_the_seed(pick):
         (lambda: bool(uuid4()), "uuid.uuid4()"),
     ],
 )
-def test_clocks_and_chance_are_refused_though_the_answer_is_the_same_twice(ask, words):
+def test_clocks_and_randomness_are_refused_even_if_the_result_repeats(ask, words):
     class Asking(Talker):
         @choice
         def speak(self):
@@ -306,8 +306,8 @@ def by_attribute(name):
         (by_attribute, "an attribute of the function by_attribute"),
     ],
 )
-def test_whatever_is_remembered_outside_of_the_state_is_refused(take, words):
-    # Whoever is asked first gets the lock, for good; each answer by itself is the same the second time.
+def test_mutable_data_outside_the_state_is_refused(take, words):
+    # The first caller keeps the lock for ever, so repeating any single call gives the same result.
     class Locking(Talker):
         @choice
         def speak(self):
@@ -318,7 +318,7 @@ def test_whatever_is_remembered_outside_of_the_state_is_refused(take, words):
     assert "must be part of the state" in text
 
 
-def test_what_never_changes_and_what_only_remembers_answers_is_allowed():
+def test_constants_and_pure_caches_are_allowed():
     peers_of = {name: tuple(sorted(set("ABCD") - {name})) for name in "ABCD"}
 
     @cache
@@ -334,7 +334,7 @@ def test_what_never_changes_and_what_only_remembers_answers_is_allowed():
     assert check(Four(Looking)).is_complete
 
 
-def test_a_value_that_somebody_refers_to_weakly_has_not_changed():
+def test_a_weak_reference_to_a_value_is_not_a_change():
     @frozen
     class Manners:
         text: str = "hello"
@@ -371,7 +371,7 @@ def test_what_does_not_depend_on_the_order_of_a_set_is_allowed():
 
 @pytest.mark.parametrize("order", list(itertools.permutations([0, 8, 16])))
 def test_equal_sets_of_receivers_make_equal_steps_in_whatever_order_they_were_filled(order):
-    # Small integers hash to themselves, so that 0, 8 and 16 collide in a small set and keep the order of filling.
+    # Small integers hash to themselves, so 0, 8 and 16 collide in a small set and keep their insertion order.
     class Number(int):
         def __repr__(self):
             return f"{int(self)}"
@@ -382,7 +382,7 @@ def test_equal_sets_of_receivers_make_equal_steps_in_whatever_order_they_were_fi
     )
 
 
-def test_a_generator_is_asked_to_its_end():
+def test_a_generator_handler_is_run_to_its_end():
     class Lazy(Talker):
         @choice
         def speak(self):
@@ -410,7 +410,7 @@ def test_private_fields_are_no_obstacle():
     assert len(list(system.steps(next(iter(system.initial()))))) == 4
 
 
-def test_an_error_is_in_the_line_where_it_is_without_the_instruments(tmp_path):
+def test_instrumentation_preserves_the_line_number_of_an_error(tmp_path):
     file = tmp_path / "chained.py"
     file.write_text(
         'def chained():\n    return (\n        "a"\n        .upper()\n        .index("b")\n    )\n'

@@ -1,4 +1,4 @@
-"""Two states that are equal in Python but not the same are refused, rather than counted as one."""
+"""States that are equal in Python but distinguishable are rejected instead of being merged."""
 
 from dataclasses import dataclass
 from decimal import Decimal
@@ -73,8 +73,8 @@ def test_values_that_are_equal_but_differ_are_refused(one, other, text, engine):
     assert text in str(caught.value)
 
 
-def test_equal_values_of_a_field_are_refused_though_the_states_differ_elsewhere():
-    # A predicate that looks at this field alone is asked once for each of its values.
+def test_equal_values_of_a_field_are_refused_although_the_states_differ_elsewhere():
+    # A predicate that reads only this field is evaluated once for each of its values.
     @frozen
     class Counting(Client):
         turns: int = volatile(0)
@@ -129,7 +129,7 @@ def test_a_field_that_comparisons_leave_out_must_not_differ():
         check(Clients(Logging(0, 0)), always_true)
 
 
-def test_what_an_observer_remembers_is_held_to_the_same():
+def test_observer_states_are_checked_for_lookalike_values_too():
     @frozen
     class Last(Observer):
         seen: object = None

@@ -1,4 +1,4 @@
-"""Every mistake in a model is answered by an error that says where it is, what is wrong and what to do."""
+"""Every model error is reported with its location, its cause and a fix."""
 
 from enum import Enum, Flag
 
@@ -63,7 +63,7 @@ class Poll(Protocol):
 
 
 def complaint(method=None, kind=None, name="cast"):
-    """Return what a check says if the voters' method of this name is another one, or if they are of another class."""
+    """Return the error message of a check in which the voters have another method, or another class."""
     kind = kind or type("Odd", (Voter,), {name: method, "__module__": __name__})
     with pytest.raises(ModelError) as caught:
         check(Poll(kind))
@@ -87,14 +87,14 @@ def complaint(method=None, kind=None, name="cast"):
         (lambda self: LATER, "returned LATER, which is for messages only"),
     ],
 )
-def test_a_wrong_answer_is_told_with_the_right_kind_of_answer(answer, got):
+def test_an_invalid_handler_result_is_reported_with_the_valid_kinds(answer, got):
     text = complaint(answer)
     assert "test_errors.py: Odd.cast (on choice, at node P1)" in text
     assert f"{got}, but a handler returns a Step, None or an iterable of Steps" in text
     assert "self.become(" in text
 
 
-def test_a_handler_that_raises_is_told_with_its_line_and_state():
+def test_a_handler_that_raises_is_reported_with_its_line_and_state():
     def cast(self):
         return 1 // self.votes
 
@@ -104,7 +104,7 @@ def test_a_handler_that_raises_is_told_with_its_line_and_state():
     assert "votes=0" in text
 
 
-def test_a_handler_that_raises_on_a_message_is_told_with_the_message():
+def test_a_handler_that_raises_on_a_message_is_reported_with_the_message():
     def count(self, vote, sender):
         raise LookupError("no such ballot")
 
@@ -122,13 +122,13 @@ def test_a_generator_that_returns_a_step_is_refused_because_the_step_would_be_lo
     assert "Yield every one" in text
 
 
-def test_becoming_an_unknown_field_names_the_nearest():
+def test_becoming_an_unknown_field_gets_a_suggestion():
     text = complaint(lambda self: self.become(voets=1))
     assert "Odd has no field 'voets'. Did you mean 'votes'?" in text
     assert "Odd.cast" in text
 
 
-def test_a_state_that_keeps_the_one_before_is_told_as_soon_as_it_is_nested_too_deeply():
+def test_a_state_that_contains_its_predecessor_is_reported_when_nested_too_deeply():
     text = complaint(lambda self: self.become(votes=(self.votes,)))
     assert (
         "Odd.cast (on choice, at node P1): Odd.votes holds a value that is nested more than 100 deep" in text
@@ -144,12 +144,12 @@ def test_a_reason_is_a_string():
     )
 
 
-def test_sending_to_what_is_no_name_says_whom_to_send_to():
+def test_sending_to_a_non_string_explains_valid_receivers():
     text = complaint(lambda self: self.send(self, Vote()))
     assert "Odd.cast (on choice, at node P1): sends to Odd(votes=0); a message goes to a node's id" in text
 
 
-def test_sending_to_an_unknown_node_names_the_nearest():
+def test_sending_to_an_unknown_node_gets_a_suggestion():
     text = complaint(lambda self: self.send("P22", Vote()))
     assert "Odd.cast (on choice, at node P1) sends vote to 'P22', but there is no such node" in text
     assert "Did you mean 'P2'?" in text
@@ -192,9 +192,9 @@ def test_a_field_that_becomes_unhashable_is_named():
 # How a handler is declared.
 
 
-def test_words_that_return_nothing_are_told():
+def test_a_str_method_that_returns_none_is_reported():
     text = complaint(kind=type("Odd", (Voter,), {"__str__": lambda self: None}))
-    assert text == "Odd.__str__ returned None, but it returns a string."
+    assert text == "Odd.__str__ returned None, but it must return a string."
 
 
 def test_a_handler_with_too_many_arguments_is_refused_before_the_search():
@@ -210,7 +210,7 @@ def test_a_handler_with_too_many_arguments_is_refused_before_the_search():
 @pytest.mark.parametrize(
     ("decorator", "takes"), [(choice, "nothing but self"), (timeout, "nothing but self")]
 )
-def test_a_handler_of_its_own_accord_takes_nothing(decorator, takes):
+def test_a_handler_without_a_message_takes_no_arguments(decorator, takes):
     kind = type("Greedy", (Voter,), {"act": decorator(lambda self, moment: None)})
     with pytest.raises(ModelError, match=takes):
         System(Poll(kind))
@@ -229,8 +229,8 @@ def test_on_needs_a_class():
         on()
 
 
-def test_a_decorator_above_another_that_makes_no_method_of_it_is_refused():
-    with pytest.raises(ModelError, match="stands right above its def, not above a property"):
+def test_a_handler_decorator_above_a_property_is_refused():
+    with pytest.raises(ModelError, match="must be directly above the def, not above a property"):
         choice(property(lambda self: None))
 
 
@@ -253,7 +253,7 @@ def test_two_decorators_on_one_method_are_refused_because_one_would_be_lost():
 # Nodes and protocols.
 
 
-def test_forgetting_frozen_on_a_node_is_told_with_the_field():
+def test_forgetting_frozen_on_a_node_is_reported_with_the_field():
     class Careless(Voter):
         weight: int = volatile(1)
 
@@ -275,7 +275,7 @@ def test_forgetting_frozen_on_a_node_without_defaults_is_hinted_at():
     assert "test_errors.py, line" in str(caught.value)
 
 
-def test_forgetting_frozen_on_a_protocol_is_told():
+def test_forgetting_frozen_on_a_protocol_is_reported():
     class Careless(Poll):
         seats: int = 3
 
@@ -285,7 +285,7 @@ def test_forgetting_frozen_on_a_protocol_is_told():
         System(Careless())
 
 
-def test_forgetting_frozen_on_an_observer_is_told():
+def test_forgetting_frozen_on_an_observer_is_reported():
     class Careless(Observer):
         seen: int = 0
 
@@ -304,7 +304,7 @@ def test_forgetting_frozen_on_an_observer_is_told():
 @pytest.mark.parametrize(
     ("made", "description"),
     [
-        (None, "nodes returned NoneType, but it returns the nodes by name"),
+        (None, "nodes returned NoneType, but it must return the nodes by name"),
         (5, "nodes returned int"),
         ({}, "nodes returned no nodes"),
         ([], "nodes returned no nodes"),
@@ -313,13 +313,13 @@ def test_forgetting_frozen_on_an_observer_is_told():
         ("P1", "nodes returned str"),
         ({"P1": Voter}, "node 'P1' is a type, not an instance of a subclass of Node. Write Voter(...)"),
         ({"P1": "voter"}, "node 'P1' is a str, not an instance"),
-        ({1: Voter()}, "a node's name is a word such as 'P1', not 1"),
-        ({"": Voter()}, "a node's name is a word such as 'P1', not ''"),
+        ({1: Voter()}, "a node's name must be a string such as 'P1', not 1"),
+        ({"": Voter()}, "a node's name must be a string such as 'P1', not ''"),
         ({"P1": Voter([])}, "node 'P1': Voter.votes, a list cannot be compared and stored"),
         ([{"P1": Voter()}, {"P2": Voter()}], "every start must have the same nodes, of the same classes"),
     ],
 )
-def test_rubbish_from_nodes_is_told(made, description):
+def test_an_invalid_result_of_nodes_is_reported(made, description):
     @frozen
     class Rubbish(Protocol):
         def nodes(self):
@@ -344,32 +344,38 @@ def nested(depth):
         ({"network": "bga"}, "Odd.network: unknown network 'bga'. Did you mean 'bag'?"),
         ({"timeouts": None}, "Odd.timeouts: unknown timeouts 'None'. Known: late, early, never"),
         ({"fairness": "wek"}, "Odd.fairness: unknown fairness 'wek'. Did you mean 'weak'?"),
-        ({"fairness": {"restarts": "weak"}}, "Odd.fairness: fairness is Fairness(...), or words such as"),
+        ({"fairness": {"restarts": "weak"}}, "Odd.fairness: fairness must be Fairness(...), or text such as"),
         ({"tones": {"voted": "god"}}, "Odd.tones: unknown tone 'god' of 'voted'. Did you mean 'good'?"),
-        ({"tones": "good"}, "Odd.tones is a str, but it maps the text of each state to its tone"),
+        ({"tones": "good"}, "Odd.tones is a str, but it must map the text of each state to its tone"),
         ({"nodes": {"P1": Voter()}}, "Odd.nodes is a dict, but it must be a method: def nodes(self)"),
         ({"nodes": lambda self: {"P1": Node()}}, "Odd.nodes: node 'P1' is a Node, not an instance of a sub"),
         ({"nodes": lambda self: {"P1": Voter(nested(400))}}, "Voter.votes holds a value that is nested more"),
         (
             {"observers": lambda self: None},
-            "Odd.observers returned NoneType, but it returns the observers by",
+            "Odd.observers returned NoneType, but it must return the observers by",
         ),
         ({"observers": lambda self: {"eye": Event}}, "Odd.observers: 'eye' is a type, not an Observer"),
         ({"observers": lambda self: 1 / 0}, "Odd.observers raised ZeroDivisionError: division by zero"),
-        ({"interchangeable": lambda self: None}, "Odd.interchangeable returned None, but it returns groups"),
-        ({"interchangeable": lambda self: ["P1", "P2"]}, "returned ['P1', 'P2'], but it returns groups of n"),
+        (
+            {"interchangeable": lambda self: None},
+            "Odd.interchangeable returned None, but it must return groups",
+        ),
+        (
+            {"interchangeable": lambda self: ["P1", "P2"]},
+            "returned ['P1', 'P2'], but it must return groups of n",
+        ),
         ({"interchangeable": lambda self: [["P1", "P3"]]}, "Odd.interchangeable names 'P3', but there is no"),
         ({"promises": lambda self: None}, "Odd.promises: None is not a property"),
-        ({"promises": lambda self: [always(3)]}, "Odd.promises: a property is made of a function that judg"),
+        ({"promises": lambda self: [always(3)]}, "Odd.promises: a property needs a predicate over a state"),
         ({"promises": [always(lambda _: True, name="yes")]}, "Odd.promises is a list, but it must be a meth"),
         (
             {"state_constraint": lambda self, world: None},
-            "Odd.state_constraint returned None, but it returns True or False",
+            "Odd.state_constraint returned None, but it must return True or False",
         ),
     ],
     ids=lambda value: next(iter(value)) if isinstance(value, dict) else "",
 )
-def test_what_a_protocol_says_wrongly_is_told_by_the_name_of_it(wrong, description):
+def test_an_invalid_declaration_is_reported_by_name(wrong, description):
     promised = {"promises": lambda self: [recoverable(lambda _: True, name="always")]}
     odd = type("Odd", (Poll,), {"__module__": __name__, **promised, **wrong})
     with pytest.raises(ModelError) as caught:
@@ -377,14 +383,14 @@ def test_what_a_protocol_says_wrongly_is_told_by_the_name_of_it(wrong, descripti
     assert description in str(caught.value)
 
 
-def test_words_do_for_what_bounds_a_check():
+def test_timeouts_and_network_may_be_given_as_strings():
     words = {"network": "fifo", "timeouts": "early", "fairness": "strong"}
     system = System(type("Worded", (Poll,), {"__module__": __name__, **words})())
     assert system.bounds == "no faults, early timeouts, fifo network"
     assert str(system.fairness) == "strong fairness of deliveries, choices, timeouts and suspicions"
 
 
-def test_a_protocol_without_nodes_is_told_what_to_define():
+def test_a_protocol_without_nodes_gets_the_advice_to_define_them():
     @frozen
     class Empty(Protocol):
         pass
@@ -403,7 +409,7 @@ def test_a_protocol_without_nodes_is_told_what_to_define():
         (True, "Poll: rounds must be a number, not True"),
     ],
 )
-def test_a_parameter_out_of_bounds_is_told(rounds, description):
+def test_a_parameter_out_of_bounds_is_reported(rounds, description):
     with pytest.raises(UsageError) as caught:
         Poll(rounds=rounds)
     assert description in str(caught.value)
@@ -422,7 +428,7 @@ def test_parameters_of_several_types():
         Election.configured(seats="3,5")
 
 
-def test_parameters_from_words():
+def test_parameters_are_parsed_from_strings():
     assert Poll.configured(rounds="2") == Poll(rounds=2)
     with pytest.raises(UsageError, match="parameter rounds needs a whole number, not 'two'"):
         Poll.configured(rounds="two")
@@ -438,13 +444,13 @@ def test_parameters_from_words():
     [
         (
             lambda self, event: None,
-            "Eye.observe returned NoneType; it returns the observer's next state, or self",
+            "Eye.observe returned NoneType; it must return the observer's next state, or self",
         ),
         (lambda self, event: 1 // 0, "Eye.observe raised ZeroDivisionError"),
         (lambda self, event: [], "Eye.observe raised TypeError: unhashable type: 'list'"),
     ],
 )
-def test_an_observer_that_fails_is_told_with_the_step(observe, description):
+def test_an_observer_that_fails_is_reported_with_the_step(observe, description):
     kind = type("Eye", (Observer,), {"observe": observe})
 
     @frozen
@@ -466,7 +472,7 @@ def test_an_unknown_observer_is_named():
 # Properties.
 
 
-def test_a_property_that_raises_is_told_with_its_line_and_the_state():
+def test_a_property_that_raises_is_reported_with_its_line_and_the_state():
     @always
     def broken_itself(world):
         return world["P1"].voices
@@ -480,7 +486,7 @@ def test_a_property_that_raises_is_told_with_its_line_and_the_state():
 
 
 @pytest.mark.parametrize("answer", [None, 0, "", [], ["reason"]])
-def test_a_property_that_answers_with_no_verdict_is_told(answer):
+def test_a_property_that_returns_no_truth_value_is_reported(answer):
     with pytest.raises(ModelError) as caught:
         check(Poll(), always(lambda _: answer, name="undecided"))
     assert f"property 'undecided' returned {answer!r}" in str(caught.value)
@@ -495,18 +501,18 @@ def test_a_property_that_answers_with_no_verdict_is_told(answer):
         (lambda world: world.faults_left("loses") == 0, "no faults called 'loses'. Did you mean 'losses'?"),
     ],
 )
-def test_a_property_that_asks_for_what_is_not_there_is_told_the_nearest(asked, description):
+def test_a_property_that_reads_an_unknown_name_gets_a_suggestion(asked, description):
     with pytest.raises(ModelError) as caught:
         check(Poll(), always(asked, name="typo"))
     assert description in str(caught.value)
 
 
 def test_a_name_is_a_string():
-    with pytest.raises(ModelError, match="a property's name is a string, not 3"):
+    with pytest.raises(ModelError, match="a property's name must be a string, not 3"):
         eventually(lambda _: True, name=3)
 
 
-def test_a_lambda_is_called_by_its_source_and_needs_a_name_without():
+def test_a_lambda_is_named_by_its_source_and_needs_a_name_without_source():
     assert always(lambda world: world["P1"].round < 3).name == "world['P1'].round < 3"
     assert [always(one).name for one in (lambda x: x.a, lambda x: x.b)] == ["x.a", "x.b"]
     with pytest.raises(ModelError, match="needs a name"):
@@ -540,7 +546,7 @@ def test_a_bare_predicate_is_no_property():
         (lambda: Faults(losses=at_most("P1")), "the first argument of at_most needs a whole number"),
     ],
 )
-def test_senseless_budgets_are_refused(faults, description):
+def test_invalid_budgets_are_refused(faults, description):
     with pytest.raises(UsageError, match=description):
         faults()
 
@@ -556,7 +562,7 @@ def test_senseless_budgets_are_refused(faults, description):
         (Faults(suspicions=at_most(1, "nobody")), "Known: P1, P2, Voter, voter"),
     ],
 )
-def test_a_restriction_to_something_unknown_is_told_with_the_nearest(faults, description):
+def test_a_restriction_to_something_unknown_is_reported_with_a_suggestion(faults, description):
     with pytest.raises(UsageError) as caught:
         System(Poll(), faults)
     assert description in str(caught.value)
@@ -577,7 +583,7 @@ def test_a_restriction_may_name_a_subclass_of_a_message_that_is_handled():
         ({"search": "dsf"}, "unknown search 'dsf'. Did you mean 'dfs'? Known: bfs, dfs"),
     ],
 )
-def test_unknown_words_are_told_with_the_nearest(options, description):
+def test_unknown_option_values_are_reported_with_a_suggestion(options, description):
     with pytest.raises(UsageError) as caught:
         check(Poll(), **options)
     assert str(caught.value) == description + "."
@@ -585,17 +591,17 @@ def test_unknown_words_are_told_with_the_nearest(options, description):
 
 @pytest.mark.parametrize("limit", [-1, "-10", True, float("nan")])
 @pytest.mark.parametrize("name", ["max_depth", "max_states", "max_seconds"])
-def test_senseless_limits_are_refused(name, limit):
+def test_invalid_limits_are_refused(name, limit):
     with pytest.raises(UsageError, match=f"{name} must be 0 or more, not"):
         Limits(**{name: limit})
 
 
-def test_what_cannot_be_explored_is_told():
+def test_an_object_that_is_not_a_model_is_reported():
     with pytest.raises(UsageError, match="int cannot be explored"):
         check(3)
 
 
-def test_a_plain_system_with_states_that_can_change_is_told():
+def test_a_plain_system_with_states_that_can_change_is_reported():
     class Lists:
         def initial(self):
             return [[0]]
@@ -607,7 +613,7 @@ def test_a_plain_system_with_states_that_can_change_is_told():
         check(Lists())
 
 
-def test_a_plain_system_whose_steps_are_no_pairs_is_told():
+def test_a_plain_system_whose_steps_are_no_pairs_is_reported():
     class Singles:
         def initial(self):
             return [0]
@@ -640,7 +646,7 @@ def test_a_plain_field_that_changed_before_a_crash_is_named():
     assert check(Poll(Vague)).is_complete  # without crashes it makes no difference
 
 
-def test_what_a_timeout_awaits_must_be_there():
+def test_a_timeout_must_await_existing_nodes():
     kind = type("Waiting", (Voter,), {"tire": timeout(awaiting="coordinatr")(lambda self: self.stay())})
     with pytest.raises(
         ModelError, match=r"Waiting.*\(on timeout, at node P1\): its 'awaiting' raised AttributeError"

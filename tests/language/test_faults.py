@@ -1,4 +1,4 @@
-"""What each fault does, how often it may, and to whom."""
+"""The effect of each kind of fault, its budget, and its restrictions."""
 
 import pytest
 from attrs import frozen
@@ -81,7 +81,7 @@ class Queue(Protocol):
 
 
 def queues(system, kind):
-    """Return what may be in B's queue after one fault of a kind struck the queue 1, 2, 1."""
+    """Return the possible contents of B's queue 1, 2, 1 after one fault of this kind."""
     world = after(system, "A: send all")
     return {
         tuple(letter.message.value for letter in then.in_flight())
@@ -133,14 +133,14 @@ def test_a_crashed_node_does_nothing_and_hears_nothing():
     assert offered(system, world) == []
 
 
-def test_what_arrives_at_a_node_that_stays_down_stays_in_flight():
+def test_messages_to_a_node_that_stays_down_stay_in_flight():
     system = market(crashes=1)
     world = after(system, "A: tell", "B crashes", "C receives order from A: take")
     assert offered(system, world) == []
     assert len(world.in_flight()) == 1
 
 
-def test_what_arrives_at_a_node_that_is_down_is_missed_if_it_could_come_back():
+def test_messages_to_a_crashed_node_are_dropped_if_it_can_restart():
     system = market(crashes=1, restarts=1)
     world = after(system, "A: tell", "B crashes")
     assert only(system, world, Kind.DROP) == ["order from A to B arrives while B is down"]
@@ -150,18 +150,18 @@ def test_what_arrives_at_a_node_that_is_down_is_missed_if_it_could_come_back():
     assert heard["B"].orders == 1
 
 
-def test_nothing_is_missed_where_the_restart_is_for_another_node():
+def test_nothing_is_dropped_if_only_another_node_can_restart():
     system = market(crashes=1, restarts=at_most(1, "C"))
     assert only(system, after(system, "A: tell", "B crashes"), Kind.DROP) == []
 
 
-def test_nothing_is_missed_once_the_restarts_are_used_up():
+def test_nothing_is_dropped_once_the_restarts_are_used_up():
     system = market(crashes=2, restarts=1)
     world = after(system, "A: tell", "B crashes", "B restarts", "B crashes")
     assert only(system, world, Kind.DROP) == []
 
 
-def test_on_a_set_network_nothing_is_missed():
+def test_on_a_set_network_nothing_is_dropped():
     system = market(network="set", crashes=1, restarts=1)
     assert only(system, after(system, "A: tell", "B crashes"), Kind.DROP) == []
 
@@ -200,7 +200,7 @@ def test_a_restart_handler_says_how_the_node_comes_up():
     assert next(str(letter) for letter in steps[0][1].in_flight()) == "bill from B to A"
 
 
-def test_a_restart_handler_that_answers_none_leaves_it_at_coming_up():
+def test_a_restart_handler_that_returns_none_only_restarts_the_node():
     system = market(shop=Recovering, crashes=1, restarts=1)
     world = after(system, "B crashes", "B restarts")
     assert world.is_up("B")
@@ -219,7 +219,7 @@ def test_a_node_may_crash_again_while_it_recovers():
 
 
 def cuts(system):
-    """Return, for each crash in the middle of A's step, who was told before it."""
+    """Return the receivers that got a message, for each crash in the middle of A's step."""
     return {
         tuple(letter.to for letter in action.sent): then
         for action, then in system.steps(start(system))
@@ -259,11 +259,11 @@ def test_several_sends_leave_one_after_the_other():
 
 def test_sending_first_leaves_the_old_state_behind():
     text = cuts(market(Desk(("B", "C"), sends_first=True), crashes=1))
-    assert set(text) == {("B",), ("B", "C")}  # without any it is a crash before the step
+    assert set(text) == {("B",), ("B", "C")}  # with nothing sent, it equals a crash before the step
     assert all(not then.is_up("A") and not then["A"].has_ordered for then in text.values())
 
 
-def test_what_never_left_is_said():
+def test_unsent_messages_appear_in_the_description():
     system = market(crashes=1)
     assert "A: tell but crashes before sending order to B and order to C" in offered(system, start(system))
     assert "A: tell but crashes before sending order to C" in offered(system, start(system))
@@ -324,7 +324,7 @@ def test_messages_may_be_sent_into_a_partition():
     assert world["B"].orders == 1
 
 
-def test_there_is_one_partition_at_a_time_and_so_many_in_all():
+def test_partitions_occur_one_at_a_time_up_to_the_budget():
     system = market(partitions=2)
     world = after(system, "partition: A | B C")
     assert only(system, world, Kind.PARTITION) == []
@@ -439,7 +439,7 @@ def test_a_late_timeout_may_fire_too_soon_within_a_budget():
     assert all(action.is_fault and not action.is_late for action, _ in soon)
     assert all(after.faults_left("premature") == 0 for _, after in soon)
     with pytest.raises(
-        UsageError, match="premature timeouts are for late ones; early timeouts may fire at any time"
+        UsageError, match="premature timeouts need timeouts='late'; early timeouts may fire at any time"
     ):
         System(ThreePhaseCommit(), Faults(premature=1), timeouts="early")
 
@@ -451,7 +451,7 @@ def test_without_a_budget_nothing_fails():
     )
 
 
-def test_the_bounds_are_said_in_words():
+def test_bounds_list_the_budget_the_timeout_mode_and_the_network():
     assert market().bounds == "no faults, never timeouts, bag network"
     system = market(crashes=at_most(1, "C"), partitions=1, heals=0, network="fifo")
     assert system.bounds == "crashes ≤ 1 (C only), partitions ≤ 1, heals ≤ 0, never timeouts, fifo network"
@@ -467,7 +467,7 @@ class Wary(Shop):
             return self.become(mood=ord(node))
 
 
-def test_a_node_is_told_of_those_that_are_down_and_of_no_others():
+def test_without_a_budget_only_crashed_nodes_are_suspected():
     system = market(shop=Wary, crashes=1)
     assert only(system, start(system), Kind.SUSPICION) == []
     world = after(system, "B crashes")
@@ -476,7 +476,7 @@ def test_a_node_is_told_of_those_that_are_down_and_of_no_others():
     assert (action.is_false, action.is_fault, action.about) == (False, False, "B")
     world = after(system, "C suspects B: give up on", world=world)
     assert world["C"].mood == ord("B")
-    assert only(system, world, Kind.SUSPICION) == []  # it says that it knows
+    assert only(system, world, Kind.SUSPICION) == []  # the handler ignores repeated reports
 
 
 def test_a_false_suspicion_is_a_fault_with_a_budget():
@@ -507,7 +507,7 @@ def test_nobody_suspects_itself():
     assert "B wrongly suspects B: worry" not in offered(system, start(system))
 
 
-# What is no process.
+# Nodes that cannot fail.
 
 
 class Rain(Node):
@@ -540,7 +540,7 @@ class Weather(Protocol):
 
 
 @pytest.mark.parametrize("engine", ["reference", "auto"])
-def test_faults_strike_only_what_can_fail(engine):
+def test_faults_affect_only_nodes_that_can_fail(engine):
     system = System(Weather(), Faults(crashes=2, losses=1, duplicates=1, suspicions=1))
     world = after(system, "sky: fall")
     faults = [str(action) for action, _ in system.steps(world) if action.is_fault]

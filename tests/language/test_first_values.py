@@ -1,4 +1,4 @@
-"""``each`` and ``one_of`` declare the first values of shared variables; ``@action`` declares what changes them."""
+"""``each`` and ``one_of`` declare the initial values of shared variables; ``@action`` declares their updates."""
 
 import pytest
 from attrs import frozen
@@ -44,8 +44,8 @@ def test_initial_states(first, states):
         (lambda: one_of(range(3)), r"one_of\(\*values\)"),
         (lambda: one_of(n for n in range(3)), r"one_of\(\*values\)"),
         (lambda: each(3, 0), "such as range"),
-        (lambda: each(range(3)), "keys and their first value"),
-        (lambda: each(["a", "b"], {"a": 1}), r"first values for \['a'\]"),
+        (lambda: each(range(3)), "keys and their initial value"),
+        (lambda: each(["a", "b"], {"a": 1}), r"initial values for \['a'\]"),
         (lambda: each("ab", frozenset), "the type frozenset"),
         (lambda: each("ab", lambda: 0), "takes 0 positional arguments"),
         (lambda: each("ab", [1, 2]), "a list"),
@@ -116,7 +116,7 @@ def generating(self, now):
     [
         (lambda self, now, worker: None, r"@action\(worker=\.\.\.\)"),
         ("everyone", "range of each argument by name"),
-        (generating, "without yield or async"),
+        (generating, "with yield or async its body would never run"),
     ],
 )
 def test_what_cannot_be_an_action_is_an_error(given, words):

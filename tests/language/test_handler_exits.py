@@ -31,7 +31,7 @@ class Quitting(Protocol):
     [check, simulate, lambda subject: probability(subject, lambda world: False)],
     ids=["check", "simulate", "probability"],
 )
-def test_an_exit_is_a_mistake_with_a_place(ask):
+def test_sys_exit_is_a_model_error_with_a_location(ask):
     with pytest.raises(
         ModelError, match=r"test_handler_exits.py, line 19, in Quitter.quit: .* \(SystemExit: 0\)"
     ):

@@ -25,7 +25,7 @@ def test_it_reads_as_a_mapping_with_a_default():
     assert (len(stock), bool(Map())) == (1, False)
 
 
-def test_every_change_makes_a_new_one():
+def test_every_update_returns_a_new_map():
     stock = Map({"apples": 3, "pears": 1}, default=0)
     assert stock.without("apples") == Map({"pears": 1}, default=0)
     assert stock.merged({"pears": 2, "plums": 5}) == Map({"apples": 3, "pears": 2, "plums": 5}, default=0)
@@ -51,7 +51,7 @@ class Shop(Protocol):
 
 
 @pytest.mark.parametrize("engine", ["auto", "reference"])
-def test_a_node_holds_one(engine):
+def test_a_map_can_be_a_field_of_a_node(engine):
     all_sold = possible(lambda world: world["till"].sold == {"apple": 2, "pear": 2}, name="all sold")
     report = check(Shop(), all_sold, engine=engine)
     assert report.statistics.states == 9

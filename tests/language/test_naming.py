@@ -1,4 +1,4 @@
-"""Values of any kind have an order of their own, the same in every process, whatever the order of a set."""
+"""Values of any type have a total order that is the same in every process, regardless of set order."""
 
 from enum import Flag
 from itertools import permutations

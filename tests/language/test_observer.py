@@ -86,7 +86,7 @@ class Forgetful(Node):
 def test_there_may_be_several_starts():
     report = check(Starting(), [])
     assert report.statistics.starts == 2
-    # Both moods, and the calm that is the same after either.
+    # Two initial moods, and one common successor.
     assert (report.statistics.states, report.statistics.transitions) == (3, 2)
 
 
@@ -95,7 +95,7 @@ def test_equal_starts_are_one():
     assert (report.statistics.starts, report.statistics.states) == (1, 2)
 
 
-def test_a_crash_wipes_back_to_the_start_of_its_own_run():
+def test_a_crash_resets_to_the_initial_state_of_its_own_run():
     system = System(Starting(), Faults(crashes=1))
     moods = []
     for world in system.initial():
@@ -104,5 +104,5 @@ def test_a_crash_wipes_back_to_the_start_of_its_own_run():
     assert moods == [1, 2]
 
 
-def test_worlds_that_only_their_start_tells_apart_are_kept_apart_while_a_crash_could_tell():
+def test_worlds_with_different_initial_states_stay_distinct_if_nodes_can_crash():
     assert check(Starting(), [], faults=Faults(crashes=1)).statistics.states == 2 * 3

@@ -1,4 +1,4 @@
-"""What a protocol says beside its nodes: messages in flight at the start, and whose variant it is."""
+"""A protocol's initial messages and its variants."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def test_messages_may_be_in_flight_at_the_start():
     assert [(message.sent_by, message.delivered_by) for message in trace.messages] == [(0, 1), (0, 2)]
 
 
-def test_under_time_bounds_they_are_sent_as_the_run_begins():
+def test_under_time_bounds_initial_messages_are_sent_at_time_zero():
     calm = never(lambda world: world["shop"].orders == 1, name="calm")
     report = check(Late(), calm, timing=Timing(delay="2..3ms"))
     assert report.trace(report["calm"]).steps[0].time * 1000 == 2
@@ -68,11 +68,11 @@ def test_under_time_bounds_they_are_sent_as_the_run_begins():
 @pytest.mark.parametrize(
     ("letters", "message"),
     [
-        ([Order()], "in_flight returned (Order(),), but it returns the messages in flight at the start"),
+        ([Order()], "in_flight returned (Order(),), but it must return the messages in flight at the start"),
         ([Envelope("desk", "shp", Order())], "there is no node 'shp'. Did you mean 'shop'"),
     ],
 )
-def test_mistakes_in_them_are_explained(letters, message):
+def test_errors_in_initial_messages_are_explained(letters, message):
     with pytest.raises(ModelError) as error:
         System(Late(tuple(letters)))
     assert message in str(error.value)
@@ -84,7 +84,7 @@ def test_variants_of_a_protocol_that_extends_another_are_not_those_of_the_other(
     assert not {"no-entry-of-own-term", "local-reads"} & set(Raft.variants())
 
 
-def test_the_textbook_of_a_variant_is_what_it_deviates_from():
+def test_textbook_returns_the_base_protocol_of_a_variant():
     for base in (Raft, RaftReads, RaftMembership):
         assert base.textbook() is base
         assert {variant.textbook() for variant in base.variants().values()} == {base}

@@ -1,4 +1,4 @@
-"""Late timeouts in systems that never come to rest: workers poll, leaders beat, clients ask again."""
+"""Late timeouts in systems that never become quiescent: polling workers, heartbeats and retrying clients."""
 
 import pytest
 from attrs import frozen
@@ -111,7 +111,7 @@ def test_the_lease_of_a_worker_that_works_does_not_run_out(engine):
     assert check(Jobs(), engine=engine).statistics.taken(Kind.TIMEOUT) == 0
 
 
-def test_walks_find_it_too():
+def test_random_walks_also_fire_timeouts_in_a_livelock():
     assert simulate(Jobs(), faults=Faults(crashes=1), walks=200).statistics.taken(Kind.TIMEOUT) > 0
 
 
@@ -122,7 +122,7 @@ class Beat(Message): ...
 class Leader(Node):
     @choice
     def beat(self):
-        """Again and again; what is still on its way is not sent twice, so there are few states."""
+        """Runs repeatedly. A message still in flight is not resent, so the state space stays small."""
         return self.send("follower", Beat())
 
 
@@ -237,7 +237,7 @@ def test_a_busy_server_does_not_keep_others_from_asking_again(engine):
     assert report.statistics.taken(Kind.TIMEOUT) > 0
 
 
-def test_a_round_that_is_too_large_leaves_promises_open(monkeypatch):
+def test_a_livelock_beyond_the_lookahead_limit_leaves_promises_unknown(monkeypatch):
     monkeypatch.setattr("everyway.explorer.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 2)
     report = check(Jobs(), faults=Faults(crashes=1))
     assert {verdict.outcome for verdict in report.verdicts} == {Outcome.UNKNOWN}
@@ -277,14 +277,14 @@ class Caller(Node):
 
 
 class Ringing(Protocol):
-    """One goes round for ever. Nobody has sent a message before another one calls."""
+    """One node loops for ever, and no message is sent until another node times out."""
 
     def nodes(self):
         return {"spinner": Spinner(), "caller": Caller(), "callee": Spinner()}
 
 
 @engines
-def test_a_timeout_in_a_round_may_send_the_first_message_of_all(engine):
+def test_a_timeout_in_a_livelock_may_send_the_first_message(engine):
     assert check(Ringing(), [], engine=engine).statistics.states == 12
 
 
@@ -302,7 +302,7 @@ class Growing(Protocol):
         return {"endless": Endless(), "spinner": Spinner(), "caller": Caller(), "callee": Spinner()}
 
 
-def test_a_limit_on_depth_ends_a_search_although_there_is_no_end_of_states(monkeypatch):
+def test_a_depth_limit_ends_the_search_of_an_infinite_system(monkeypatch):
     for place in ("language.rounds", "explorer.tables.search"):
         monkeypatch.setattr(f"everyway.{place}.MAX_LOOKAHEAD_WORLDS", 100)
     report = check(
@@ -331,7 +331,7 @@ class LongRound(Protocol):
 
 
 @engines
-def test_a_timeout_is_due_in_a_round_that_is_longer_than_the_limit_on_depth(engine):
+def test_a_timeout_is_due_in_a_livelock_longer_than_the_depth_limit(engine):
     waits = never(lambda world: world["caller"].has_called, name="waits")
     report = check(
         LongRound(),

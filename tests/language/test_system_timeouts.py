@@ -1,4 +1,4 @@
-"""When a timeout fires: late, early or never; and for whom it waits."""
+"""When a timeout fires in each mode (late, early, never), and which nodes it waits for."""
 
 import pytest
 from attrs import frozen
@@ -70,7 +70,7 @@ def fired(system, world):
     return [action.node for action, _ in system.steps(world) if action.kind is Kind.TIMEOUT]
 
 
-def test_late_ones_fire_only_when_nothing_else_can_happen():
+def test_late_timeouts_fire_only_when_nothing_else_can_happen():
     system = room(S=Sending(), W=Waiting())
     assert offered(system, start(system)) == ["S: ping"]
     assert offered(system, after(system, "S: ping")) == ["W receives ping from S: hear"]
@@ -79,7 +79,7 @@ def test_late_ones_fire_only_when_nothing_else_can_happen():
     assert "timeouts-never-fired" in {finding.code for finding in report.findings}
 
 
-def test_a_late_one_fires_after_a_loss():
+def test_a_late_timeout_fires_after_a_loss():
     system = room(S=Sending(), W=Waiting(), faults=Faults(losses=1))
     world = after(system, "S: ping", "the network loses ping from S to W")
     (action, then) = next(iter(system.steps(world)))
@@ -88,14 +88,14 @@ def test_a_late_one_fires_after_a_loss():
     assert then["W"].state == "gave up"
 
 
-def test_early_ones_fire_at_any_moment():
+def test_early_timeouts_fire_at_any_moment():
     system = room("early", S=Sending(), W=Waiting())
     assert fired(system, start(system)) == ["W"]
     assert fired(system, after(system, "S: ping")) == ["W"]
     assert all(not action.is_late for action, _ in system.steps(start(system)))
 
 
-def test_never_is_never():
+def test_timeouts_can_be_disabled():
     system = room("never", W=Waiting())
     assert offered(system, start(system)) == []
 
@@ -122,12 +122,12 @@ def room_of_protocols_own():
     return Hasty((("W", Waiting()),))
 
 
-def test_the_protocol_says_what_is_usual():
+def test_the_protocol_sets_the_default_timeout_mode():
     assert System(room_of_protocols_own()).timeouts is Timeouts.EARLY
     assert System(room_of_protocols_own(), timeouts="late").timeouts is Timeouts.LATE
 
 
-def test_steps_that_change_nothing_do_not_hold_up_a_late_timeout():
+def test_steps_that_change_nothing_do_not_delay_a_late_timeout():
     class Idling(Waiting):
         @choice
         def idle(self):
@@ -137,13 +137,13 @@ def test_steps_that_change_nothing_do_not_hold_up_a_late_timeout():
     assert offered(system, start(system)) == ["W: idle", "W times out: give up"]
 
 
-def test_a_redelivery_that_changes_nothing_does_not_hold_up_a_late_timeout():
+def test_a_redelivery_that_changes_nothing_does_not_delay_a_late_timeout():
     system = room(network="set", S=Sending(), W=Waiting(), V=Waiting())
     world = after(system, "S: ping", "W receives ping from S: hear")
     assert offered(system, world) == ["W receives ping from S: hear", "V times out: give up"]
 
 
-def test_a_crash_in_the_middle_of_a_step_that_changes_nothing_does_not_hold_up_a_late_timeout():
+def test_a_crash_in_the_middle_of_a_step_that_changes_nothing_does_not_delay_a_late_timeout():
     class Repeating(Sending):
         @choice
         def ping(self):
@@ -155,30 +155,30 @@ def test_a_crash_in_the_middle_of_a_step_that_changes_nothing_does_not_hold_up_a
     assert fired(system, world) == ["V"]
 
 
-def test_faults_and_repairs_that_might_happen_do_not_hold_up_a_late_timeout():
+def test_faults_and_repairs_that_might_happen_do_not_delay_a_late_timeout():
     system = room(faults=Faults(crashes=1, restarts=1, partitions=1), W=Waiting(), V=Waiting())
     assert fired(system, start(system)) == ["W", "V"]
     assert fired(system, after(system, "V crashes")) == ["W"]
     assert fired(system, after(system, "partition: W | V")) == ["W", "V"]
 
 
-def test_a_message_held_up_by_a_partition_does_not_hold_up_a_late_timeout():
+def test_a_message_held_up_by_a_partition_does_not_delay_a_late_timeout():
     system = room(faults=Faults(partitions=1), S=Sending(), W=Waiting())
     world = after(system, "S: ping", "partition: S | W")
     assert offered(system, world) == ["W times out: give up", "the partition heals"]
 
 
-def test_a_message_still_to_be_missed_holds_up_a_late_timeout():
+def test_a_pending_drop_delays_a_late_timeout():
     system = room(faults=Faults(crashes=1, restarts=1), S=Sending(), W=Waiting(), V=Waiting())
     world = after(system, "S: ping", "W crashes")
     assert fired(system, world) == []
     assert fired(system, after(system, "ping from S to W arrives while W is down", world=world)) == ["V"]
 
 
-# Whom a late timeout waits for.
+# The nodes that a late timeout waits for.
 
 
-def test_a_late_one_waits_for_a_node_that_is_itself_about_to_time_out():
+def test_a_late_timeout_waits_for_a_node_that_is_itself_about_to_time_out():
     system = room(W=Waiting(("V",)), V=Waiting())
     assert fired(system, start(system)) == ["V"]
     assert fired(system, after(system, "V times out: give up")) == ["W"]
@@ -194,12 +194,12 @@ def test_a_chain_fires_from_its_end():
     assert order == ["C", "B", "A"]
 
 
-def test_in_a_circle_any_may_be_first():
+def test_in_a_cycle_of_waiting_nodes_any_may_time_out_first():
     system = room(A=Waiting(("B",)), B=Waiting(("A",)))
     assert fired(system, start(system)) == ["A", "B"]
 
 
-def test_a_circle_waits_for_what_is_outside_it():
+def test_a_cycle_of_waiting_nodes_waits_for_a_node_outside_it():
     system = room(A=Waiting(("B",)), B=Waiting(("A",)), C=Waiting())
     assert fired(system, start(system)) == ["C"]
 
@@ -230,7 +230,7 @@ def test_nobody_waits_for_a_timeout_that_changes_nothing():
     assert fired(system, start(system)) == ["A", "B", "V"]
 
 
-def test_early_ones_wait_for_nobody():
+def test_early_timeouts_wait_for_nobody():
     system = room("early", W=Waiting(("V",)), V=Waiting())
     assert fired(system, start(system)) == ["W", "V"]
 
@@ -246,7 +246,7 @@ def test_early_ones_wait_for_nobody():
         lambda self: [self.other],
     ],
 )
-def test_the_awaited_may_be_said_in_several_ways(awaiting):
+def test_awaiting_accepts_several_forms(awaiting):
     @frozen
     class Patient(Node):
         other: NodeId = "V"
@@ -272,7 +272,7 @@ def test_the_awaited_may_be_said_in_several_ways(awaiting):
 
 
 @pytest.mark.parametrize("awaiting", [lambda self: None, lambda self: (), lambda self: frozenset()])
-def test_the_awaited_may_be_nobody(awaiting):
+def test_awaiting_may_be_empty(awaiting):
     kind = type(
         "Alone", (Waiting,), {"give_up": timeout(awaiting=awaiting)(lambda self: self.become(state="x"))}
     )
@@ -291,7 +291,7 @@ def test_a_timeout_may_send():
     assert offered(system, world) == ["V receives ping from W: hear"]
 
 
-def test_a_step_s_own_reason_is_kept():
+def test_an_explicit_note_replaces_the_default_note_of_a_timeout():
     class Reasoned(Waiting):
         def give_up(self):
             return self.become(state="gave up").because("enough")

@@ -112,9 +112,7 @@ def test_a_message_arrives_within_its_delay(delay: str, time_limit: str, expecte
     assert outcome(Pings(), tired_before_it_was_heard, timing) is expected
 
 
-def test_a_message_that_waits_for_its_receiver_hurries_nothing_and_is_handled_at_once_when_it_can_be() -> (
-    None
-):
+def test_a_deferred_message_does_not_stop_time_and_is_handled_as_soon_as_possible() -> None:
     # The receiver opens at 30 ms only; the ping is 30 ms old by then, and still handled before time goes on.
     closed = Pings(is_open=False)
 
@@ -128,7 +126,7 @@ def test_a_message_that_waits_for_its_receiver_hurries_nothing_and_is_handled_at
     def is_heard_late(world: Any) -> bool:
         return world["S"].is_tired and world["R"].is_open and not world["R"].heard
 
-    # Sent at any moment up to 30 ms; who tires 31 ms later does so after the ping was heard, at 40 ms at the latest.
+    # It is sent by 30 ms and received by 40 ms, so a timeout 31 ms after sending comes later.
     assert outcome(closed, is_heard_late, shut("31ms")) is Outcome.HOLDS
     assert outcome(closed, is_heard_late, shut("30ms")) is Outcome.VIOLATED
     assert outcome(closed, is_heard_late, shut("10ms")) is Outcome.VIOLATED
@@ -139,7 +137,7 @@ def test_a_lost_message_is_never_due() -> None:
     assert outcome(Pings(), tired_before_it_was_heard, timing, faults=Faults(losses=1)) is Outcome.VIOLATED
 
 
-def test_a_node_that_is_down_for_good_is_no_reason_for_time_to_stand_still() -> None:
+def test_messages_to_a_crashed_node_do_not_stop_time() -> None:
     timing = Timing("1..10ms", timeouts={"sender": "60s"})
     goal = possible(lambda world: world["S"].is_tired and not world.is_up("R"), name="goes on")
     assert outcome(Pings(), goal, timing, faults=Faults(crashes=at_most(1, "R"))) is Outcome.HOLDS
@@ -147,7 +145,7 @@ def test_a_node_that_is_down_for_good_is_no_reason_for_time_to_stand_still() -> 
 
 @frozen
 class Step1(Node):
-    """Waits in two phases, and is nudged in between."""
+    """Waits in two phases, and takes an unrelated step in between."""
 
     phase: int = volatile(0)
     nudged: int = volatile(0)
@@ -165,7 +163,7 @@ class Step1(Node):
 
 @frozen
 class Since(Step1):
-    """Is not put off by a nudge."""
+    """Its timer is not reset by the unrelated step."""
 
     @timeout(since="phase")
     def go_on(self) -> Steps:
@@ -183,10 +181,8 @@ class Waiting(Protocol):
 
 
 @pytest.mark.parametrize(("kind", "latest"), [(Step1, 40), (Since, 20)])
-def test_every_step_of_a_node_sets_its_timers_anew_unless_since_says_what_does(
-    kind: type, latest: int
-) -> None:
-    # With a second node that gives up after some time: can it be before the first has gone on twice?
+def test_every_step_of_a_node_resets_its_timers_unless_since_is_given(kind: type, latest: int) -> None:
+    # Can a second node's timeout fire before the first node has advanced twice?
     @frozen
     class Watched(Waiting):
         def nodes(self):

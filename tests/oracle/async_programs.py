@@ -186,7 +186,10 @@ class Connection:
 
 
 def run_for_real(scripts, rng, *, is_slow):
-    """Return what ``observed`` would, of one run; None if it hangs. On a slow network, calls take seconds."""
+    """Run the scripts once and return the outcome as ``observed`` does; None if it hangs.
+
+    On a slow network, calls take seconds.
+    """
 
     def latency():
         return rng.choice([0, 0.3, 1, 2.5]) if is_slow else rng.randint(0, 6) * TICK

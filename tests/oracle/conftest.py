@@ -1,10 +1,10 @@
-"""What all comparisons of random cases have in common."""
+"""Fixtures for all differential tests on random cases."""
 
 import pytest
 
 
 @pytest.fixture(autouse=True)
 def _small_rounds(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Look for rounds in a thousand states only: some random cases grow for ever, and cases with rounds are small."""
+    """Limit the look-ahead for bottom SCCs: some random cases are infinite, and those with such SCCs are small."""
     monkeypatch.setattr("everyway.language.rounds.MAX_LOOKAHEAD_WORLDS", 1_000)
     monkeypatch.setattr("everyway.explorer.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 1_000)

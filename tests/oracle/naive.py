@@ -1,8 +1,8 @@
-"""The semantics once more, naively: written from what the language promises, and sharing no code with it.
+"""A naive second implementation of the semantics, written from the documentation and sharing no code.
 
-It reads the scripts of ``generated_systems.py`` and knows nothing of ``System``. A state is a plain tuple; what
-can happen is spelled out sentence by sentence; only what lies ahead of a state is remembered. The deciders below
-follow the definitions of the properties rather than any algorithm.
+It interprets the scripts of ``generated_systems.py`` and does not use ``System``. A state is a plain tuple, each rule
+of the semantics is spelled out, and only the look-ahead from a state is cached. The deciders below follow the
+definitions of the properties rather than any algorithm.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ from generated_systems import (
 )
 
 MAX_LOOKAHEAD_STATES = 1_000
-"""How many states ahead are looked at before it is said that there is no end of them."""
+"""A look-ahead that finds more states than this counts as infinite."""
 KINDS = ("losses", "duplicates", "crashes", "restarts", "partitions", "heals", "suspicions", "premature")
 
 
 class Letter(NamedTuple):
-    """One message on its way."""
+    """One message in flight."""
 
     sender: str
     to: str
@@ -39,18 +39,18 @@ class Letter(NamedTuple):
 
 
 class Call(NamedTuple):
-    """One node has called another."""
+    """A call from one node to another."""
 
     caller: str
     callee: str
     where: str
-    """"asked" while the request is on its way, "at work", "answered" while the answer is on its way, or "silent"."""
+    """The phase: "asked" (request in flight), "at work", "answered" (answer in flight) or "silent"."""
     is_open: bool
     """Whether the caller still waits for the answer."""
     note: Note | None = None
-    """What is on its way."""
+    """The message in flight."""
     copy: int = 0
-    """Equal duplicates of a request on their way are numbered from 1; 0 for anything else."""
+    """Equal duplicates of a request in flight are numbered from 1; 0 for anything else."""
 
 
 class Actor(NamedTuple):
@@ -66,7 +66,7 @@ class State(NamedTuple):
 
     actors: tuple[Actor, ...]
     flight: tuple[Letter, ...]
-    """Pair by pair; in a queue the oldest first, else in alphabetical order."""
+    """Sorted by sender and receiver; then oldest first in a queue, and alphabetically otherwise."""
     calls: tuple[Call, ...]
     """In alphabetical order."""
     cut: frozenset[str]
@@ -74,12 +74,12 @@ class State(NamedTuple):
     left: tuple[int, ...]
     ledger: tuple[str, int, bool] | None
     start: int
-    """Which start a crash wipes back to; 0 if nothing can crash."""
+    """The initial state to which a crash resets volatile fields; 0 if nothing can crash."""
     table: tuple[int, ...] = ()
 
 
 class NaiveStep(NamedTuple):
-    """One thing that can happen."""
+    """One enabled step."""
 
     what: str
     who: str
@@ -123,7 +123,7 @@ class Model:
         return found
 
     def moves(self, state: State) -> list[NaiveStep]:
-        """Everything that can happen."""
+        """Return all enabled steps."""
         moves = self.own_moves(state)
         if self.timeouts == "early":
             moves += [move for name in self.names for _, _, move in self.timeouts_of(state, name)]
@@ -140,7 +140,7 @@ class Model:
         return moves
 
     def own_moves(self, state: State) -> list[NaiveStep]:
-        """What can happen without timeouts, faults and repairs."""
+        """Return the steps other than timeouts, faults and repairs."""
         suspicions = self.suspicions(state, are_true=True)
         return [*self.choices(state), *self.deliveries(state), *suspicions, *self.drops(state)]
 
@@ -150,17 +150,17 @@ class Model:
         return not move.is_fault and before != after
 
     def onward(self, state: State) -> list[State]:
-        """What may come next when the system is left to itself."""
+        """Return the successors by steps other than timeouts, faults and repairs."""
         if state not in self.nexts:
             self.nexts[state] = [move.after for move in self.own_moves(state) if self.has_effect(state, move)]
         return self.nexts[state]
 
     def has_effect(self, state: State, move: NaiveStep) -> bool:
-        """Whether it does so, or at least writes to the table what is there already."""
+        """Whether a step is a change, or writes the table without changing it."""
         return self.is_change(state, move) or (not move.is_fault and bool(move.writes))
 
     def ahead(self, state: State) -> set[State] | None:
-        """All that may come of a state when the system is left to itself; None if there is no end of it."""
+        """Return the states reachable without timeouts, faults and repairs; None if there are too many."""
         state = state._replace(ledger=None)
         if state not in self.futures:
             seen, waiting = {state}, [state]
@@ -173,7 +173,7 @@ class Model:
         return self.futures[state]
 
     def bottom_component(self, state: State) -> set[State]:
-        """The states between which the system goes round, if it always comes back to this one; else none."""
+        """Return the bottom SCC that contains this state; empty if the state is transient."""
         future = self.ahead(state) or set()
         state = state._replace(ledger=None)
         return future if all(state in (self.ahead(other) or ()) for other in future) else set()
@@ -215,7 +215,7 @@ class Model:
                 yield self.move(state, ignored, "delivery", letter.to)
 
     def offered(self, state: State, letter: Letter) -> tuple[list[Reply], bool]:
-        """What a node may do with a message, and whether it leaves it for later."""
+        """Return a node's possible replies to a message, and whether it defers the message."""
         offered: list[Reply] = []
         is_for_later = False
         for handler, message in MESSAGE_HANDLERS.items():
@@ -233,7 +233,7 @@ class Model:
         return offered, is_for_later
 
     def signs_of_life(self, state: State) -> Iterator[tuple[str, str]]:
-        """Who can take a message of whom: it changes by it, stays as it is and sends nothing, or was answered."""
+        """Yield (receiver, sender) for deliveries that change the receiver, send nothing, or answer its call."""
         for letter in self.deliverable(state):
             if letter.to in self.up(state) and self.connected(state, letter.sender, letter.to):
                 for reply in self.offered(state, letter)[0]:
@@ -275,7 +275,7 @@ class Model:
                     )
 
     def looked_at(self, state: State, name: str, handler: str) -> set[int]:
-        """The cells of the table that a timeout looks at before it knows which of its rules fits."""
+        """Return the cells of the table that a timeout reads to find its matching rule."""
         script, actor, looked = self.scripts[name], state.actors[self.names.index(name)], set[int]()
         for rule in script.rules:
             if rule.fits(handler, actor.memory, actor.disk, ()):
@@ -288,8 +288,7 @@ class Model:
         return looked
 
     def timeout_replies(self, state: State, name: str) -> Iterator[tuple[set[str], set[int], Reply, str]]:
-        """What a node may do when it has waited too long: for whom it waited, and for writes to which cells of the
-        table; and the call that ends thereby."""
+        """Yield a node's replies on a timeout, as (awaited nodes, touched cells, reply, callee of the closed call)."""
         if name not in self.up(state):
             return
         for handler in TIMEOUTS:
@@ -307,7 +306,7 @@ class Model:
                 yield awaits, cells, move
 
     def premature_timeouts(self, state: State) -> Iterator[NaiveStep]:
-        """While something else can happen, a timeout is a fault."""
+        """A timeout that fires while another step is possible is a fault."""
         if self.has(state, "premature"):
             for name in self.up(state):
                 if self.strikes("premature", self.node_words(name)):
@@ -318,12 +317,12 @@ class Model:
                         )
 
     def late_timeouts(self, state: State) -> list[NaiveStep]:
-        """Late timeouts fire where the system, left to itself, only goes round, or where nothing more happens.
+        """Late timeouts fire only in a bottom SCC: a livelock or a quiescent state.
 
-        A timeout does not fire if its node hears from one that it awaits; if it names none, from anybody. It hears
-        from those, too, who write to the table where the timeout looks or writes. And it waits for the nodes that it
-        awaits, if they can reach it and are about to time out themselves. Timeouts that change nothing count for
-        nothing. One that only sends what will be dropped holds nobody back, but may close a cycle of waiting nodes.
+        A timeout does not fire if its node hears from an awaited node, or from any node if it names none. A write to a
+        cell that the timeout reads or writes also counts as hearing. A timeout waits for awaited nodes that can reach
+        it and are about to time out themselves. Timeouts that change nothing are ignored. One that only sends messages
+        that will be dropped delays no other, but may close a cycle of waiting nodes.
         """
         heard = {pair for here in self.bottom_component(state) for pair in self.signs_of_life(here)}
         written = {
@@ -363,7 +362,7 @@ class Model:
         return [move for _, awaited, move in expiring(state) if not (is_anybody_first and awaited & acting)]
 
     def surviving(self, state: State) -> tuple[Any, ...]:
-        """The nodes, the table, and what is on its way, but not over links to a down node that drop messages."""
+        """Return the nodes, the table and the messages in flight, without those that a crashed node will drop."""
         down = {
             name
             for name in set(self.names) - set(self.up(state))
@@ -393,7 +392,7 @@ class Model:
     # What the environment does.
 
     def drops(self, state: State) -> Iterator[NaiveStep]:
-        """Messages arrive at a node that is down, if it could come up again and would have missed them."""
+        """Messages to a crashed node are dropped if the node could restart and so miss them."""
         if not self.has(state, "restarts"):
             return
 
@@ -410,7 +409,7 @@ class Model:
                 yield self.move(state, self.silenced(state, call), "drop", "")
 
     def lost_at(self, state: State, place: int) -> tuple[Letter, ...]:
-        """What is left when a message is lost: over a connection also nothing that was sent after it."""
+        """Return the messages left after a loss; a connection also loses all later messages."""
         letter = state.flight[place]
         breaks = self.network_of(letter) == "connection"
         return tuple(
@@ -484,7 +483,7 @@ class Model:
     # Taking a step.
 
     def is_same(self, before: State, state: State, name: str, reply: Reply, ended: str = "") -> bool:
-        """Whether a reply leaves a node as it was before, also its calls; ``ended`` is one that it closes first."""
+        """Whether a reply leaves a node and its calls unchanged; ``ended`` is a call that it closes first."""
         old = before.actors[self.names.index(name)]
         serves, calls = self.standing(state, name)
         calls = (calls - self.closed(state, name, reply, ended)) | self.called(reply)
@@ -494,16 +493,16 @@ class Model:
         return is_kept and (serves, calls) == self.standing(before, name)
 
     def called(self, reply: Reply) -> set[str]:
-        """Whom a reply calls."""
+        """Return the nodes that a reply calls."""
         return {to for send in reply.calls for to in self.in_order(send)}
 
     def closed(self, state: State, name: str, reply: Reply, ended: str = "") -> set[str]:
-        """The open calls that a node closes: all when it answers; and that whose answer does not come."""
+        """Return the calls that a node closes: all of them when it answers, and the one that timed out."""
         serves, calls = self.standing(state, name)
         return calls if reply.hangs_up or (reply.answer and serves) else {ended} - {""}
 
     def said(self, before: State, state: State, name: str, reply: Reply, ended: str = "") -> Reply:
-        """What is left of a reply: a node that does not change does not send again what is still on its way."""
+        """Return a reply without retransmissions: an unchanged node does not resend messages still in flight."""
         is_written = self.written(state, reply).table != state.table
         if is_written or not self.is_same(before, state, name, reply, ended):
             return reply
@@ -528,7 +527,7 @@ class Model:
         return evolve(reply, sends=fresh(reply.sends, is_new_message), calls=fresh(reply.calls, is_new_call))
 
     def offers(self, state: State, name: str, handler: str, *about: Any, ended: str = "") -> Iterator[Reply]:
-        """What a node may do of its own accord; if it has nothing new to say, there is no reason to."""
+        """Yield a node's spontaneous replies, except those that only retransmit messages still in flight."""
         for reply in self.replies(state, name, handler, *about) or ():
             left = self.said(state, state, name, reply, ended)
             if self.letters(state, name, left) or left.writes or not self.letters(state, name, reply):
@@ -542,7 +541,7 @@ class Model:
         return script.answer(handler, actor.memory, actor.disk, *about, table=state.table)
 
     def written(self, state: State, reply: Reply) -> State:
-        """The state with what a reply writes to the table."""
+        """Return the state after a reply's writes to the table."""
         table = list(state.table)
         for cell, value in reply.writes:
             table[cell] = value
@@ -584,7 +583,7 @@ class Model:
                 yield cut if reply.sends_first else cut._replace(writes=writes)
 
     def groups(self, state: State, name: str, reply: Reply) -> list[tuple[list[Letter | Call], bool]]:
-        """What a reply sends, message by message or call by call, and whether each goes to several in any order."""
+        """Return a reply's sends and calls in groups, each with whether its order is arbitrary."""
         groups: list[tuple[list[Letter | Call], bool]] = []
         for send in reply.sends:
             letters = [Letter(name, to, send.note) for to in self.in_order(send)]
@@ -598,14 +597,14 @@ class Model:
         return groups
 
     def letters(self, state: State, name: str, reply: Reply) -> list[Letter | Call]:
-        """All that a reply sends."""
+        """Return all messages and calls of a reply."""
         return [letter for letters, _ in self.groups(state, name, reply) for letter in letters]
 
     def cut_short(self, state: State, name: str, reply: Reply) -> list[list[Letter | Call]]:
-        """What may have left at a crash in the middle of a step.
+        """Return the sets of messages that may have been sent before a crash in the middle of a step.
 
-        If the state is written first: anything but everything. If it is written last: anything but nothing.
-        Neither is a crash in the middle; they are crashes before or after the step.
+        Sending all of them is excluded if the state is written first, and sending none if it is written last: those
+        cases equal a crash after or before the step.
         """
         possible: list[list[Letter | Call]] = []
         gone: list[Letter | Call] = []
@@ -651,7 +650,7 @@ class Model:
     # Calls.
 
     def distinct_calls(self, state: State) -> list[Call]:
-        """The calls; of equal requests that nobody waits for only one: the original, or else the last duplicate."""
+        """Return the calls, with equal abandoned requests listed once: the original, or else the last duplicate."""
         return [
             call
             for call in state.calls
@@ -660,7 +659,7 @@ class Model:
         ]
 
     def standing(self, state: State, name: str) -> tuple[str, set[str]]:
-        """Whose request a node is at, if any, and whose answers it waits for."""
+        """Return the caller that a node is serving, if any, and the nodes whose answers it waits for."""
         serves = "".join(
             call.caller for call in state.calls if call.callee == name and call.where == "at work"
         )
@@ -671,12 +670,12 @@ class Model:
         return self.standing(state, name) == ("", set())
 
     def with_call(self, state: State, old: Call | None, new: Call | None) -> State:
-        """The state with another call in place of one; equal requests that nobody waits for are one."""
+        """Return the state with one call replaced; equal abandoned requests are merged."""
         calls = ({*state.calls} - {old}) | ({new} if new else set())
         return state._replace(calls=tuple(sorted(calls, key=repr)))
 
     def hung_up(self, state: State, caller: str, callee: str) -> State:
-        """A node no longer waits for another: its request is carried out all the same, but any answer is gone."""
+        """The caller stops waiting: its request is still executed, but any answer is discarded."""
         for call in state.calls:
             if call[:2] == (caller, callee) and call.is_open:
                 goes_on = call.where in ("asked", "at work")
@@ -684,12 +683,12 @@ class Model:
         return state
 
     def silenced(self, state: State, call: Call) -> State:
-        """The request or the answer of a call is gone, and whoever waits for it hears nothing."""
+        """Discard the request or the answer of a call, without notifying the caller."""
         silent = call._replace(where="silent", note=None)
         return self.with_call(state, call, silent if call.is_open else None)
 
     def given_up(self, state: State, callee: str) -> State:
-        """A node gives up the request that it is at."""
+        """A node abandons the request that it is serving."""
         for call in state.calls:
             if call.callee == callee and call.where == "at work":
                 state = self.silenced(state, call)
@@ -710,7 +709,7 @@ class Model:
         return list(oldest.values())
 
     def network_of(self, letter: Letter) -> str:
-        """What carries a message: the first cable between the two, if there is one."""
+        """Return the network for a message: that of the first link declared between its nodes, if any."""
         ends = {letter.sender, letter.to}
         return next((network for cable, network in self.cables if cable == ends), self.network)
 
@@ -743,7 +742,7 @@ class Model:
             after = after._replace(ledger=(writer, vanished, struck or is_crash or what == "crash"))
         return NaiveStep(what + (" and crash" if is_crash else ""), who, is_fault, is_repair, after)
 
-    # Small questions.
+    # Helpers.
 
     def up(self, state: State) -> list[str]:
         return [name for name, actor in zip(self.names, state.actors, strict=True) if actor.up]
@@ -781,7 +780,7 @@ Predicate = Callable[[State], bool]
 
 
 class Space:
-    """What can be reached within a depth, and what can be said of it; the definitions, taken literally."""
+    """The states reachable within a depth, and properties decided on them directly from their definitions."""
 
     def __init__(self, model: Model, max_depth: int | None = None, max_states: int = 100_000) -> None:
         self.model = model
@@ -802,7 +801,7 @@ class Space:
                     return
             self.depths.update(dict.fromkeys(found, depth))
             layer = list(found)
-        # Of the outermost states those are known completely that lead to nothing new.
+        # A state at the depth limit counts as expanded if all its successors are known.
         for state in layer:
             moves = model.moves(state)
             if all(move.after in self.depths for move in moves):
@@ -834,11 +833,11 @@ class Space:
         )
 
     def is_end(self, state: State) -> bool:
-        """Whether nothing can happen any more, faults aside; unknown ends are none."""
+        """Whether only faults and self-loops are enabled; False for a state that was not expanded."""
         return state in self.moves and all(move.is_fault or move.after == state for move in self.moves[state])
 
     def trapped(self, goal: Predicate, repairs: bool) -> set[State]:
-        """The states from which certainly no goal can be reached without faults: one forward search from each."""
+        """Return the states from which provably no goal is reachable without faults, by a search from each."""
         found = set()
         for origin in self.depths:
             seen, waiting = {origin}, [origin]

@@ -1,4 +1,4 @@
-"""A program of MPI: all ranks search small random protocols together, and the first compares with one process.
+"""An MPI program: all ranks search small random protocols, and rank 0 compares with a sequential search.
 
 ``test_searches_on_several_processes.py`` starts it. All ranks draw the same protocols.
 """
@@ -34,18 +34,18 @@ OF_THE_LIBRARY = [
     ("outbox", {"crashes": 1, "restarts": 1}),
     ("lamport-mutex", {}),
 ]
-"""These have symmetry, observers, promises over time, shared variables, calls and promises of steps."""
+"""These cover symmetry, observers, temporal properties, shared variables, calls and step properties."""
 
 
 def summary(found):
-    """Return all that a search says, but for the time that it took."""
+    """Return all results of a search except its duration."""
     verdicts = [(v.outcome, v.path, v.broken, v.why, v.loop, len(v.trapped)) for v in found.verdicts()]
     found.statistics.seconds = 0
     return found.stopped_by, found.statistics, verdicts, found.path_to(found.statistics.states - 1)
 
 
 def together(check, **keeping):
-    """Return on the first rank what a search of all says."""
+    """Run a distributed search, and return its results on rank 0."""
     if not RANKS.is_first:
         return team.RankWorker(RANKS, check).serve()
     found = explore(check, ranks=RANKS, **keeping)
@@ -55,7 +55,7 @@ def together(check, **keeping):
 
 
 def compare(make, *, spills, stops_at):
-    """Search together, stop at a limit, and go on from there; both times it must be what one process finds."""
+    """Search up to a limit and then resume; both results must equal those of a sequential search."""
     with TemporaryDirectory() as folder:
         spill = Path(folder, "states") if spills else None
         for limits in (evolve(make().limits, max_states=stops_at), make().limits):
@@ -66,7 +66,7 @@ def compare(make, *, spills, stops_at):
 
 
 def drawn(count):
-    """Return some cases. They are all drawn before any is searched, so that the ranks do not differ yet."""
+    """Return some cases. All are drawn before any is searched, so that every rank draws the same ones."""
     found = []
 
     @settings(
@@ -110,7 +110,7 @@ def compare_all(count):
 if __name__ == "__main__":
     try:
         compare_all(int(sys.argv[1]))
-    except BaseException:  # the others would wait for ever
+    except BaseException:  # the other ranks would wait for ever
         traceback.print_exc()
         sys.stderr.flush()
         MPI.COMM_WORLD.Abort(1)

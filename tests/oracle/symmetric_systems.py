@@ -1,8 +1,8 @@
-"""Small random protocols whose peers are interchangeable, and a naive count of their states up to renaming.
+"""Small random protocols with interchangeable peers, and a naive count of their states up to renaming.
 
-All peers have one script, which speaks of nodes only by what they are to a peer: itself, the sender of the message,
-the node that the message mentions, the one that it remembers, all others. So states and messages are full of names,
-and yet none of them matters.
+All peers share one script, which refers to nodes only by relation: itself, the sender, the node that the message
+mentions, the node that it remembers, or all others. So states and messages contain many names, but the protocol is
+symmetric in them.
 """
 
 from __future__ import annotations
@@ -45,12 +45,12 @@ HUB = "H"
 """A node that is not interchangeable with the others."""
 
 WHO = ("self", "sender", "mentioned", "friend", "hub", "nobody")
-"""By what a script speaks of one node."""
+"""The ways in which a script refers to one node."""
 
 
 @frozen
 class Word(Message):
-    """What all messages are; it may mention a node."""
+    """The base of all messages; a message may mention a node."""
 
     about: NodeId = ""
 
@@ -62,7 +62,7 @@ class Hello(Word):
 
 @frozen
 class Bye(Word):
-    """Another."""
+    """A second class of messages."""
 
 
 @frozen
@@ -82,33 +82,33 @@ class Deed:
     memory: int | None = None
     disk: int | None = None
     friend: str = ""
-    """The node to be remembered, one of ``WHO``; "any" offers a step for each of the others; nothing: no change."""
+    """The node to remember, one of ``WHO``; "any" offers a step for each other node, and "" changes nothing."""
     joins: str = ""
     """The node that is added to those that were seen."""
     tells: tuple[Telling, ...] = ()
     answers: bool = False
-    """Whether whoever has called is told whom the node remembers."""
+    """Whether it answers its caller with the node that it remembers."""
     sends_first: bool = False
     elects: str = ""
-    """Whose name is written into the table as the leader's; nothing: no change."""
+    """The node to write into the table as the leader; "" changes nothing."""
     counts: str = ""
-    """Whose row in the table is marked."""
+    """The node whose row in the table is marked."""
 
 
 @frozen
 class Rule:
-    """What a handler answers in some states; the first rule that fits counts."""
+    """A handler's result in certain states; the first matching rule applies."""
 
     handler: str
     memory: int | None = None
     is_friend: bool | None = None
-    """Fits only if the sender is the node that is remembered, or is not."""
+    """If set, whether the sender must be the remembered node."""
     deeds: tuple[Deed, ...] | None = ()
-    """None leaves a message for later."""
+    """None defers the message."""
     leads: bool | None = None
-    """Fits only if the table names the node as the leader, or does not."""
+    """If set, whether the table must name this node as the leader."""
     is_marked: str = ""
-    """Fits only if the rows of "some" peers, or of "all", are marked."""
+    """Matches only if the rows of "some" or "all" peers are marked."""
 
 
 @frozen
@@ -251,7 +251,7 @@ def peer_class(rules: tuple[Rule, ...], awaited: tuple[str, ...], name: str, sha
 
 @frozen
 class Chronicle(Observer):
-    """Remembers who wrote to its disk last, who was struck down, and how often messages vanished."""
+    """Records who last wrote to its disk, which node crashed, and how often messages vanished."""
 
     writer: NodeId = ""
     struck: frozenset[NodeId] = frozenset()
@@ -302,7 +302,7 @@ class Company(Protocol):
 
 @frozen
 class SymmetricCase:
-    """A generated protocol and everything that bounds it."""
+    """A generated protocol with its bounds."""
 
     protocol: Company
     faults: Faults = field(factory=Faults)
@@ -406,7 +406,7 @@ def _faults(draw: Any, has_hub: bool) -> Faults:
 
 
 def plainly(world: Any, names: Mapping[NodeId, NodeId]) -> Any:
-    """Return a state as plain values, in which nodes have other names."""
+    """Return a state as plain values, with its nodes renamed."""
 
     def one(name: NodeId) -> NodeId:
         return names.get(name, name)
@@ -442,6 +442,6 @@ def plainly(world: Any, names: Mapping[NodeId, NodeId]) -> Any:
 
 
 def orbits(worlds: Iterable[Any], peers: tuple[NodeId, ...]) -> int:
-    """Return how many states there are if those that differ only in the names of peers count as one."""
+    """Return the number of states up to permutation of the peers."""
     orders = [dict(zip(peers, order, strict=True)) for order in permutations(peers)]
     return len({frozenset(plainly(world, names) for names in orders) for world in worlds})

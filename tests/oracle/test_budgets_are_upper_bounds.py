@@ -54,7 +54,7 @@ def enlarged(faults: Faults, kind: str, how: str) -> tuple[Faults, Faults]:
 
 
 def plain(world):
-    """Return a world without what only budgets decide."""
+    """Return a world without the fields that depend only on the budget."""
     return evolve(world, left=(), start=0)
 
 

@@ -1,4 +1,4 @@
-"""Calls have no names in states. Here they have some, and whoever asks about a call looks for its name."""
+"""States identify calls by number. This compares them with a model in which each call has a unique name."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from everyway.language.network import Calls
 
 
 class Named:
-    """The calls of A to B by name: what is on its way in each, and the lists that both nodes keep of theirs."""
+    """The calls from A to B by name: the message in flight for each, and both nodes' lists of calls."""
 
     def __init__(self) -> None:
         self.count = 0
@@ -19,7 +19,7 @@ class Named:
         self.at_work: list[int] = []
 
     def content(self) -> set[tuple[Call, str, int | None]]:
-        """What is on its way, each with its number in an open call; nobody tells forgotten requests apart."""
+        """Return the messages in flight, each with the number of its open call; forgotten requests have none."""
         return {
             (kind, text, self.open.index(name)) if name in self.open else (Call.FORGOTTEN, text, None)
             for name, (kind, text) in self.under_way.items()

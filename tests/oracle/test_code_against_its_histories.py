@@ -1,4 +1,4 @@
-"""Histories that end in the same frames are one state. Here no two of them are, and nothing else may come of it."""
+"""Merging histories with equal frames gives the same outcomes as keeping every history separate."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from everyway.explorer import Exploration
 
 
 class Log:
-    """Remembers what it was told, and answers how often."""
+    """Records its arguments, and answers with the number of calls."""
 
     def __init__(self):
         self.notes = ()
@@ -28,7 +28,7 @@ class Log:
 
 
 async def played(script, log, lock):
-    """Do what a script says, one deed after the other."""
+    """Run the operations of a script in order."""
     heard = 0
     for deed, text in script:
         match deed:
@@ -79,7 +79,7 @@ class Played(Protocol):
 
 
 def outcomes(protocol, faults):
-    """Return what can be seen from outside, and in how many states; None if there are too many."""
+    """Return the observable outcomes and the number of states; None if there are too many."""
     found = Exploration(System(protocol, faults), limits=Limits(max_states=700)).run()
     if not found.is_complete:
         return None
@@ -99,7 +99,7 @@ faults = st.sampled_from(
 
 
 @tried(1, 6, scripts=st.tuples(scripts, scripts), faults=faults)
-def test_merged_histories_lead_nowhere_else(scripts, faults):
+def test_merging_histories_preserves_the_outcomes(scripts, faults):
     plainly = outcomes(Played(scripts), faults)
     with patch.object(Run, "snapshot", lambda run: ((), frozenset({"anything"}))):
         apart = outcomes(Played(scripts), faults)

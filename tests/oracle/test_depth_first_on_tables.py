@@ -1,4 +1,4 @@
-"""Depth-first search on tables gives what the reference explorer's gives, on small random protocols."""
+"""Depth-first search on tables agrees with the reference explorer on small random protocols."""
 
 import pytest
 from generated_systems import Case, cases
@@ -64,12 +64,12 @@ limits = st.sampled_from([Limits(max_states=600), Limits(max_states=25)])
 
 
 @tried(10, 50, case=cases(), goal=st.integers(1, 5), limits=limits)
-def test_state_by_state_it_goes_the_same_way(case, goal, limits):
+def test_unbatched_search_visits_states_in_the_reference_order(case, goal, limits):
     assert_same(case, goal, limits)
 
 
 @tried(10, 50, case=cases(), goal=st.integers(1, 5))
-def test_many_at_a_time_it_finds_the_same(case, goal):
+def test_batched_search_gives_the_same_results(case, goal):
     expected = Exploration(case.system(), promises(goal), search="dfs", limits=Limits(max_states=600)).run()
     if not expected.is_complete:
         return
@@ -85,7 +85,7 @@ shallow = st.builds(Limits, max_depth=st.integers(0, 9), max_states=st.sampled_f
 
 
 @tried(9, 20, case=cases(), goal=st.integers(1, 5), limits=shallow)
-def test_under_a_limit_on_depth_it_finds_the_same_on_shortest_ways(case, goal, limits):
+def test_depth_limited_search_gives_the_same_results_with_shortest_paths(case, goal, limits):
     expected = Exploration(case.system(), promises(goal), limits=limits).run()
     found = TableSearch(case.system(), promises(goal), search="dfs", limits=limits).run()
     assert (found.stopped_by, found.statistics.states) == (expected.stopped_by, expected.statistics.states)

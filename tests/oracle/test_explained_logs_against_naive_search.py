@@ -1,4 +1,4 @@
-"""Logs of random walks are always explained; of logs that were tampered with, a naive search says the same."""
+"""Trace validation accepts the logs of random walks, and agrees with a naive search on corrupted logs."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from everyway.language.plain import plain_fields
 DOWN = frozenset({Kind.RESTART}), frozenset({Kind.CRASH})
 MAX_STEPS = 9
 MAX_NAIVE_STATES = 4_000
-"""States that the naive search may visit."""
+"""The state limit of the naive search."""
 
 
 def walk(case: Any, rng: random.Random) -> list[tuple[Any, Any]]:
-    """Return a random run, in which little fails."""
+    """Return a random run with few faults."""
     timeouts = "never" if case.timeouts.value == "never" else "early"
     faults = Faults(crashes=1, restarts=1, losses=1)
     system = System(case.protocol, faults, timeouts=timeouts, network=case.network)
@@ -40,14 +40,14 @@ def walk(case: Any, rng: random.Random) -> list[tuple[Any, Any]]:
 
 
 def logged(run: list[tuple[Any, Any]], rng: random.Random, lost: int) -> dict[str, list[Line]]:
-    """Return what the nodes may have logged of a run: of each step something, and nothing of some before a crash."""
+    """Return possible logs of a run: a line for each step, except some that are lost before a crash."""
     logs: dict[str, list[Line]] = {}
     for action, world in run:
         lines = logs.setdefault(action.node, []) if action.node else []
         if action.kind is Kind.RESTART:
             del lines[len(lines) - rng.randint(0, min(lost, trailing(lines))) :]
         if action.kind is Kind.DELIVERY and not action.handler and rng.random() < 0.4:
-            continue  # nobody need log what he ignores
+            continue  # an ignored message need not be logged
         if action.node and (action.kind is not Kind.CRASH or rng.random() < 0.3):
             lines.append(line(action, world, rng))
     return logs
@@ -60,7 +60,7 @@ def trailing(lines: list[Line]) -> int:
 
 
 def line(action: Any, world: Any, rng: random.Random) -> Line:
-    """Return a line that tells some of what there is to tell of a step."""
+    """Return a log line with a random subset of a step's details."""
     told: dict[str, Any] = {}
     if rng.random() < 0.5 and action.kind is not Kind.CRASH:
         told["handlers"] = frozenset({action.handler})
@@ -94,7 +94,7 @@ def tampered(logs: dict[str, list[Line]], rng: random.Random) -> dict[str, list[
 
 
 def is_explained(search: Reconstruction, lost: int) -> bool | None:
-    """Look through all runs of the system for one that explains the logs; None if there are too many."""
+    """Search all runs for one that matches the logs; return None if there are too many."""
     system, names, logs = search.system, search.names, search.logs
     nothing = (0,) * len(names)
     waiting = deque((evolve(world, memory=()), nothing, nothing) for world in system.initial())
@@ -106,7 +106,7 @@ def is_explained(search: Reconstruction, lost: int) -> bool | None:
             return True
         if len(seen) > MAX_NAIVE_STATES:
             return None
-        for i, name in enumerate(names):  # a line may tell of the crash that cut the step before it short
+        for i, name in enumerate(names):  # a line may record the crash that interrupted the previous step
             lines = logs[i][max(at[i] - 1, 0) : at[i] + 1]
             if (
                 not world.is_up(name)
@@ -121,7 +121,9 @@ def is_explained(search: Reconstruction, lost: int) -> bool | None:
             if told is None or not world.is_up(name):
                 continue
             steps = {action.envelope for action, _ in system.steps(world) if action.node == name}
-            for envelope in world.mailboxes[i].deliverable():  # where messages stay, to ignore one is no step
+            for envelope in world.mailboxes[
+                i
+            ].deliverable():  # on a set network, ignoring a message is not a step
                 ignored = Action(Kind.DELIVERY, node=name, envelope=envelope)
                 place = (world, stepped(at, i), cleared(missing, i))
                 is_quiet = system.is_kept(envelope) and envelope not in steps
@@ -161,7 +163,7 @@ def is_explained(search: Reconstruction, lost: int) -> bool | None:
                 whole = evolve(action, crashed=False) if action.crashed else action
                 state = after[action.node] if not action.crashed else None
                 if not is_down and (not action.crashed or is_cut):
-                    if action.crashed:  # what it would have written is told by the step without the crash
+                    if action.crashed:  # take the written state from the same step without the crash
                         state = next(
                             w[action.node]
                             for a, w in system.steps(world)

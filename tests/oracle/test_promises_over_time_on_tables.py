@@ -1,4 +1,4 @@
-"""The table engine decides promises over time as the reference explorer does, on small random protocols."""
+"""The table engine and the reference explorer agree on temporal properties of small random protocols."""
 
 from unittest import mock
 
@@ -67,7 +67,7 @@ def test_both_engines_give_the_same_verdicts(case, goal, fairness, limits, how):
         return
     expected = Exploration(system, promises(goal), limits=limits, search=how.get("search", "bfs")).run()
     found = TableSearch(system.again(), promises(goal), limits=limits, **how).run()
-    # Where a limit on states strikes, the engines may have seen different ones depth-first.
+    # At a state limit, depth-first searches of the two engines may have visited different states.
     if not is_deep or not expected.stopped_by:
         assert text(found) == text(expected)
     for verdict in [*expected.verdicts(), *found.verdicts()]:

@@ -1,7 +1,7 @@
-"""Where steps may sleep, every state is found as the reference finds it: by the same predecessor and the same step.
+"""With sleep sets, every state has the same predecessor and step as in the reference search.
 
-Nothing is asked and nothing observed here, for then nothing sleeps; and few faults strike, for what they strike does
-not.
+The cases have no properties and no observers, which would disable sleep sets, and few faults, because steps that faults
+affect are never put to sleep.
 """
 
 from attrs import evolve
@@ -23,7 +23,7 @@ WAYS = [
     {"block": 2},
     {"block": 5},
 ]
-"""How the engine is run."""
+"""The configurations of the engine."""
 
 faults = st.sampled_from(
     [

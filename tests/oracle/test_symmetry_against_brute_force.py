@@ -1,4 +1,4 @@
-"""With symmetry there are as many states as orbits, and verdicts and lengths are those without, on random protocols."""
+"""With symmetry reduction, random protocols have one state per orbit, and the same verdicts and path lengths."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The table engine gives the reference's counts, verdicts and paths on small random protocols, however it is run."""
+"""Every configuration of the table engine gives the reference's counts, verdicts and paths on random protocols."""
 
 from functools import partial
 from pathlib import Path
@@ -28,13 +28,13 @@ WAYS = {
     "two at a time": {"block": 2},
     "seven at a time": {"block": 7},
 }
-"""How the table engine may be run."""
+"""The configurations of the table engine."""
 
 FEW = Limits(max_states=400)
-"""Few cases have more states; what is wrong with large ones shows in small ones."""
+"""Few cases have more states, and bugs that affect large cases also show in small ones."""
 
 
-# What is asked: properties of every kind, which read every part of a world.
+# Properties of every kind, which together read every part of a world.
 
 
 def total(world) -> int:
@@ -43,11 +43,11 @@ def total(world) -> int:
 
 @frozen
 class Question:
-    """What is asked about a case."""
+    """The properties to check on a case."""
 
     goal: int
     sees_steps: bool
-    """Whether any property is one of steps; if none is, and nothing is observed, steps may sleep."""
+    """Whether there is a step property. Without one, and without observers, sleep sets apply."""
 
 
 questions = st.builds(Question, goal=st.integers(1, 5), sees_steps=st.booleans())
@@ -135,7 +135,7 @@ def properties_for(case: Case, question: Question):
     return [prop for prop in properties if question.sees_steps or prop.kind is not PropertyKind.EVERY_STEP]
 
 
-# What must be the same.
+# Comparisons.
 
 
 def searched(case: Case, question: Question, limits: Limits) -> Exploration:
@@ -144,12 +144,12 @@ def searched(case: Case, question: Question, limits: Limits) -> Exploration:
 
 
 def tabled(case: Case, question: Question, limits: Limits, **options) -> TableSearch:
-    """Search it by the table engine, on a system of its own, which remembers nothing of the reference's."""
+    """Search a case with the table engine, on a new system that shares no cache with the reference."""
     return TableSearch(case.system(), properties_for(case, question), limits=limits, **options).run()
 
 
 def assert_same(reference: Exploration, tables: TableSearch) -> None:
-    """See that a search that no limit on states stopped gives the same in every respect."""
+    """Assert that two searches that hit no state limit have identical results."""
     reference.statistics.seconds = tables.statistics.seconds = 0
     assert tables.stopped_by == reference.stopped_by == ""
     assert tables.statistics == reference.statistics
@@ -162,7 +162,7 @@ def assert_same(reference: Exploration, tables: TableSearch) -> None:
 
 
 def assert_same_paths(reference: Exploration, tables: TableSearch) -> None:
-    """See that states have the same numbers, and are first reached in the same way."""
+    """Assert that states have the same numbers, and are first reached by the same steps."""
     last = len(reference.states) - 1
     for number in sorted({0, 1, last // 3, last // 2, last - 1, last}):
         if 0 <= number <= last:
@@ -174,7 +174,7 @@ def assert_same_verdict(expected, verdict, states) -> None:
     assert verdict.property.name == name
     assert (name, verdict.outcome, verdict.why) == (name, expected.outcome, expected.why)
     assert (name, verdict.path, verdict.broken) == (name, expected.path, expected.broken)
-    # Of a search that was stopped the tables may not know whether a late timeout would have led there sooner.
+    # After an early stop, the table engine may not know whether a late timeout gives a shorter path.
     assert verdict.is_shortest <= expected.is_shortest
     assert len(verdict.trapped) == len(expected.trapped)
     assert set(verdict.trapped) == set(expected.trapped)
@@ -248,8 +248,10 @@ SEEN_BEFORE_THE_STOP = (
     PropertyKind.POSSIBLE,
     PropertyKind.RECOVERABLE,
 )
-"""What is decided by the states that were visited and by those that were expanded to the last step. What single steps
-and ends say depends on how many states are expanded at once."""
+"""The properties that depend only on visited and fully expanded states.
+
+Step properties and deadlocks also depend on how many states are expanded at once.
+"""
 
 
 @tried(
@@ -283,7 +285,7 @@ def test_a_limit_on_states_stops_at_the_same_state(way, case, question, max_stat
 
 @pytest.fixture
 def _kept_before_each_batch():
-    """Have checkpoints written all the time, and quickly."""
+    """Write a checkpoint before every batch, cheaply."""
     with (
         mock.patch.object(table_search, "FIRST_BLOCK", 2),
         mock.patch.object(Checkpoints, "is_due", True),
@@ -301,9 +303,7 @@ def _kept_before_each_batch():
     most=st.integers(1, 60),
     max_depth=st.sampled_from([None, None, 3]),
 )
-def test_a_search_that_reaches_its_limit_again_and_again_and_goes_on_is_the_same(
-    case, question, most, max_depth
-):
+def test_a_search_resumed_after_each_limit_gives_the_same_results(case, question, most, max_depth):
     reference = searched(case, question, Limits(max_depth=max_depth, max_states=FEW.max_states))
     if reference.stopped_by:
         return
@@ -320,7 +320,7 @@ def test_a_search_that_reaches_its_limit_again_and_again_and_goes_on_is_the_same
 
 
 @tried(5, 10, case=cases(), question=questions)
-def test_stopping_as_soon_as_all_is_decided_is_right_in_what_it_decides(case, question):
+def test_stopping_early_gives_correct_verdicts(case, question):
     properties = [
         prop for prop in properties_for(case, question) if prop.kind is not PropertyKind.RECOVERABLE
     ]

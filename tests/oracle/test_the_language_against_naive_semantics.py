@@ -28,7 +28,7 @@ from everyway.language.message import Call as Part
 
 
 def seen(case: Case, world: World) -> State:
-    """Return a world as the naive semantics writes it."""
+    """Convert a world to a state of the naive semantics."""
     letters = [Letter(one.sender, one.to, one.message) for one in world.in_flight() if not one.call]
     ledger = None
     if case.protocol.is_observed:
@@ -48,7 +48,7 @@ def seen(case: Case, world: World) -> State:
 
 
 def calls_in(world: World) -> Iterator[Call]:
-    """Yield the calls of a world as the naive semantics writes them."""
+    """Yield the calls of a world in the form of the naive semantics."""
     for node in world:
         links = dict(world.mailboxes[world.roster.position[node.id]].links)
         at_work = {caller for caller, link in links.items() if link.calls.at_work}
@@ -75,7 +75,7 @@ def calls_in(world: World) -> Iterator[Call]:
 
 
 def text(case: Case, action, after: World) -> NaiveStep:
-    """Return a step as the naive semantics writes it."""
+    """Convert a step to the form of the naive semantics."""
     what = action.kind.value + (" and crash" if action.crashed else "")
     writes = frozenset((entry.key, entry.value) for entry in action.writes)
     return NaiveStep(what, action.node or "", action.is_fault, action.is_repair, seen(case, after), writes)
@@ -193,7 +193,7 @@ def expected(space: Space, goal) -> dict[str, tuple[Outcome, int | None]]:
 
 
 def assert_replays(case: Case, model: Model, path) -> None:
-    """See that each step of a path is one that the naive semantics knows."""
+    """Assert that each step of a path is enabled in the naive semantics."""
     assert seen(case, path[0].state) in model.initial()
     for before, now in pairwise(path):
         assert text(case, now.action, now.state) in model.moves(seen(case, before.state))
@@ -258,7 +258,7 @@ def test_a_depth_limit_cuts_exactly_what_lies_beyond_it(case, search, total, max
     total=st.integers(0, 6),
     max_states=st.integers(0, 60),
 )
-def test_a_search_that_ran_out_of_states_claims_nothing_that_is_not_so(case, search, total, max_states):
+def test_a_search_stopped_by_the_state_limit_gives_no_wrong_verdict(case, search, total, max_states):
     goal = is_goal(total)
     space = Space(Model(case), max_states=400)
     if not space.is_complete:

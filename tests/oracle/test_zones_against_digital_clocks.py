@@ -1,4 +1,4 @@
-"""The zones are held to the reference semantics of time, whose clocks go in ticks.
+"""Checks zones against the reference semantics of time, which uses digital clocks.
 
 All bounds are closed, so both reach the same worlds, and in as many steps (Henzinger, Manna & Pnueli 1992).
 """
@@ -29,7 +29,7 @@ MAX_STATES = 400
 
 
 def depths(timed: TimedSystem, most: int = MAX_STATES) -> dict[Any, int] | None:
-    """Return the fewest steps to each world, ticks not counted; None if there is too much to see."""
+    """Return the fewest steps to each world, not counting ticks; None if there are too many states."""
     order = itertools.count()
     waiting = [(0, next(order), state) for state in timed.initial()]
     done: set[Any] = set()
@@ -128,7 +128,7 @@ MODELS: list[tuple[str, dict[str, Any], Faults, Network, Timing]] = [
 
 
 @pytest.mark.parametrize(("variant", "parameters", "faults", "network", "timing"), MODELS)
-def test_of_three_phase_commit_too(
+def test_zones_and_digital_clocks_agree_on_three_phase_commit(
     variant: str, parameters: dict[str, Any], faults: Faults, network: Network, timing: Timing
 ) -> None:
     protocol = ThreePhaseCommit.variants()[variant](**parameters)
@@ -138,4 +138,4 @@ def test_of_three_phase_commit_too(
     search = TimedSearch(system.again(), timing).run()
     assert search.worlds == expected
     untimed = Exploration(system.again(), []).run()
-    assert len(expected) < untimed.statistics.states  # so that time has made a difference
+    assert len(expected) < untimed.statistics.states  # the time bounds must exclude some states
