@@ -250,7 +250,8 @@ def test_witnesses_are_found_but_no_invariant_holds():
         "decision stability": not_violated,
         "non-blocking": (
             Outcome.UNKNOWN,
-            "not violated by any of 100 random walks of at most 200 steps that terminated; `everyway check` can decide it",
+            "not violated by any of 100 random walks of at most 200 steps that terminated; "
+            "`everyway check` can decide it",
         ),
         "commit is possible": (Outcome.HOLDS, ""),
     }
