@@ -8,6 +8,7 @@ from __future__ import annotations
 import inspect
 import itertools
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from enum import Enum
 from fractions import Fraction
 from functools import partial
@@ -125,6 +126,7 @@ class Behaviour:
         self._seen_values = seen_values
         self._unconfirmed: list[tuple[Invocation, Handler, Any, tuple[NodeId, ...]]] = []
         """Calls not yet repeated with instrumented code, as (invocation, handler, results, awaited nodes)."""
+        self._is_confirmation_postponed = False
         self.calls = 0
         """Number of handler calls, cache hits not included."""
 
@@ -230,7 +232,7 @@ class Behaviour:
                 result = NeedsCell(unseen.place)
             self._known_outcomes[invocation] = result
             # Confirming in growing batches finds impure handlers early, yet repeats each call only once.
-            if 2 * len(self._unconfirmed) > self.calls:
+            if 2 * len(self._unconfirmed) > self.calls and not self._is_confirmation_postponed:
                 self.confirm()
         return result
 
@@ -318,6 +320,15 @@ class Behaviour:
             return held[place]
 
         return read
+
+    @contextmanager
+    def postponed_confirmation(self) -> Iterator[None]:
+        """Do not repeat handler calls within the context. The next ``confirm`` still repeats them all."""
+        before, self._is_confirmation_postponed = self._is_confirmation_postponed, True
+        try:
+            yield
+        finally:
+            self._is_confirmation_postponed = before
 
     def confirm(self) -> None:
         """Repeat all unconfirmed calls with instrumented code.
