@@ -241,7 +241,7 @@ def test_a_livelock_beyond_the_lookahead_limit_leaves_promises_unknown(monkeypat
     monkeypatch.setattr("everyway.explorer.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 2)
     report = check(Jobs(), faults=Faults(crashes=1))
     assert {verdict.outcome for verdict in report.verdicts} == {Outcome.UNKNOWN}
-    assert "late timeouts there were not looked at" in report.verdicts[0].why
+    assert "timeouts in that cycle were not explored" in report.verdicts[0].why
 
 
 def test_a_run_is_not_called_shortest_while_late_timeouts_may_be_missing():
