@@ -196,6 +196,11 @@ class PropertyTables:
         """Return a property's result bits for each of some steps; ``rows`` holds their source states."""
         return self._answers(prop, [rows.take(steps.at, 0), steps.rows, steps.moves[:, None]])
 
+    def reads_of(self, prop: Property) -> list[Read]:
+        """Return everything that a property has read so far, also in an evaluation that raised an exception."""
+        cached = self._caches.get(prop)
+        return [] if cached is None else list(cached.recorder.reads)
+
     def _cache_of(self, prop: Property) -> _PropertyCache:
         if prop not in self._caches:
             self._caches[prop] = _PropertyCache(prop, self._tables.recorder())

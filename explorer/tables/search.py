@@ -319,7 +319,7 @@ class TableSearch(ExploredStates):
     # Livelocks and lassos.
 
     def _finds_new_livelocks(self) -> bool:
-        """Search for livelocks; return whether a late timeout is due in a new one, so that more states are reachable."""
+        """Search for livelocks; return whether a late timeout is due in a new one, which adds steps."""
         livelocks = self.worker.expander.livelocks
         if self._finds_livelocks_at_depth_limit():
             return True
