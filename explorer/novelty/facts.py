@@ -17,7 +17,8 @@ import numpy as np
 
 from everyway.explorer.renaming import CachingSerializer, digest, serialize
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
-from everyway.explorer.tables.protocol import NodeValue, ProtocolTables
+from everyway.explorer.tables.parts import NodeValue
+from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.language.network import Link
 from everyway.language.shared import Shared, groups_of
 from everyway.language.system import System

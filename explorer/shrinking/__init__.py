@@ -6,4 +6,5 @@ Everything here runs on the reference semantics, so a shrunk counterexample has 
 - ``replayer.py`` replays steps that may no longer fit.
 - ``steps.py`` deletes steps and faults.
 - ``bounds.py`` lowers parameters and fault budgets.
+- ``verdicts.py`` applies both to the verdicts of a simulation.
 """

@@ -8,12 +8,11 @@ from typing import Any
 
 from attrs import evolve
 
-from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
-from everyway.invariants.property import Property, PropertyKind
+from everyway.explorer.verdict import Path, Visit
+from everyway.invariants.property import Property
 from everyway.language.action import Action
 
 from .replayer import Replayer
-from .violations import ViolationTest, explain_violation
 
 MAX_PAIR_WORK = 5_000
 """Pairs of steps are deleted only until this many steps have been replayed. Single steps are always tried."""
@@ -91,22 +90,3 @@ def _without_pairs(path: Path, replayer: Replayer) -> Iterator[_Edit]:
         if replayer.work > MAX_PAIR_WORK:
             return
         yield first, path[first + 1 : second] + path[second + 1 :]
-
-
-def shrink_verdict(system: Any, verdict: Verdict, should_stop: Callable[[], bool] = bool) -> Verdict:
-    """Return a verdict with a shrunk counterexample. Other verdicts, and shortest runs, are returned as they are."""
-    prop = verdict.property
-    if verdict.outcome is not Outcome.VIOLATED or verdict.path is None or verdict.is_shortest:
-        return verdict
-    path = shrink_path(system, prop, verdict.path, should_stop)
-    if path is verdict.path:
-        return verdict
-    if prop.kind is PropertyKind.TEMPORAL:
-        from everyway.explorer.liveness.decision import violated  # it needs SciPy
-        from everyway.language.fairness import fairness_classes
-
-        loop = ViolationTest(system, prop).find_loop(path)
-        assert loop is not None
-        return violated(prop, path, loop, system, fairness_classes(system))
-    trapped = frozenset([path[-1].state] if prop.kind is PropertyKind.RECOVERABLE else [])
-    return evolve(verdict, path=path, broken=explain_violation(prop, path), trapped=trapped)

@@ -1,0 +1,48 @@
+"""Says on which kinds of links dead messages can be removed without changing a verdict."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from everyway.explorer.novelty.strategy import has_late_timeouts
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.faults import Faults
+from everyway.language.network import Network
+from everyway.language.system import System
+
+
+def reducible_networks(
+    system: Any, properties: Sequence[Property], faults: Faults | None = None
+) -> tuple[frozenset[Network], str]:
+    """Return the networks of a system that can be reduced; if there are none, also the reason.
+
+    ``faults`` are the budgets of the search, if they are lower than those of the system.
+    """
+    if not isinstance(system, System):
+        return frozenset(), "the model has no messages"
+    kinds = {prop.kind for prop in properties}
+    if PropertyKind.TEMPORAL in kinds:
+        return frozenset(), "fairness in a liveness property applies to every message"
+    obstacles = {
+        network: _obstacle(system, network, kinds, system.faults if faults is None else faults)
+        for network in Network
+        if network in system.networks
+    }
+    networks = frozenset(network for network, obstacle in obstacles.items() if not obstacle)
+    return networks, "" if networks else next(iter(obstacles.values()))
+
+
+def _obstacle(system: System, network: Network, kinds: set[PropertyKind], faults: Faults) -> str:
+    if network.is_ordered:
+        return "on an ordered network an ignored message delays those behind it"
+    if network is Network.SET:
+        # Sending a message that is in the set already changes nothing, so it would not delay a timeout.
+        return (
+            "late timeouts on a set network depend on every message sent" if has_late_timeouts(system) else ""
+        )
+    if PropertyKind.EVERY_STEP in kinds:
+        return "a step property sees the deliveries of ignored messages"
+    if has_late_timeouts(system) and (faults.premature or system.clocked):
+        return "a timeout can be premature while an ignored message is in flight"
+    return ""

@@ -1,0 +1,100 @@
+"""Shrinks the counterexamples in the verdicts of a simulation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+from attrs import evolve
+
+from everyway.explorer.check import Check, promised
+from everyway.explorer.implicit import is_implicit
+from everyway.explorer.time_limit import TimeLimit
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.property import PropertyKind
+from everyway.language.fairness import fairness_classes
+from everyway.language.faults import Faults
+from everyway.language.model import Model
+from everyway.language.system import System
+
+from .bounds import Counterexample, lower_bounds, model_and_faults
+from .steps import shrink_path
+from .violations import ViolationTest, explain_violation
+
+
+def shrink_verdicts(check: Check, verdicts: Iterable[Verdict], time_limit: TimeLimit) -> list[Verdict]:
+    """Return the verdicts with shrunk counterexamples, as far as the time limit allows.
+
+    A counterexample stays a run of the system that was checked. If its steps also violate the property under lower
+    bounds, the verdict's ``why`` names the lowest.
+    """
+    shrunk = list(verdicts)
+
+    def shrink_all() -> None:
+        for at, verdict in enumerate(shrunk):
+            if verdict.outcome is Outcome.VIOLATED and verdict.path is not None and not verdict.is_shortest:
+                shrunk[at] = _with_shrunk_path(check.system, verdict)
+        for at, verdict in enumerate(shrunk):
+            if verdict.outcome is Outcome.VIOLATED and verdict.path is not None and not verdict.why:
+                shrunk[at] = evolve(verdict, why=_describe_lower_bounds(check, verdict))
+
+    time_limit.tried(shrink_all)
+    return shrunk
+
+
+def _with_shrunk_path(system: Any, verdict: Verdict) -> Verdict:
+    assert verdict.path is not None
+    prop, path = verdict.property, shrink_path(system, verdict.property, verdict.path)
+    if path is verdict.path:
+        return verdict
+    if prop.kind is PropertyKind.TEMPORAL:
+        from everyway.explorer.liveness.decision import violated  # it imports SciPy
+
+        loop = ViolationTest(system, prop).find_loop(path)
+        assert loop is not None
+        return violated(prop, path, loop, system, fairness_classes(system))
+    trapped = frozenset([path[-1].state] if prop.kind is PropertyKind.RECOVERABLE else [])
+    return evolve(verdict, path=path, broken=explain_violation(prop, path), trapped=trapped)
+
+
+def _describe_lower_bounds(check: Check, verdict: Verdict) -> str:
+    assert verdict.path is not None
+    found = Counterexample(check.system, verdict.property, verdict.path)
+    smallest = lower_bounds(found, _check_factory(check, verdict))
+    lower = ", ".join(_differences(check.system, smallest.system))
+    return f"it is also violated with {lower}" if lower else ""
+
+
+def _check_factory(check: Check, verdict: Verdict) -> Callable[[Any, Faults | None], Check]:
+    prop, system = verdict.property, check.system
+    settings: Any = {}
+    if isinstance(system, System):
+        settings = {"timeouts": system.timeouts, "network": system.network, "fairness": system.fairness}
+    # A promise may depend on the model's parameters, so it is looked up again.
+    is_own = is_implicit(prop) or prop.kind is PropertyKind.NO_DEADLOCK
+    is_own = is_own or any(
+        one.name == prop.name and _same_code(one.predicate, prop.predicate) for one in promised(system)
+    )
+
+    def make_check(model: Any, faults: Faults | None) -> Check:
+        deadlock = prop.kind is PropertyKind.NO_DEADLOCK
+        if faults is not None and model is system.protocol:
+            return Check(System(model, faults, **settings), [prop])
+        asked = Check.of(model, None if is_own else prop, faults=faults, deadlock=deadlock, **settings)
+        return asked.with_implicit_promises()
+
+    return make_check
+
+
+def _same_code(one: Any, other: Any) -> bool:
+    return bool(getattr(one, "__code__", one) == getattr(other, "__code__", other))
+
+
+def _differences(system: Any, smaller: Any) -> Iterator[str]:
+    (model, faults), (small_model, fewer) = model_and_faults(system), model_and_faults(smaller)
+    for parameter in type(model).parameters() if isinstance(model, Model) else ():
+        if (value := getattr(small_model, parameter.name)) != getattr(model, parameter.name):
+            yield f"{parameter.name} = {value}"
+    for kind, budget in fewer or ():
+        if budget != getattr(faults, kind):
+            yield f"{kind} ≤ {budget.count}"
