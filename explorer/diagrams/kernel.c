@@ -30,7 +30,7 @@ typedef uint64_t u64;
 #define MISSING 0xFFFFFFFFu
 #define PROBE 0x80000000u
 #define MAX_LISTS (1u << 28) /* The cache packs the number of a list and a tag into 32 bits. */
-#define POLL_INTERVAL (1 << 15) /* Units of work between two calls of POLL. */
+#define WORK_PER_CALL 64 /* A call to Python takes about as long as this many operations on nodes. */
 
 enum Request { APPLY, EXPAND, POLL };
 enum Learned { EVENTS, PROBES };
@@ -70,7 +70,7 @@ typedef struct {
   int64_t reply;       /* The callback's result. It stays negative if the callback fails, which stops the operation. */
   int64_t is_stopped;  /* Operations return subsets of their results and cache nothing. */
   int64_t is_exhausted; /* An allocation failed. */
-  int64_t work, bytes, max_cache_bytes;
+  int64_t work, work_per_poll, bytes, max_cache_bytes;
   Store nodes;
   Store relations, arcs;
   Map applied, stepped, learned, answered;
@@ -246,6 +246,7 @@ static inline u32 remember(Manager *m, enum Tag tag, u32 a, u32 b, u32 c, u32 re
 static int64_t call(Manager *m, enum Request request, int64_t a, int64_t b) {
   if (m->is_stopped) return -1;
   m->reply = -1;
+  m->work += WORK_PER_CALL;
   m->callback(request, a, b);
   m->is_stopped = m->reply < 0;
   return m->reply;
@@ -255,8 +256,8 @@ static int64_t call(Manager *m, enum Request request, int64_t a, int64_t b) {
    need must be below a root, a slot or a held operand. */
 static inline int must_stop(Manager *m) {
   if (++m->work >= m->next_poll) {
-    m->next_poll = m->work + POLL_INTERVAL;
     call(m, POLL, 0, 0);
+    m->next_poll = m->work + m->work_per_poll;
   }
   return m->is_stopped;
 }

@@ -1,0 +1,396 @@
+"""The diagram engine's only contact with the table engine, whose lookups and moves describe what a model can do.
+
+A state consists of *parts*: a node, a channel, a variable, the fault budgets. A step is found by looking up one part
+after another. The adapter presents each answer as branches, and adds what observers do to the last of them.
+"""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from enum import Enum
+from functools import partial
+from typing import Any, NamedTuple
+
+import numpy as np
+from attrs import evolve, frozen
+from numpy.typing import NDArray
+
+from everyway.explorer.reads import Read
+from everyway.explorer.tables.kernel import _load_library as load_library
+from everyway.explorer.tables.protocol import ProtocolTables
+from everyway.explorer.tables.shared import SharedTables
+from everyway.explorer.tables.transitions import TableMove
+from everyway.explorer.tables.verdicts import _lasting_violation as lasting_violation
+from everyway.explorer.time_limit import TimeLimit
+from everyway.invariants.consistency import EverSeen
+from everyway.language.faults import FAULT_KINDS
+from everyway.language.observer import Event
+from everyway.language.shared import Shared, acts
+from everyway.language.system import System
+
+__all__ = ["lasting_violation", "load_library"]
+
+MAX_TABULATED_BUDGETS = 512
+"""Up to this many combinations of remaining faults, conditions on them are compared by their truth tables."""
+
+
+class UnsupportedError(Exception):
+    """The diagram engine cannot decide a check. The text is the reason, as a clause."""
+
+
+class PartsChangedError(Exception):
+    """The parts of the state have changed, so the search must begin again with other levels."""
+
+
+class Origin(Enum):
+    """When the steps of a source are allowed."""
+
+    ORDINARY = "ordinary"
+    """Always. These steps keep late timeouts from firing."""
+    ENVIRONMENT = "environment"
+    """Always: faults and repairs."""
+    LATE = "late"
+    """Only where no ordinary step changes anything."""
+    PREMATURE = "premature"
+    """Only where one does."""
+
+
+@frozen(eq=False)
+class Operation:
+    """A function from a value of one part to its successors; there are none where a condition fails."""
+
+    part: int
+    apply: Callable[[int], Sequence[int]]
+
+
+class Branch(NamedTuple):
+    """One way in which a step continues after a lookup, apart from the new value of the part that was looked up."""
+
+    then: int
+    """The next lookup; 0 if the step is complete."""
+    changes: tuple[tuple[int, int, int], ...] = ()
+    """(part, old value, new value) for parts that were looked up before."""
+    updates: tuple[Operation, ...] = ()
+    """Total functions on parts that need not have been looked up, such as sending a message."""
+    action: Any = None
+    awaits: int = 0
+    is_cut: bool = False
+    """Whether the node crashes during the step."""
+    is_common: bool = False
+    """Whether other values are likely to take the same branch, so that one operation should stand for them all."""
+
+
+Branches = Mapping[Branch, Sequence[int]]
+"""The answer to a lookup: each branch with the new values of the part."""
+
+
+class Source(NamedTuple):
+    """The steps that begin with the same branch."""
+
+    origin: Origin
+    branch: Branch
+    actor: int = -1
+    """For late timeouts, the node."""
+
+
+class _ProtocolTables(ProtocolTables):
+    """Computes the crashes during a step once, rather than once for every combination of remaining faults."""
+
+    def __init__(self, system: System, time_limit: TimeLimit) -> None:
+        super().__init__(system, time_limit)
+        self._known_cuts: dict[Hashable, int] = {}
+
+    def _cuts(self, i: int, value: int, outcome: Any, spends: Sequence[int], awaits: int, left: int) -> int:
+        can_crash = self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")] > 0
+        key = i, value, id(outcome), tuple(spends), awaits, can_crash  # its lookup keeps the outcome alive
+        if key not in self._known_cuts:
+            self._known_cuts[key] = super()._cuts(i, value, outcome, spends, awaits, left)
+        return self._known_cuts[key]
+
+
+class ModelAdapter:
+    """The parts and steps of a protocol or of a model with shared variables.
+
+    Args:
+        system: the model.
+        time_limit: interrupts its code when time is up.
+    """
+
+    def __init__(self, system: System | Shared, time_limit: TimeLimit) -> None:
+        self.system, self.time_limit = system, time_limit
+        kind: Any = SharedTables if isinstance(system, Shared) else _ProtocolTables
+        self._tables = tables = kind(system, time_limit)
+        self._model = tables.model
+        self.nodes: list[int] = tables.nodes
+        self.cells: list[int] = tables.cells
+        self.observers: list[int] = tables.observers
+        self.channels: Mapping[tuple[int, int], int] = tables.channels
+        """The part for each pair of the positions of a sender and a receiver."""
+        self.budgets: int | None = tables.left if isinstance(system, System) else None
+        """The part for the remaining faults."""
+        self.pieces: dict[int, list[int]] = {
+            part: [self._model.part(f"{self.name(part)} of {name}", frozenset(), matters=False) for name in tables.names]
+            for part in self.observers
+            if type(self.values(part)[0]) is EverSeen
+        }  # fmt: skip
+        """For each ``EverSeen`` observer that is split, the parts for what each node's steps have added to it."""
+        self._owners: dict[tuple[int, Hashable], int] = {}
+        """The node that added each value to a split observer."""
+        self._is_specific = frozenset([*self.nodes, *self.cells])
+        self._branches: dict[tuple[int, int], Branches] = {}
+        self._operations: dict[Hashable, Operation] = {}
+        self._move_branches: dict[tuple[int, int], list[tuple[Branch, int | None]]] = {}
+        self._budget_values = self._enumerate_budgets()
+
+    def _enumerate_budgets(self) -> list[int]:
+        if self.budgets is None:
+            return []
+        initial = self.values(self.budgets)[0]
+        if math.prod(count + 1 for count in initial) > MAX_TABULATED_BUDGETS:
+            return []
+        combinations = itertools.product(*(range(count, -1, -1) for count in initial))
+        return [self._model.number(self.budgets, left) for left in combinations]
+
+    # Parts.
+
+    @property
+    def parts(self) -> list[int]:
+        """The parts that need a level. An observer is represented either whole or by its pieces."""
+        return [part for part in range(len(self._model.parts)) if part not in self.pieces]
+
+    def name(self, part: int) -> str:
+        """Return the name of a part."""
+        return str(self._model.parts[part].name)
+
+    def values(self, part: int) -> list[Any]:
+        """Return the values of a part by their numbers. The list grows during a search."""
+        values: list[Any] = self._model.parts[part].values
+        return values
+
+    def delays_timeouts(self, part: int) -> bool:
+        """Return whether a step that changes a part keeps late timeouts from firing."""
+        return bool(self._model.parts[part].matters)
+
+    def add_similar_channels(self) -> None:
+        """Add the channels between all nodes of the same classes as the ends of a channel, to save restarts."""
+        if isinstance(self.system, System):
+            classes = [type(node) for node in self.system.start.values()]
+            used = {(classes[i], classes[j]) for i, j in self.channels if i != j}
+            for i, j in itertools.permutations(range(len(classes)), 2):
+                if (classes[i], classes[j]) in used and classes[i] is not classes[j]:
+                    self._tables.channel(i, j)
+
+    # Steps.
+
+    def sources(self) -> list[Source]:
+        """Return where steps begin, given the channels that exist."""
+        tables = self._tables
+        if isinstance(self.system, Shared):
+            # The tables begin every action at cell 0, which would put all events at one level.
+            answers = [tables._answer(act, {}) for act in acts(self.system)]
+            return [Source(Origin.ORDINARY, branch) for one in answers for branch, _ in self._decode(one, -1)]
+        tables._arrange()
+        origins = {
+            Origin.ORDINARY: tables.ordinary,
+            Origin.ENVIRONMENT: tables.others,
+            Origin.LATE: tables.late,
+            Origin.PREMATURE: tables.premature,
+        }
+        return [
+            Source(origin, Branch(source.lookup), source.actor)
+            for origin, sources in origins.items()
+            for source in sources
+        ]
+
+    def part_of(self, lookup: int) -> int:
+        """Return the part that a lookup reads."""
+        return int(self._model._part_of[lookup])
+
+    def branches(self, lookup: int, value: int) -> Branches:
+        """Return the answer to a lookup. Raises ``ModelError`` if the model fails."""
+        found = self._branches.get((lookup, value))
+        if found is None:
+            part, known_lookups = self._model._part_of[lookup], len(self._model._evaluators)
+            answer = self._model._evaluators[lookup](value)
+            branches: dict[Branch, list[int]] = {}
+            if -known_lookups < answer < 0:  # the next lookup was not made for this value
+                branches[Branch(-answer, is_common=True)] = [value]
+            else:
+                for branch, after in self._decode(answer, part):
+                    branches.setdefault(branch, []).append(value if after is None else after)
+            found = self._branches[lookup, value] = branches
+        return found
+
+    def _decode(self, answer: int, part: int) -> list[tuple[Branch, int | None]]:
+        """Return the branches of a table entry, each with the part's new value if it changes."""
+        is_common = part not in self._is_specific
+        if answer <= 0:
+            return [(Branch(-answer, is_common=is_common), None)] if answer else []
+        if (answer, part) not in self._move_branches:
+            moves = self._model.move_list[answer : answer + self._model._runs[answer]]
+            decoded = [self._branch(move, part, is_common) for move in moves]
+            if not is_common:
+                return decoded
+            self._move_branches[answer, part] = decoded
+        return self._move_branches[answer, part]
+
+    def _branch(self, move: TableMove, part: int, is_common: bool) -> tuple[Branch, int | None]:
+        if move.then and move.puts:
+            raise UnsupportedError("a step updates a part before it has read all others")
+        after, changes = None, []
+        for change in move.changes:
+            if change[0] == part:
+                after = change[2]
+            else:
+                changes.append(change)
+        updates = [self._update(lookup) for lookup in move.puts]
+        if self.observers and not move.then:
+            updates += self._observations(move)
+        branch = Branch(move.then, tuple(changes), tuple(updates), move.action, move.awaits, move.is_cut, is_common)
+        return branch, after
+
+    def _update(self, lookup: int) -> Operation:
+        if lookup not in self._operations:
+            evaluate = self._model._evaluators[lookup]
+            self._operations[lookup] = Operation(self.part_of(lookup), lambda value: (evaluate(value),))
+        return self._operations[lookup]
+
+    def condition(self, lookup: int, branch: Branch) -> Operation:
+        """Return the operation that is defined on the values for which a lookup takes a common branch."""
+        part = self.part_of(lookup)
+        if part == self.budgets and self._budget_values:
+            # Equal conditions become one operation, so that the events that end with them share cached results.
+            table = tuple([tuple(self.branches(lookup, left).get(branch, ())) for left in self._budget_values])
+            key: Hashable = ("budgets", table)
+            if key not in self._operations:
+                self._operations[key] = Operation(part, dict(zip(self._budget_values, table, strict=True)).__getitem__)
+            return self._operations[key]
+        if (key := (lookup, branch)) not in self._operations:
+            self._operations[key] = Operation(part, lambda value: self.branches(lookup, value).get(branch, ()))
+        return self._operations[key]
+
+    # Observers.
+
+    def _observations(self, move: TableMove) -> Iterator[Operation]:
+        """Yield what a step does to the observers."""
+        actor, before, after = -1, None, None
+        for part, old, new in move.changes:
+            if part < len(self.nodes):
+                actor, before, after = part, self.values(part)[old].state, self.values(part)[new].state
+        event = Event(move.action, before, after)
+        for position, part in enumerate(self.observers):
+            if type(self.values(part)[0]) is not EverSeen:
+                if (key := ("observe", part, event)) not in self._operations:
+                    self._operations[key] = Operation(part, partial(self._observe, position, event))
+                yield self._operations[key]
+            elif added := self._observed(position, self.values(part)[0], event).values - self.values(part)[0].values:
+                yield self._addition(part, actor, added)
+
+    def _observed(self, position: int, observer: Any, event: Event) -> Any:
+        system = self._tables.system
+        with self.time_limit:
+            return system.observed(system.roster.observers[position], observer, event)
+
+    def _observe(self, position: int, event: Event, value: int) -> tuple[int]:
+        part = self.observers[position]
+        return (self._model.number(part, self._observed(position, self.values(part)[value], event)),)
+
+    def _addition(self, observer: int, actor: int, added: frozenset[Hashable]) -> Operation:
+        """Return the operation that adds values to an ``EverSeen``, or to the acting node's piece of it."""
+        part = observer
+        if observer in self.pieces:
+            # If two pieces could hold one value, one state of the observer would be counted twice.
+            if actor < 0 or any(self._owners.setdefault((observer, one), actor) != actor for one in added):
+                del self.pieces[observer]
+                self._branches.clear()
+                self._move_branches.clear()
+                raise PartsChangedError
+            part = self.pieces[observer][actor]
+        values = self.values(part)
+
+        def add(value: int) -> tuple[int]:
+            old = values[value]
+            new = evolve(old, values=old.values | added) if part == observer else old | added
+            return (self._model.number(part, new),)
+
+        return self._operations.setdefault(("add", part, added), Operation(part, add))
+
+    # Late timeouts and faults.
+
+    def awaited(self, awaits: int) -> frozenset[int]:
+        """Return the reachable nodes whose timeouts go before a timeout with this ``Branch.awaits``."""
+        return frozenset(self._tables.awaited[awaits][0])
+
+    def droppable_channels(self) -> dict[int, list[int]]:
+        """Return for each node that may restart the channels in which messages are dropped while it is down."""
+        tables = self._tables
+        if not tables.can_crash or not tables.system.faults.restarts:
+            return {}
+        return {
+            node: [part for ends, part in self.channels.items() if ends[1] == i and tables._may_lose(*ends)]
+            for i, node in enumerate(self.nodes)
+            if tables._strikes("restarts", i)
+        }
+
+    def is_down(self, node: int, value: int) -> bool:
+        """Return whether a value of a node's part says that it has crashed."""
+        return not self.values(node)[value].is_up
+
+    def faults_left(self, value: int) -> dict[str, int]:
+        """Return the remaining faults of each kind, given a value of the part ``budgets``."""
+        assert self.budgets is not None
+        return dict(zip(FAULT_KINDS, self.values(self.budgets)[value], strict=True))
+
+    # Worlds.
+
+    def numbers_of(self, world: Any) -> dict[int, int] | None:
+        """Return the value of each part in a world; None if no step so far has added what an observer holds there."""
+        numbers = dict(enumerate(self._tables.numbers_of(world)))
+        for observer, pieces in self.pieces.items():
+            added = self.values(observer)[numbers.pop(observer)].values - self.values(observer)[0].values
+            owners = {one: self._owners.get((observer, one)) for one in added}
+            if None in owners.values():
+                return None
+            for actor, piece in enumerate(pieces):
+                numbers[piece] = self._model.number(piece, frozenset(one for one in added if owners[one] == actor))
+        return numbers
+
+    def _rows(self, parts: Sequence[int], numbers: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the table engine's rows, given a column of values for each of some parts."""
+        model = self._model
+        columns = np.zeros((len(numbers), len(model.parts)), np.int64)
+        columns[:, parts] = numbers
+        for observer, pieces in self.pieces.items():
+            initial, values = self.values(observer)[0], [self.values(piece) for piece in pieces]
+            distinct, which = np.unique(columns[:, pieces], axis=0, return_inverse=True)
+            unions = [initial.values.union(*map(list.__getitem__, values, row)) for row in distinct.tolist()]
+            whole = [model.number(observer, evolve(initial, values=union)) for union in unions]
+            columns[:, observer] = np.take(whole, which.ravel())
+        sizes, mask = [len(part.values) for part in model.parts], model.layout.mask
+        if len(sizes) > len(mask) or (mask + 1 < sizes).any():
+            model.change_layout(model.wider())
+        word, shift, _, words = model.layout
+        return np.stack([(columns << shift)[:, word == at].sum(1) for at in range(words)], 1)
+
+    def world(self, parts: Sequence[int], numbers: Sequence[int]) -> Any:
+        """Return the world in which some parts have these values."""
+        return self._tables.world(self._rows(parts, np.array([numbers]))[0])
+
+    def recordable_worlds(self, parts: Sequence[int], numbers: NDArray[np.int64]) -> Sequence[Any]:
+        """Return one world for each row of values, in the form that a recorder takes."""
+        worlds: Sequence[Any] = self._tables.worlds_of(self._rows(parts, numbers))
+        return worlds
+
+    def recorder(self) -> Any:
+        """Return an object that evaluates predicates by ``ask``, and collects what they read in ``reads``."""
+        return self._tables.recorder()
+
+    def parts_read(self, read: Read) -> Iterator[tuple[int, Callable[[Any], Hashable]]]:
+        """Yield the parts that a read depends on, each with the function that gives what it sees of a value."""
+        for part, see in self._tables.shown(read):
+            if part not in self.pieces:
+                yield part, see
+            elif read.field != "__class__":
+                yield from ((piece, frozenset) for piece in self.pieces[part])

@@ -1,0 +1,215 @@
+"""The diagram engine's search: saturation in stages, then statistics and verdicts."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Any
+
+from everyway.explorer.growth import Growth
+from everyway.explorer.limits import Limits
+from everyway.explorer.memory import release_freed_memory
+from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
+from everyway.explorer.statistics import Statistics
+from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.time_limit import ProgressCallback, SearchAborted
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.boundary import boundary_of
+from everyway.language.errors import ModelError
+from everyway.language.shared import Shared
+from everyway.language.system import System
+
+from .adapter import ModelAdapter, PartsChangedError, UnsupportedError
+from .counting import Census, count
+from .mdd import Manager, WorkLimitError
+from .order import choose_order
+from .space import StateSpace
+from .verdicts import Decider
+
+FIRST_STAGE_WORK, STAGE_FACTOR = 8_000_000, 4
+"""Saturation pauses after this much work, and then after this many times as much, to look for violations."""
+MIN_PATH_WORK, PATH_WORK_SHARE = 2_000_000, 0.25
+"""The search for shortest paths may take this much work, plus this share of the work of saturation."""
+ESTIMATE_TIME_FACTOR = 30
+"""Between two estimates of the number of states, this many times the duration of one passes."""
+
+
+class _StoppedError(Exception):
+    """A limit was reached; ``stopped_by`` says which."""
+
+
+class DiagramSearch(BoundedSearch):
+    """One search of one system by saturation. The limits on depth and states do not apply.
+
+    Args:
+        system: a protocol under its faults, or a model with shared variables.
+        properties: what to decide; no liveness properties.
+        limits: the limits on time and memory.
+        on_progress: called several times a second.
+        stop_when_decided: whether to stop between two stages if every property is decided.
+
+    ``run`` raises ``UnsupportedError`` if the check needs the table engine.
+    """
+
+    def __init__(
+        self,
+        system: System | Shared,
+        properties: Sequence[Property] = (),
+        *,
+        limits: Limits | None = None,
+        on_progress: ProgressCallback | None = None,
+        stop_when_decided: bool = False,
+    ) -> None:
+        super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
+        self.system = system
+        self.space: StateSpace | None = None
+        self._decided: dict[Property, Verdict] = {}
+        self._is_counted = False
+        self._next_estimate = 0.0 if on_progress else float("inf")
+
+    def _search(self) -> None:
+        if boundary_of(self.system) is not None:
+            raise UnsupportedError("the model has a boundary")
+        if any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties):
+            raise UnsupportedError("liveness properties need the graph of all states")
+        self._starts = list(dict.fromkeys(self.time_limit.each(self.system.initial)))
+        self.statistics.starts = len(self._starts)
+        if not self._starts:
+            raise UnsupportedError("the model has no initial state")
+        model = ModelAdapter(self.system, self.time_limit)
+        with suppress(_StoppedError):
+            while not self._search_with_current_parts(model):
+                model.add_similar_channels()
+
+    def _search_with_current_parts(self, model: ModelAdapter) -> bool:
+        """Search and decide. Return False if a step needs a part that has no level, such as a new channel."""
+        try:
+            self.space = None  # frees the previous diagrams
+            starts = [model.numbers_of(world) or {} for world in self._starts]
+            order = choose_order(model)
+            manager = Manager(len(order) + 1, self._poll, max(self.memory.left, 0))
+            self.space = space = StateSpace(model, order, manager, starts)
+            decider = Decider(space, self._starts, self.statistics.premises, self._poll)
+            self._explore(space, decider)
+        except PartsChangedError:
+            return False
+        if space.has_timeouts and space.timeouts.is_due_in_livelock():
+            raise UnsupportedError("late timeouts are armed in a livelock")
+        path_work = MIN_PATH_WORK + PATH_WORK_SHARE * manager.work
+        self._count(space, decider, self._poll)
+        decider.begin(path_work, is_complete=True)
+        for prop in sorted(self.properties, key=lambda prop: prop.kind is PropertyKind.RECOVERABLE):
+            self._note(decider.decide(prop))
+        return True
+
+    def _explore(self, space: StateSpace, decider: Decider) -> None:
+        work = FIRST_STAGE_WORK
+        while True:
+            try:
+                with space.manager.work_limit(work):
+                    space.explore()
+                return
+            except WorkLimitError:
+                work *= STAGE_FACTOR
+            except ModelError as error:
+                raise self._with_schedule(error, space, decider) from error.__cause__
+            self._decide_early(decider)
+
+    def _decide_early(self, decider: Decider) -> None:
+        """Look for counterexamples and witnesses among the states so far, since there may be no end of them."""
+        decider.begin(MIN_PATH_WORK, is_complete=False)
+        undecided = [prop for prop in self.properties if prop not in self.found]
+        for prop in undecided:
+            if prop.kind not in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK):
+                self._note(decider.decide(prop))
+        self._poll()
+
+    def _note(self, verdict: Verdict) -> None:
+        if verdict.outcome is not Outcome.UNKNOWN:
+            self._decided[verdict.property] = verdict
+        if verdict.path is not None and not self._is_counted:
+            self.found[verdict.property] = verdict
+
+    def _with_schedule(self, error: ModelError, space: StateSpace, decider: Decider) -> Exception:
+        """Return the error with the schedule that leads to it, if the reference semantics confirms it."""
+        failure = space.events.failure
+        if failure is not None and (failing := space.reached.enabling(failure)):
+            decider.begin(MIN_PATH_WORK, is_complete=False)
+            if add_schedule_to_error(error, self.system, decider.path_to(failing)[0]):
+                return error
+        return UnsupportedError("the model raised an error in a state that may be unreachable")
+
+    # Limits and progress.
+
+    def _poll(self) -> None:
+        """Report progress, and raise ``_StoppedError`` at a limit."""
+        space, begun = self.space, time.monotonic()
+        if space is not None and not self._is_counted and begun > self._next_estimate:
+            self.statistics.states = max(self.statistics.states, space.manager.estimate())
+            self._next_estimate = begun + ESTIMATE_TIME_FACTOR * (time.monotonic() - begun)
+        if self._must_stop(0):
+            raise _StoppedError
+
+    def _is_decided(self) -> bool:
+        return not self._is_counted and super()._is_decided()
+
+    # Results.
+
+    def _count(self, space: StateSpace, decider: Decider, poll: Callable[[], object]) -> None:
+        """Fill in the statistics of the states that were reached."""
+        statistics, taken = self.statistics, Counter[Any]()
+        census = Census(space.reached, space.events, poll)
+        statistics.states = census.states
+        for states, events in space.groups():
+            counted = census if states is space.reached else Census(states, space.events, poll)
+            for event in events:
+                taken[event.action] += counted.steps(event.guards)
+        model = space.model
+        pieces = {piece for some in model.pieces.values() for piece in some}
+        statistics.values = {
+            model.name(part): len(census.by_value(part)) for part in sorted({*space.order} - pieces)
+        }
+        if model.budgets is not None:
+            initial = model.faults_left(0)
+            for value, states_with_it in census.by_value(model.budgets).items():
+                left = model.faults_left(value)
+                statistics.spent.update({kind: states_with_it for kind in left if initial[kind] and not left[kind]})
+        if not self.stopped_by:
+            statistics.ends = count(decider.ends())
+        _count_actions(statistics, +taken)
+        self._is_counted = True
+
+    def _finish(self) -> None:
+        space = self.space
+        if space is None:
+            return
+        self.statistics.memory = space.manager.nbytes
+        space.manager.poll = self.time_limit.check
+        if self._is_counted:
+            return
+        self.statistics.spent.clear()
+        with suppress(MemoryError):
+            self.statistics.states = count(space.reached)
+        # Counting may take long. Every event that saturation has learned was enabled at least once.
+        _count_actions(self.statistics, Counter(event.action for _, events in space.groups() for event in events))
+
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """Return what is known about each property."""
+        return tuple(
+            self._decided.get(prop) or Verdict(prop, Outcome.UNKNOWN, why=self.limit_description)
+            for prop in self.properties
+        )
+
+    def growth(self) -> Growth | None:
+        """Return None: a part that keeps growing makes the check fall back to the table engine, which reports it."""
+        return None
+
+
+def _count_actions(statistics: Statistics, taken: Counter[Any]) -> None:
+    for action, times in taken.items():
+        statistics.count(action, times)
+    statistics.transitions = taken.total()
+    statistics.action_counts = Counter(dict(sorted(statistics.action_counts.items(), key=lambda item: str(item[0]))))
