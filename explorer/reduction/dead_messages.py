@@ -19,7 +19,7 @@ from everyway.explorer.tables.kernel import Rows
 from everyway.explorer.tables.parts import NodeValue
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.language.action import Action, Kind
-from everyway.language.behaviour import Unread
+from everyway.language.behaviour import NeedsCell
 from everyway.language.errors import ModelError
 from everyway.language.faults import Faults
 from everyway.language.message import Envelope
@@ -112,7 +112,7 @@ class DeadMessages:
                 ):
                     return True
                 outcomes = behaviour.on_delivery(held.state, envelope)
-                if is_set or isinstance(outcomes, Unread):
+                if is_set or isinstance(outcomes, NeedsCell):
                     return outcomes == ()
                 if len(outcomes) != 1 or outcomes[0].action.handler or outcomes[0].state != held.state:
                     return False

@@ -229,7 +229,7 @@ class ReducedSearch(TableSearch):
                 )
 
     def _consume_dead_message(self, path: list[Visit], number: int) -> bool:
-        """Add a step that removes a dead message and so stays in one state of the search; return whether there is one."""
+        """Add a step that only removes a dead message from a state of the search; return whether there is one."""
         before, wanted = path[-1].state, self.world(number)
         for action, after in self.system.steps(before):
             is_consumed = action.kind in (Kind.DELIVERY, Kind.DROP) and not action.handler and after != before

@@ -34,7 +34,7 @@ class Validator:
 
     def __init__(self, dead: DeadMessages, *, finds_deadlocks: bool) -> None:
         self._dead, self._finds_deadlocks = dead, finds_deadlocks
-        self._failures: dict[Envelope | type, int] = defaultdict(int)
+        self._failures: dict[object, int] = defaultdict(int)
 
     def validate(self, moves: Sequence[TableMove], reads: Iterable[Read]) -> bool:
         """Return whether all guesses were right. If not, they are corrected, and the search must be repeated.
@@ -49,7 +49,7 @@ class Validator:
         dead.update_kept()
         is_right = not any(map(dead.is_kept, dead.removed_at))
         wrong = self._find_live_messages(moves)
-        for subject in (*wrong, *{type(envelope.message) for envelope in wrong}):
+        for subject in [*wrong, *{type(envelope.message) for envelope in wrong}]:
             self._failures[subject] += 1
         for envelope in wrong:
             if self._failures[envelope] >= KEEP_MESSAGE_AFTER:

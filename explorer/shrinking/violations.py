@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from everyway.explorer.verdict import Visit
-from everyway.invariants.fair_runs import keeps, unfairness
+from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.invariants.state_constraint import unless_at_a_bound
 from everyway.language.boundary import boundary_of
@@ -67,7 +67,7 @@ class ViolationTest:
             is_lasso = run[loop][1] == run[-1][1]
             if (
                 is_lasso
-                and not keeps(formula, run, loop)
+                and not lasso_satisfies(formula, run, loop)
                 and not unfairness(self._system, run, loop, class_of)
             ):
                 return loop
