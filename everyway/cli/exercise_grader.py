@@ -172,5 +172,15 @@ def _definitions(source: str) -> dict[str, tuple[str, bool]]:
             name = one.targets[0].id
         else:
             continue
-        found[name] = (ast.dump(one), one.lineno <= gap <= (one.end_lineno or 0))
+        found[name] = (_dump_without_docstrings(one), one.lineno <= gap <= (one.end_lineno or 0))
     return found
+
+
+def _dump_without_docstrings(definition: ast.AST) -> str:
+    """Strip the docstrings from a definition and dump it. They differ between releases, and do not affect the grade."""
+    for node in ast.walk(definition):
+        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)) and ast.get_docstring(
+            node
+        ):
+            node.body = node.body[1:]
+    return ast.dump(definition)

@@ -231,3 +231,11 @@ def test_changes_outside_the_gap_are_refused(tmp_path: Path) -> None:
     path.write_text(path.read_text().replace("== len(world", "<= len(world"))
     with pytest.raises(UsageError, match="nothing_is_charged_twice was changed"):
         judge(exercise("retry"), path)
+
+
+def test_reworded_docstrings_do_not_affect_the_grade(tmp_path: Path) -> None:
+    path = written("retry", SOLUTIONS["retry"], tmp_path)
+    reworded = path.read_text().replace('    """', '    """In other words: ')
+    assert reworded != path.read_text()
+    path.write_text(reworded)
+    assert judge(exercise("retry"), path).is_solved
