@@ -62,7 +62,9 @@ def print_report(
     ascii_only = options.ascii or not supports_unicode(out)
     say(out, subject(report.system), "bold", ascii_only=ascii_only)
     if isinstance(report.system, System):
-        say(out, report.system.conditions, "dim", ascii_only=ascii_only)
+        system = report.system
+        for line in (f"{system.fault_bounds}; {system.network_conditions}", system.timeouts.description):
+            say(out, line, "dim", ascii_only=ascii_only)
         if report.check.timing:
             say(out, Bounds(report.system, report.check.timing).describe(), "dim", ascii_only=ascii_only)
     if report.check.fairness:

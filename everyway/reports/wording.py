@@ -15,7 +15,7 @@ from everyway.explorer.memory import format_size
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import PropertyKind
-from everyway.language import Fairness, Kind, System
+from everyway.language import Fairness, Kind, System, Timeouts
 from everyway.language.naming import counted, hyphenated, spaced
 from everyway.models.catalogue import PLACES, model
 
@@ -31,7 +31,7 @@ def subject(system: Any) -> str:
 
 
 def describe_verdict(report: Report, verdict: Verdict) -> str:
-    """Return a verdict in words, e.g. "holds in all 360 states"."""
+    """Return a verdict as text, e.g. "holds in all 360 states"."""
     states = counted(report.statistics.states, "zone" if report.check.timing else "state")
     if verdict.outcome is Outcome.UNKNOWN:
         return f"unknown: {verdict.why}"
@@ -77,9 +77,14 @@ def describe_conditions(report: Report, room: int) -> str:
     """
     if not isinstance(report.system, System):
         return ""
-    conditions = report.system.fault_bounds
+    system = report.system
+    conditions = system.fault_bounds
     if report.check.timing:
         conditions = f"{conditions}, {report.check.timing}"
+    elif system.timeouts is Timeouts.LATE:
+        conditions += f", no {'other ' if system.faults.premature else ''}early timeouts"
+    elif system.timeouts is Timeouts.NEVER:
+        conditions += ", no timeouts"
     held = [
         describe_verdict(report, v) for v in report.verdicts if v.outcome is Outcome.HOLDS and v.path is None
     ]
@@ -169,7 +174,7 @@ def _has_constraint_that_does_not_prune(system: Any) -> bool:
 
 
 def describe_action(action: CountedAction) -> str:
-    """Return a kind of step in words, e.g. "on yes: count vote"."""
+    """Return a kind of step as text, e.g. "on yes: count vote"."""
     message = hyphenated(action.message.__name__) if action.message else ""
     handler = spaced(action.handler)
     match action.kind:
@@ -181,7 +186,7 @@ def describe_action(action: CountedAction) -> str:
             words = ": ".join(part for part in (action.kind.value, handler or message) if part)
     if action.is_false:
         words += " (wrongly)"
-    return f"{words} (crashes on the way)" if action.crashed else words
+    return f"{words} (crashes mid-step)" if action.crashed else words
 
 
 def format_fairness(fairness: Fairness) -> str:

@@ -61,6 +61,20 @@ def test_the_hint_names_a_model_that_is_not_of_the_library(everyway, tmp_path):
     assert everyway("resume", folder, model, STATES, 40).stdout.endswith(hint)
 
 
+@pytest.mark.parametrize("options", [["--crashes", 1, STATES, 20], ["--within", "0s", "--on", 1]])
+def test_the_error_for_a_folder_in_use_has_a_resume_command_that_works(everyway, tmp_path, options):
+    model, folder = tmp_path / "reused_commit.py", tmp_path / "in use"
+    model.write_text(
+        "from everyway.models import two_phase_commit as base\nclass Own(base.TwoPhaseCommit): pass\n"
+    )
+    first = everyway("check", model, *options, "--checkpoint", folder)
+    again = everyway("check", model, *options, "--checkpoint", folder)
+    assert again.exit_code == 2
+    command = shlex.split(again.stderr.splitlines()[-1])
+    assert command == ["everyway", "resume", str(folder), str(model)]
+    assert everyway(*command[1:]).exit_code == first.exit_code != 2
+
+
 def test_a_stopped_search_prints_the_resume_command(everyway, tmp_path):
     folder = tmp_path / "kept here"
     stopped = everyway("check", "gray-lamport", STATES, 20, "--checkpoint", folder)

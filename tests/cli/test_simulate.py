@@ -19,8 +19,8 @@ def test_the_report_of_a_simulation(everyway):
     assert (result.exit_code, result.stderr) == (1, "")
     assert re.sub(r"in \d+\.\d\d s.*", "in 0.05 s", result.stdout) == (
         "2pc, 2 participants\n"
-        "crashes ≤ 1; timeouts fire only when nothing else can happen; messages may be\n"
-        "reordered\n"
+        "crashes ≤ 1; messages may be reordered\n"
+        "timeouts fire only when nothing else can happen\n"
         "\n"
         " ? agreement           unknown: not violated in 500 random walks of at most 200\n"
         "                       steps\n"

@@ -28,12 +28,12 @@ def test_the_full_report_of_two_phase_commit(everyway):
     text = everyway("check", "2pc", "--crashes", "1", "--quiet").stdout
     assert re.sub(r"in \d+\.\d\d s(,\s+[\d,]+\s+(transitions|states)/s)?", "in 0.05 s", text) == (
         "2pc, 2 participants\n"
-        "crashes ≤ 1; timeouts fire only when nothing else can happen; messages may be\n"
-        "reordered\n"
+        "crashes ≤ 1; messages may be reordered\n"
+        "timeouts fire only when nothing else can happen\n"
         "\n"
-        " ✓ agreement           holds in all 190 states (crashes ≤ 1)\n"
-        " ✓ commit validity     holds in all 190 states (crashes ≤ 1)\n"
-        " ✓ decision stability  holds in all 190 states (crashes ≤ 1)\n"
+        " ✓ agreement           holds in all 190 states (crashes ≤ 1, no early timeouts)\n"
+        " ✓ commit validity     holds in all 190 states (crashes ≤ 1, no early timeouts)\n"
+        " ✓ decision stability  holds in all 190 states (crashes ≤ 1, no early timeouts)\n"
         " ✗ non-blocking        violated in 2 steps: P1 waits for ever while C is down\n"
         " ✓ commit is possible  possible: reached in 7 steps\n"
         "\n"
@@ -157,7 +157,7 @@ def test_verbose_lists_each_kind_of_step(everyway):
         "C crash",
         "P1 on abort: ignored",
         "P1 timeout: stop waiting",
-        "C on no: give up (crashes on the way)",
+        "C on no: give up (crashes mid-step)",
         "C choice: ask for votes",
     } <= lines
     assert "handlers ran on" in text

@@ -94,7 +94,7 @@ def test_invalid_time_bounds_are_explained(everyway, options: list[str], expecte
 
 def test_a_role_without_timeouts_is_reported(everyway) -> None:
     complaint = everyway.complaint("check", "lease-lock", "--timeout-of", "client=1s")
-    assert "client never times out in this model. Who does: lock service." in complaint
+    assert "client never times out in this model. Roles that do: lock service." in complaint
 
 
 @pytest.mark.slow

@@ -121,4 +121,4 @@ def _print(found: Comparison, out: Console, ascii_only: bool) -> None:
     states = sum(frontier.states for frontier in found.frontiers)
     write(f"{counted(checks, 'check')}, {counted(states, 'state')} in all", "", "visited", COLUMN)
     if not all(frontier.is_done for frontier in found.frontiers):
-        write("the search is incomplete: allow more time with --within, e.g. --within 300s", column=COLUMN)
+        write("the search is incomplete: allow more time, e.g. --within 300s", column=COLUMN)

@@ -318,7 +318,7 @@ def test_a_check_looks_at_every_step_however_unlikely():
 def test_invalid_weights_are_refused():
     coin = Coin()
     for weight in (0, -1, inf, "often", True):
-        with pytest.raises(ModelError, match="a weight is a positive number"):
+        with pytest.raises(ModelError, match="a weight must be a positive number"):
             coin.stay().weighted(weight)
 
     @frozen
