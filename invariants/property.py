@@ -268,7 +268,7 @@ def _property_of(
     if isinstance(predicate, Property):
         raise ModelError(
             f"'{predicate.name}' is a promise already, but '{kind.value}' needs a predicate over a state or a "
-            f"step.\nOnly promises over time nest: for always(eventually(p)) write always_eventually(p)."
+            f"step.\nOnly temporal properties nest: for always(eventually(p)) write always_eventually(p)."
         )
     if not callable(predicate):
         raise ModelError(f"a property needs a predicate over a state or a step, not {predicate!r}.")

@@ -185,7 +185,7 @@ def _formula(subject: Subject, role: str, name: str = "") -> Formula:
         if subject.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER):
             return globally(_invariant(subject))
         raise ModelError(
-            f"{role} must be a predicate or a promise over time, not '{subject.name}' ({subject.kind.value})."
+            f"{role} must be a predicate or a temporal property, not '{subject.name}' ({subject.kind.value})."
         )
     if not callable(subject):
         raise ModelError(f"{role} must be a function of a state, not {subject!r}.")
@@ -410,8 +410,8 @@ def _operand(promise: Any, operator: str) -> Formula:
     elif operator == "~" and promise.kind is PropertyKind.POSSIBLE:
         advice = "The opposite of possible(p) is never(p)."
     raise ModelError(
-        f"{operator} combines always, never and promises over time, not '{promise.name}' ({promise.kind.value}).\n"
-        f"{advice}"
+        f"{operator} combines always, never and temporal properties, not '{promise.name}' ({promise.kind.value})."
+        f"\n{advice}"
     )
 
 

@@ -41,7 +41,7 @@ def parse_interval(words: str, option: str) -> Interval:
 
     A unit after the second number also applies to the first. ``option`` is named in error messages.
 
-    >>> interval("1..10ms", "--delay")
+    >>> parse_interval("1..10ms", "--delay")
     Interval(low=Fraction(1, 1000), high=Fraction(1, 100))
 
     Raises:

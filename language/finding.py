@@ -1,4 +1,4 @@
-"""Findings: what a verdict does not cover."""
+"""Findings: notices and assumptions that qualify a verdict."""
 
 from __future__ import annotations
 

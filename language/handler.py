@@ -16,7 +16,7 @@ from attrs import frozen
 from .declaration import signature_of
 from .errors import ModelError
 from .message import NodeId
-from .naming import spaced
+from .naming import counted, spaced
 from .node import Node, Process
 from .variables import Now
 
@@ -295,7 +295,7 @@ def _argument_count(kind: type[Node], name: str, trigger: Trigger) -> int:
             2: "self, the message and its sender",
         }
         raise ModelError(
-            f"{kind.__name__}.{name} takes {len(needed)} arguments besides self, but a handler for a "
+            f"{kind.__name__}.{name} takes {counted(len(needed), 'argument')} besides self, but a handler for a "
             f"{trigger.occasion.value} is called with {takes[maximum]}."
         )
     return min(len(positional), maximum)

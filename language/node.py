@@ -114,7 +114,7 @@ class Node(Watchable):
         return ()
 
     def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterable[Finding]:
-        """Return what the search has not covered of the code that this node runs.
+        """Return findings about the parts of this node's code that the search did not cover.
 
         It is called on the initial node after the search; ``nodes`` are all initial nodes.
         """

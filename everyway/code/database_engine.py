@@ -52,7 +52,7 @@ class Session(Protocol):
         """Replace the connection and the adapter by new ones, and keep the content."""
 
     async def content(self) -> Content:
-        """Return what the database stores."""
+        """Return the contents of the database."""
 
     async def settings(self) -> Hashable:
         """Return the connection state that persists between calls."""

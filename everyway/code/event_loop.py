@@ -17,8 +17,8 @@ from attrs import frozen
 from everyway.language import ModelError
 
 from .instants import CurrentTime, Deadline
-from .mistakes import origin_of
 from .ownership import calling_library, calling_place
+from .programming_errors import origin_of
 from .sandbox import Sandbox
 
 MAX_CALLBACKS = 100_000

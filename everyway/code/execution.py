@@ -30,7 +30,6 @@ from everyway.language.step import Send
 from .choices import Choices, use_choices
 from .event_loop import MAX_CALLBACKS, ControlledLoop, LoopTimer, Task, infinite_loop_error
 from .messages import Failure, Request, Result, answer, decode_value, encode_value
-from .mistakes import describe_error, origin_of
 from .ownership import Owner, owner_of
 from .program import (
     Answered,
@@ -44,6 +43,7 @@ from .program import (
     Turn,
     parameters_of,
 )
+from .programming_errors import describe_error, origin_of
 from .sandbox import Sandbox
 from .snapshot import Snapshot
 
@@ -246,7 +246,7 @@ class Run:
         return any(open_call.future is awaited for open_call in self._calls)
 
     def effects(self) -> Effects:
-        """Return what the process has done since the event."""
+        """Return the effects of the current step."""
         changes: list[Change] = []
         for open_call in reversed(self._calls):  # in reverse, so that the others keep their numbers
             if open_call.is_over:

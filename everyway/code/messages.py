@@ -17,7 +17,7 @@ from everyway.language.errors import PlacedError
 from everyway.language.naming import enumerated, order_key, shown
 
 from .layout import attributes_of, is_frozen, is_immutable
-from .mistakes import PROGRAMMING_ERRORS, describe_error, origin_of
+from .programming_errors import PROGRAMMING_ERRORS, describe_error, origin_of
 
 
 @frozen

@@ -139,7 +139,7 @@ class Scratch:
         """The current contents, and the contents that the schema created."""
 
     def save(self) -> Rows:
-        """Return what the database stores; call it after every transaction that may have written."""
+        """Return the contents of the database; call it after every transaction that may have written."""
         stamp = self.template.catalog.stamp(self.admin)
         if stamp != self._catalog_stamp:
             if self._catalog_stamp is not None:

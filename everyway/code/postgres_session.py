@@ -133,7 +133,7 @@ class PostgresSession:
         return message
 
     async def content(self) -> Rows:
-        """Return what the database stores."""
+        """Return the contents of the database."""
         return self._scratch.held
 
     async def settings(self) -> Hashable:
@@ -185,7 +185,7 @@ class PostgresSession:
         return driver.run(f"{settings}SET SESSION AUTHORIZATION {self._scratch.template.owner}")
 
     async def _finish_call(self, driver: Driver, method: str, default: str) -> list[Transaction]:
-        """Roll back what is open, refuse what cannot be restored, and return the call's transactions."""
+        """Roll back any open transaction, refuse unrestorable state, and return the call's transactions."""
         if driver.is_closed:
             raise ModelError(f"{method} closes the connection, which later calls need.")
         log = driver.log

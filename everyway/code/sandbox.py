@@ -28,8 +28,8 @@ from everyway.language.finding import Finding
 from . import task_sets
 from .choices import current_choices, use_choices
 from .memory import Memory
-from .mistakes import PROGRAMMING_ERRORS, is_caught_blindly
 from .ownership import Owner, calling_place, owner_of
+from .programming_errors import PROGRAMMING_ERRORS, is_caught_blindly
 
 T = TypeVar("T")
 

@@ -143,7 +143,7 @@ class SQLiteSession:
         return message
 
     async def content(self) -> Image:
-        """Return what the database stores."""
+        """Return the contents of the database."""
         return await self._in_thread(lambda: Image.of(self._raw, self._sandbox.ids))
 
     async def settings(self) -> Hashable:

@@ -71,7 +71,7 @@ def test_a_programming_error_is_a_violation_by_default(function, node):
     broken = report["no mistakes"].broken
     assert broken.nodes == ("a",)
     assert broken.reason.startswith(
-        f"AttributeError in test_mistakes.py, line {lower.__code__.co_firstlineno + 1}: 'str' object has no attribute"
+        f"AttributeError in test_programming_errors.py, line {lower.__code__.co_firstlineno + 1}: 'str' object has no attribute"
     )
     assert report.trace(report["no mistakes"]).steps
 
@@ -79,7 +79,8 @@ def test_a_programming_error_is_a_violation_by_default(function, node):
 def test_the_violation_has_the_traceback():
     reason = check(Trade((directly,)), anything)["no mistakes"].broken.reason
     assert re.search(
-        r"Traceback: directly \(test_mistakes.py:\d+\) > lower \(test_mistakes.py:\d+\)$", reason
+        r"Traceback: directly \(test_programming_errors.py:\d+\) > lower \(test_programming_errors.py:\d+\)$",
+        reason,
     )
 
 
@@ -130,7 +131,7 @@ def test_functions_that_never_return_or_never_run_get_notices():
     assert [(one.code, re.sub(r"\d+", "N", one.text)) for one in findings] == [
         (
             "function-always-raises",
-            "agent: careless never returned; it raised LookupError (test_mistakes.py, line N)",
+            "agent: careless never returned; it raised LookupError (test_programming_errors.py, line N)",
         ),
         ("function-never-ran", "agent: unused never ran"),
     ]
@@ -212,7 +213,11 @@ async def blocks(shop):
 )
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 def test_what_cannot_be_checked_is_an_error_that_names_the_line(function, line, says):
-    place = "" if line is None else f"test_mistakes.py, line {function.__code__.co_firstlineno + line}, "
+    place = (
+        ""
+        if line is None
+        else f"test_programming_errors.py, line {function.__code__.co_firstlineno + line}, "
+    )
     with pytest.raises(ModelError, match=place + says):
         check(Trade((function,)), anything)
     assert "EVERYWAY_TEST" not in os.environ
@@ -228,7 +233,7 @@ def test_plain_methods_of_a_process_are_named():
         await agent.sell_one()
 
     with pytest.raises(
-        ModelError, match=r"calls agent.sell_one, which is a plain def \(test_mistakes.py, line"
+        ModelError, match=r"calls agent.sell_one, which is a plain def \(test_programming_errors.py, line"
     ):
         check(Nodes(lambda: {"user": client(order, agent="agent"), "agent": process(Agent)}), anything)
     with pytest.raises(UsageError, match="Shop has no public async def method"):
