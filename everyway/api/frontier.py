@@ -1,4 +1,4 @@
-"""Climbing: finding out by itself which faults and sizes a model stands."""
+"""The automatic search and mutation testing: ``climb`` and ``strength``."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ if TYPE_CHECKING:
 
 
 class ClimbOptions(TypedDict, total=False):
-    """The keywords of ``climb`` that say what all of its checks have in common; None is the default of each."""
+    """The options that all checks of an automatic search share. None selects the default."""
 
     faults: Faults | None
-    """What may fail at least; the climb begins there."""
+    """The fault budgets at which the search starts."""
     timeouts: Timeouts | str | None
     network: Network | str | None
     fairness: Fairness | str | None
@@ -54,9 +54,11 @@ def climb(
     request: Mapping[str, Any] | None = None,
     max_memory: Size | None = None,
     strict: bool = False,
+    max_work: float | None = None,
+    stop_at_bug: bool = False,
     **options: Unpack[ClimbOptions],
 ) -> Frontier:
-    """Find out which faults and sizes a model stands, without being told any bounds.
+    """Find the faults and sizes under which each promise holds, and the smallest ones that break it.
 
     >>> from everyway.models.two_phase_commit import TwoPhaseCommit
     >>> found = climb(TwoPhaseCommit(participants=1), "non-blocking", within="2s", workers=1)
@@ -64,35 +66,37 @@ def climb(
     '1 crash'
 
     Args:
-        subject: a protocol, or a model with shared variables; or its class, for the default parameters.
-        properties: what to decide, as properties or by name; by default what it promises.
-        within: seconds, or a time such as ``"30s"``, after which it ends with what it knows.
-        workers: where the single checks run: a number of processes, by default one for each core; any executor; or a
-            cluster, such as ``"dask://host:8786"`` or ``"mpi"``. What is found does not depend on it, only how much
-            there is time for.
-        on_progress: called several times a second.
-        checkpoints: a folder in which the results are kept, so that another climb can go on with them.
-        resumes: go on with the climb that is kept in that folder.
-        request: stored there: how the climb was asked for.
-        max_memory: the memory limit of all its processes on this machine together, in bytes or as ``"4G"``; by
-            default most of what is free.
+        subject: a protocol or a model with shared variables; or its class, for the default parameters.
+        properties: the properties to check, or their names; by default the model's promises.
+        within: the wall-clock limit, in seconds or as text such as ``"30s"``.
+        max_work: a budget in units of about one CPU second, counted from the states and steps searched. With
+            ``within=math.inf`` it gives the same result on every machine.
+        stop_at_bug: whether to end soon after a bug has been found and minimised.
+        workers: where the checks run: a number of processes, by default one for each core; any executor; or a
+            cluster, such as ``"dask://host:8786"`` or ``"mpi"``. The order of the checks does not depend on it.
+        on_progress: called several times a second; it may stop the search by raising ``KeyboardInterrupt``.
+        checkpoints: a folder in which the results are stored, so that the search can be resumed.
+        resumes: continue the search that is stored in that folder.
+        request: any JSON data to store there, such as the command line.
+        max_memory: the memory limit of all local processes together, in bytes or as ``"4G"``; by default most of the
+            free memory.
         strict: whether a notice makes the outcome "violated".
-        options: what all checks have in common.
+        options: the options that all checks share.
 
     Raises:
-        ModelError: if the model breaks a rule of the language.
-        UsageError: if the arguments make no sense together.
+        ModelError: if the model is invalid or raises an exception.
+        UsageError: if the arguments are invalid or incompatible.
     """
     from everyway.explorer.frontier.climb import Climb
     from everyway.explorer.frontier.frontier import frontier_of
     from everyway.explorer.frontier.journal import Journal
 
-    started = time.monotonic()
+    started, budget = time.monotonic(), math.inf if max_work is None else validate_work(max_work, "max_work")
     with _prepared(subject, properties, options, within, workers, on_progress, max_memory) as (
-        asked,
+        arguments,
         settings,
     ):
-        search = Climb(*asked, **settings)
+        search = Climb(*arguments, work=budget, stop_at_bug=stop_at_bug, **settings)
         if checkpoints is not None:
             search.journal = Journal(Path(checkpoints), search.check, resumes, request or {})
         search.run()
@@ -111,32 +115,32 @@ def strength(
     max_memory: Size | None = None,
     **options: Unpack[ClimbOptions],
 ) -> Strength:
-    """Find out which mistakes in a model's code its promises would notice.
+    """Measure how many small bugs in a model's code its promises detect (mutation testing).
 
-    Each of its mutants has one small mistake, such as a field that is not written or a condition that is not checked.
-    Those that break no promise show where the promises are weak.
+    Each mutant has one change, such as a field that is not written or a condition that is not checked. Mutants that
+    violate no promise show where the promises are weak.
 
     >>> from everyway.models.duel import Duel
     >>> found = strength(Duel(), within="1s", workers=1)
     >>> len(found.noticed) + len(found.unnoticed) <= len(found.attempts)
     True
 
-    The arguments are those of ``climb``, and its result, if that is known: without it this takes a little longer, as
-    promises that are broken anyway are not asked.
+    The arguments are those of ``climb``. Promises that the unchanged model violates are left out. They are taken from
+    ``frontier``, a result of ``climb``, or else found by a short search.
 
     Raises:
-        ModelError: if the model breaks a rule of the language.
-        UsageError: if the arguments make no sense together.
+        ModelError: if the model is invalid or raises an exception.
+        UsageError: if the arguments are invalid or incompatible.
     """
     from everyway.explorer.mutation.strength import MutationRun
 
     started = time.monotonic()
     broken = None if frontier is None else {one.verdict.property.name: None for one in frontier.mistakes}
     with _prepared(subject, properties, options, within, workers, on_progress, max_memory) as (
-        asked,
+        arguments,
         settings,
     ):
-        found = MutationRun(*asked, broken=None if broken is None else list(broken), **settings).run()
+        found = MutationRun(*arguments, broken=None if broken is None else list(broken), **settings).run()
     return attrs.evolve(found, seconds=time.monotonic() - started)
 
 
@@ -147,8 +151,10 @@ def survival(
     within: Duration,
     **options: Unpack[ClimbOptions],
 ) -> Frontier:
-    """Return which combinations of faults, up to some, a model stands with its parameters; ``is_done`` tells whether
-    that is known of all. It runs in this process, as tests often do so beside others."""
+    """Check all fault budgets up to ``max_faults``; ``is_done`` says whether the promises hold under all of them.
+
+    It runs in this process, because tests often run in parallel themselves.
+    """
     from everyway.explorer.frontier.axes import fault_axes, highest_configurations
     from everyway.explorer.frontier.climb import Climb
     from everyway.explorer.frontier.extent import Extent
@@ -166,10 +172,17 @@ def survival(
     )
 
 
-def trace_of(found: Break, must_abort: Callable[[], bool] | None = None) -> Trace | None:
-    """Return the counterexample of a break, run again by the plain semantics.
+def validate_work(work: object, name: str) -> float:
+    """Return a work budget. Raises ``UsageError``, naming the argument, unless it is a positive number."""
+    if isinstance(work, bool) or not isinstance(work, int | float) or not work > 0:
+        raise UsageError(f"{name} must be a positive number, such as 10 or 300, not {work!r}.")
+    return float(work)
 
-    None for something that never happens, or if ``must_abort`` ended the first replay.
+
+def trace_of(found: Break, must_abort: Callable[[], bool] | None = None) -> Trace | None:
+    """Return the counterexample of a break, replayed by the reference semantics.
+
+    Returns None for a ``possible`` promise that is never satisfied, or if ``must_abort`` ended the first replay.
     """
     if not found.replays:
         found.replays.append(try_until(math.inf, lambda: _replay(found), must_abort))
@@ -202,9 +215,9 @@ def _prepared(
     on_progress: Callable[[Any], None] | None,
     max_memory: Size | None,
 ) -> Iterator[tuple[tuple[Model, CheckTemplate, Faults | None], dict[str, Any]]]:
-    """Yield what is asked of which model and under which faults at least; and until when, where, and who is told.
+    """Validate the arguments and start the workers; yield the positional and keyword arguments of a search.
 
-    At the end all that was kept from check to check is let go.
+    The cached transition tables are discarded at the end.
     """
     from everyway.explorer.executors.pool import executor_at, plan_workers
     from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
@@ -212,12 +225,12 @@ def _prepared(
     model = subject() if isinstance(subject, type) else subject
     if not isinstance(model, Model):
         raise UsageError(
-            f"{type(model).__name__} has neither parameters nor faults that could be raised; check it instead."
+            f"{type(model).__name__} has no parameters or faults to search over; use check() instead."
         )
     several = isinstance(properties, Iterable) and not isinstance(properties, str)
-    asked: Any = properties if several or properties is None else [properties]
+    listed: Any = properties if several or properties is None else [properties]
     others = {name: value for name, value in options.items() if name != "faults" and value is not None}
-    template = CheckTemplate(None if asked is None else tuple(asked), tuple(others.items()))
+    template = CheckTemplate(None if listed is None else tuple(listed), tuple(others.items()))
     deadline = time.monotonic() + parse_duration(within, "within")
     if isinstance(workers, float) or (isinstance(workers, str) and workers.strip()[:1].isdigit()):
         workers = parse_count(workers, "workers")
@@ -235,7 +248,7 @@ def _prepared(
 
 @contextmanager
 def _with_interrupt(on_progress: Callable[[Any], None] | None) -> Iterator[Callable[[Any], None]]:
-    """Yield a progress callback that also ends what it reports on, once Ctrl-C was pressed."""
+    """Yield a progress callback that also stops the search after Ctrl-C or SIGTERM."""
     with interruptible() as stop_on_signal:
         check_interrupt = stop_on_signal(None)
 

@@ -1,45 +1,65 @@
-"""``everyway check`` without bounds: the climb, and when a command asks for it."""
+"""``everyway check`` without bounds: its options, and the stages from the search to the printed report."""
 
 from __future__ import annotations
 
 import math
-import sys
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 from attrs import evolve, frozen
 
+from everyway.api.frontier import climb, strength, trace_of, validate_work
 from everyway.explorer import Limits, Outcome
-from everyway.explorer.deadline import overtime
-from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
+from everyway.explorer.deadline import overtime, try_until
+from everyway.explorer.frontier.work import DEFAULT_WORK
+from everyway.explorer.limits import DEFAULT_MAX_STATES
 from everyway.explorer.stop_reason import StopReason
-from everyway.language import Protocol, UsageError
+from everyway.invariants.property import PropertyKind
+from everyway.language import FAULT_KINDS, Protocol, UsageError
+from everyway.language.printable import printable
 from everyway.language.quantity import parse_duration
 
-from .options import ModelOptions, ReportOptions
-from .pictures import save_as_page
+from .options import ModelOptions, PictureOptions, ReportOptions
+from .pictures import NOTHING_TO_DRAW, save_as_page, save_trace_pictures
 from .preparation import WORDS, memory_of, request_of, words_of
+from .terminal import results
 
 if TYPE_CHECKING:
-    from everyway.explorer.frontier.climb import Climb
+    from everyway.api.report import Report
     from everyway.explorer.frontier.frontier import Frontier
 
-CLIMBING = 0.75
-"""The share of the time that goes into the climb; the rest shows what its promises are worth."""
-BASE_CHECK = 0.3
-"""The largest share that goes into the base check, which the JSON reports as a single check."""
+SEARCH_SHARE = 0.75
+"""The share of ``--within`` for the search and the base check. Mutation testing gets the rest."""
+BASE_CHECK_SHARE = 0.3
+"""The largest share of ``--within`` for the base check, which the JSON reports as a single check."""
 OVERTIME_SHARE = 0.05
-"""Counterexamples are still replayed and drawn until the time is exceeded by this share."""
+"""Counterexamples are still replayed and drawn until ``--within`` is exceeded by this share."""
+
+# The limits of the stages after a search with a work budget. None of these stages can change the verdict.
+MUTATION_SECONDS = 8.0
+"""For mutation testing and the timing condition together, with the default budget or a larger one."""
+OUTPUT_SECONDS = 120.0
+BASE_CHECK_SECONDS, BASE_CHECK_STATES, BASE_CHECK_STATES_AFTER_BUG = 30.0, 2_000_000, 100_000
+
 _PANEL = "Without bounds"
 WithinOption = Annotated[
     str,
     typer.Option(
-        help=f"How long to climb, e.g. 10s (default {DEFAULT_WITHIN_SECONDS:g}s).",
+        help="Wall-clock time to search, e.g. 10s or 5m. By default it takes about a minute.",
         metavar="TIME",
+        show_default=False,
+        rich_help_panel=_PANEL,
+    ),
+]
+MaxWorkOption = Annotated[
+    float | None,
+    typer.Option(
+        help=f"Work budget, in units of about one CPU second (default {DEFAULT_WORK:g}). Unlike --within, it gives "
+        "the same verdict on every machine.",
+        metavar="N",
         show_default=False,
         rich_help_panel=_PANEL,
     ),
@@ -47,77 +67,103 @@ WithinOption = Annotated[
 OnOption = Annotated[
     str,
     typer.Option(
-        help="Where its checks run, instead of on all cores: a number of processes, dask://host:port, or mpi. "
-        "A single check may run on several processes: mpi:4.",
+        help="Where the checks run (default: on all cores): a number of processes, dask://host:port, or mpi. "
+        "mpi:4 splits a single check over 4 processes.",
         metavar="PLACE",
         show_default=False,
         rich_help_panel=_PANEL,
+    ),
+]
+ClimbOption = Annotated[
+    bool,
+    typer.Option(
+        "--climb", help="Search automatically, starting at the given bounds.", rich_help_panel=_PANEL
     ),
 ]
 
 
 @frozen
 class ClimbOptions:
-    """How long to climb, and where."""
+    """How long an automatic search runs, and where."""
 
     within: WithinOption = ""
     on: OnOption = ""
 
 
-ClimbOption = Annotated[
-    bool,
-    typer.Option("--climb", help="Climb although bounds are given, from there.", rich_help_panel=_PANEL),
-]
-NO_BOUNDS = {
-    "checkpoint",
-    "model",
-    "variant",
-    "property",
-    "within",
-    "climb",
-    "on",
-    "page",
-    "json",
-    "brief",
-    "ascii",
-    "quiet",
-    "theme",
-    "debug",
-    "strict",
+_NEUTRAL_OPTIONS = {
+    *("model", "variant", "property", "strict", "within", "max_work", "climb", "on", "checkpoint"),
+    *("page", "diagram", "graph", "theme", "json", "brief", "ascii", "quiet", "debug"),
 }
-"""The options that say nothing of bounds, nor of how to search; with any other a check is a single one."""
-SHARED = NO_BOUNDS | {
-    "param",
-    "memory",
-    "losses",
-    "duplicates",
-    "crashes",
-    "restarts",
-    "partitions",
-    "heals",
-    "suspicions",
-    "premature",
-    "timeouts",
-    "network",
-    "fairness",
-    "deadlock",
+"""The options that set no bound. Any other one selects a single check, unless the automatic search is requested."""
+_COMPATIBLE_OPTIONS = {
+    *_NEUTRAL_OPTIONS,
+    *FAULT_KINDS,
+    *("param", "memory", "timeouts", "network", "fairness", "deadlock"),
 }
-"""The options that make sense for all checks of a climb."""
+"""The options that an automatic search accepts."""
 
 
 def wants_automatic_search(context: typer.Context, subject: Any, *, is_asked: bool) -> bool:
-    """Return whether a command leaves it to us to choose the bounds of a model.
+    """Return whether a command line selects the automatic search; ``is_asked`` if it has an option such as --climb.
 
-    Raises ``UsageError`` if it asks for a climb, and for something that only a single check can do.
+    Raises ``UsageError`` if it requests one together with an option that only a single check has.
     """
     sources = {name: context.get_parameter_source(name) for name in context.params}
     given = {name for name, source in sources.items() if source is not None and source.name == "COMMANDLINE"}
     if is_asked:
-        if others := sorted(given - SHARED):
+        if others := sorted(given - _COMPATIBLE_OPTIONS):
             option = others[0].replace("_", "-")
-            raise UsageError(f"--{option} is for a single check; leave it out, or --climb and --within.")
+            raise UsageError(
+                f"--{option} is for a single check; leave it out, or leave out --climb, --within, --max-work and --on."
+            )
         return True
-    return not (given - NO_BOUNDS or context.args) and isinstance(subject, Protocol)
+    return not (given - _NEUTRAL_OPTIONS or context.args) and isinstance(subject, Protocol)
+
+
+def parse_workers(on: str) -> str | int | None:
+    """Return the value of ``--on`` as the ``workers`` argument of ``climb``."""
+    return int(on) if on.isdecimal() and int(on) else on or None
+
+
+@frozen
+class _Budget:
+    """The limits of each stage: shares of ``--within`` if that is given, and otherwise a work budget."""
+
+    started: float
+    within: float | None
+    work: float | None
+
+    @classmethod
+    def of(cls, within: str, max_work: float | None) -> _Budget:
+        work = None if max_work is None else validate_work(max_work, "--max-work")
+        if within:
+            return cls(time.monotonic(), parse_duration(within, "--within"), work)
+        return cls(time.monotonic(), None, work or DEFAULT_WORK)
+
+    def search_seconds(self, *, has_base_check: bool) -> float:
+        if self.within is None:
+            return math.inf
+        return self.within * (SEARCH_SHARE - has_base_check * BASE_CHECK_SHARE / 2)
+
+    def base_check_limits(self, found: Frontier, max_memory: int | None) -> Limits:
+        if self.within is None:
+            states = BASE_CHECK_STATES_AFTER_BUG if found.mistakes else BASE_CHECK_STATES
+            seconds = BASE_CHECK_SECONDS
+        else:
+            states, seconds = DEFAULT_MAX_STATES, BASE_CHECK_SHARE * self.within
+        return Limits(None, states, 0 if found.is_interrupted else seconds, max_memory)
+
+    def output_abort(self) -> Callable[[], bool]:
+        """Return the condition under which replaying and drawing are aborted."""
+        if self.within is None:
+            return overtime(time.monotonic() + OUTPUT_SECONDS)
+        return overtime(self.started + (1 + OVERTIME_SHARE) * self.within)
+
+    def final_deadline(self) -> float:
+        """Return when the timing condition and mutation testing must end, if they start now."""
+        if self.within is None:
+            return time.monotonic() + MUTATION_SECONDS * min(1, (self.work or math.inf) / DEFAULT_WORK)
+        return self.started + self.within
 
 
 def run_automatic_search(
@@ -125,73 +171,89 @@ def run_automatic_search(
     subject: Any,
     model: ModelOptions,
     options: dict[str, Any],
+    *,
     climbing: ClimbOptions,
+    max_work: float | None,
     checkpoint: Path | None,
+    pictures: PictureOptions,
     page: Path | None,
     report: ReportOptions,
 ) -> int:
-    """Climb, and print the frontier; return the exit code.
+    """Run the automatic search and print its result; return the exit code.
 
     Args:
         context: the context of the command.
         subject: the model with its parameters.
-        model: how it was named.
-        options: what is asked of it, as ``climbing.climb`` takes it.
-        climbing: how long, and where.
-        checkpoint: the folder in which it is kept.
-        page: where the page of the frontier is saved.
-        report: how to print it.
+        model: the arguments that named it.
+        options: the properties and the options of each check, as keywords of ``climb`` and ``check``.
+        climbing: ``--within`` and ``--on``.
+        max_work: ``--max-work``.
+        checkpoint: the folder for the journal.
+        pictures: the pictures to save.
+        page: where to save the HTML page.
+        report: how to print the result.
     """
-    from everyway.api.frontier import climb, strength
-    from everyway.reports.frontier_json import exit_code
+    from everyway.reports.frontier_json import base_check_as_json, exit_code
 
-    from .frontier_summary import print_frontier, timing_condition
+    from .frontier_progress import search_progress
+    from .frontier_summary import print_frontier
 
-    begun, limit = time.monotonic(), parse_duration(climbing.within or DEFAULT_WITHIN_SECONDS, "--within")
-    deadline = begun + limit
-    options["max_memory"] = memory_of(context.params.get("memory") or "")
-    base = _base_check(subject, options, BASE_CHECK * limit) if report.json and not report.brief else {}
-    is_interrupted = base.get("stopped_by") == StopReason.INTERRUPT
-    seconds = _seconds_until(begun + CLIMBING * limit)
-    # A traceback does not come out of another process.
-    options["workers"] = 1 if context.params.get("debug") else parse_workers(climbing.on)
-    with climb_status(is_wanted=not report.quiet) as show:
+    budget, max_memory = _Budget.of(climbing.within, max_work), memory_of(context.params.get("memory") or "")
+    # --debug needs the traceback, which a worker process cannot pass on.
+    workers = 1 if context.params.get("debug") else parse_workers(climbing.on)
+    has_base_check, base, mutants = report.json and not report.brief, {}, None
+    with search_progress(is_wanted=not report.quiet, ascii_only=report.ascii) as progress:
         found = climb(
             subject,
-            within=0 if is_interrupted else max(seconds, (CLIMBING - BASE_CHECK) * limit),
-            on_progress=show,
+            within=budget.search_seconds(has_base_check=has_base_check),
+            max_work=budget.work,
+            stop_at_bug=budget.within is None,
+            workers=workers,
+            max_memory=max_memory,
+            on_progress=progress.show_search,
             checkpoints=checkpoint,
             resumes=context.obj is not None,
             request=request_of(context),
             strict=bool(context.params.get("strict")),
             **options,
         )
-    found = evolve(found, is_interrupted=found.is_interrupted or is_interrupted)
-    is_over = overtime(deadline + OVERTIME_SHARE * limit)
-    _replay_breaks(found, is_over)
-    runs = None
-    if page is not None:
-        from everyway.reports.frontier_page import draw_runs
+        progress.show_stage("preparing the report", found)
+        must_abort, base_limits = budget.output_abort(), budget.base_check_limits(found, max_memory)
+        for one in found.all_breaks:
+            trace_of(one, must_abort)
+        saved = _save_pictures(
+            found, pictures, must_abort, lambda: _witnesses(subject, options, found, base_limits)
+        )
+        if page is not None:
+            from everyway.reports.frontier_page import draw_runs, frontier_page
 
-        runs = draw_runs(found, is_over)
-    times = timing_condition(found, _seconds_until(deadline) / 2)
-    worth = None
-    # That they hold says little if they are weak.
-    if found.outcome is Outcome.HOLDS and not found.is_interrupted:
-        with status(is_wanted=not report.quiet) as say_so:
-            if say_so is not None:
-                say_so("trying which mistakes in its code the promises would notice")
-            worth = strength(subject, within=_seconds_until(deadline), frontier=found, **options)
-    found = evolve(found, seconds=time.monotonic() - begun)
-    print_frontier(found, report, words_of(context, model), worth, times, base)
+            runs = draw_runs(found, must_abort)
+        if has_base_check:
+            base = base_check_as_json(_single_check(subject, options, base_limits))
+            found = evolve(
+                found, is_interrupted=found.is_interrupted or base["stopped_by"] == StopReason.INTERRUPT
+            )
+        deadline = budget.final_deadline()
+        timing = _timing_condition(found, _seconds_until(deadline) / 2)
+        if found.outcome is Outcome.HOLDS and not found.is_interrupted:
+            progress.show_stage("testing whether the promises detect injected bugs", found)
+            mutants = strength(
+                subject,
+                within=_seconds_until(deadline),
+                frontier=found,
+                workers=workers,
+                max_memory=max_memory,
+                **options,
+            )
+    found = evolve(found, seconds=time.monotonic() - budget.started)
+    print_frontier(found, report, words_of(context, model), mutants, timing, base)
+    silent = report.json or report.quiet
+    for line in () if silent else saved:
+        typer.echo(printable(line), file=results())
     if page is not None:
-        from everyway.reports.frontier_page import frontier_page
-
+        words = context.meta.get(WORDS, [])
         save_as_page(
-            lambda command: frontier_page(found, command=command, runs=runs),
-            page,
-            context.meta.get(WORDS, []),
-            silent=report.json or report.quiet,
+            lambda command: frontier_page(found, command=command, runs=runs), page, words, silent=silent
         )
     return exit_code(found)
 
@@ -200,61 +262,64 @@ def _seconds_until(deadline: float) -> float:
     return max(0.0, deadline - time.monotonic())
 
 
-def _base_check(subject: Any, options: dict[str, Any], seconds: float) -> dict[str, Any]:
-    """Run the single check at which the climb begins; return the fields that it contributes to the JSON."""
+def _single_check(subject: Any, options: dict[str, Any], limits: Limits) -> Report:
     from everyway.api.check import check
-    from everyway.reports.frontier_json import base_check_as_json
 
-    shared = {name: value for name, value in options.items() if name != "max_memory"}
-    limits = Limits(max_seconds=None if seconds == math.inf else seconds, max_memory=options["max_memory"])
-    return base_check_as_json(check(subject, limits=limits, **shared))
+    return check(subject, limits=limits, **options)
 
 
-def _replay_breaks(found: Frontier, must_abort: Callable[[], bool]) -> None:
-    """Replay the counterexamples, the most important first. Those for which there is no time are not shown."""
-    from everyway.api.frontier import trace_of
-
-    for one in (*found.mistakes, *(one for standing in found.standings for one in standing.breaks)):
-        trace_of(one, must_abort)
-
-
-def parse_workers(on: str) -> str | int | None:
-    """Return where checks run, as ``climb`` takes it."""
-    return int(on) if on.isdecimal() and int(on) else on or None
+def _witnesses(subject: Any, options: dict[str, Any], found: Frontier, limits: Limits) -> Report | None:
+    """Return a check of the ``possible`` promises in the default configuration; None if there are none."""
+    possible = [one for one in found.check.properties if one.kind is PropertyKind.POSSIBLE]
+    only_possible = {**options, "properties": possible, "deadlock": False, "stop_when_decided": True}
+    return _single_check(subject, only_possible, limits) if possible else None
 
 
-@contextmanager
-def status(*, is_wanted: bool) -> Iterator[Callable[[str], None] | None]:
-    """Yield what shows a line of words until something is done, on a terminal; None where nobody would see it."""
-    if not is_wanted or not sys.stderr.isatty():
-        yield None
-        return
-    from rich.console import Console
-    from rich.status import Status
-    from rich.text import Text
+def _save_pictures(
+    found: Frontier,
+    options: PictureOptions,
+    must_abort: Callable[[], bool],
+    find_witnesses: Callable[[], Report | None],
+) -> list[str]:
+    """Save the pictures of the main counterexample, or else of a witness; return the lines that announce them."""
+    if options.diagram is None and options.graph is None:
+        return []
 
-    with Status("checking", console=Console(stderr=True)) as shown:
-        yield lambda words: shown.update(Text(words, no_wrap=True, overflow="ellipsis"))
+    def save() -> list[str] | None:
+        if (main := found.main_break) is not None:
+            trace = trace_of(main)
+            return (
+                None
+                if trace is None
+                else save_trace_pictures(main.check.system, main.verdict, trace, options)
+            )
+        report = find_witnesses()
+        if report is None or (verdict := report.shown()) is None:
+            typer.echo(NOTHING_TO_DRAW, err=True)
+            return []
+        return save_trace_pictures(report.system, verdict, report.trace(verdict), options)
+
+    lines = try_until(math.inf, save, must_abort)
+    if lines is None:
+        typer.echo("there was no time left to draw the pictures: raise --within.", err=True)
+    return lines or []
 
 
-@contextmanager
-def climb_status(*, is_wanted: bool) -> Iterator[Callable[[Climb], None] | None]:
-    """Yield what shows where a climb is; None where nobody would see it."""
-    from everyway.explorer.frontier.frontier import combination
+def _timing_condition(found: Frontier, seconds: float) -> tuple[str, tuple[str, ...]] | None:
+    """Return a promise that only premature timeouts break, with the conditions on time under which it holds.
 
-    with status(is_wanted=is_wanted) as say_so:
-        if say_so is None:
-            yield None
-            return
+    Returns None if there is no such promise, or no result within ``seconds``.
+    """
+    from everyway.reports.frontier_wording import timing_break
 
-        def show(climb: Climb) -> None:
-            broken = [
-                name
-                for name, violations in climb.violations.items()
-                if any(climb.is_within_assumptions(name, one) for one in violations)
-            ]
-            words = f"{climb.checks:,} checks · {max(0, climb.within - climb.seconds):.0f} s left"
-            words += f" · {combination(climb, climb.current)}"
-            say_so(words + (f" · broken: {', '.join(broken)}" if broken else ""))
+    timed = timing_break(found)
+    if timed is None or found.is_interrupted:
+        return None
 
-        yield show
+    def solve() -> tuple[str, ...]:
+        from everyway.proofs.timing.condition import condition
+
+        return condition(timed.check.system, timed.verdict.property, seconds)
+
+    alternatives = try_until(time.monotonic() + seconds, solve)
+    return (timed.verdict.property.name, alternatives) if alternatives else None

@@ -1,28 +1,29 @@
-"""The frontier of a climb, as a person reads it in a terminal."""
+"""Terminal output for the result of an automatic search.
+
+The most important parts come last, so that they stay on a small screen: first the statistics, then the
+counterexamples, the table of promises, and the verdict.
+"""
 
 from __future__ import annotations
 
-import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from everyway.api.frontier import trace_of
 from everyway.explorer import Outcome
-from everyway.explorer.deadline import try_until
-from everyway.explorer.frontier.frontier import (
-    Break,
-    Frontier,
-)
-from everyway.language import System
+from everyway.explorer.frontier.frontier import Break, Frontier, Standing
+from everyway.language.printable import printable
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_wording import (
+    LineKind,
     commands,
+    describe_outcome,
+    describe_setting,
     describe_standing,
     extent_sections,
     impossible_faults,
     strength_lines,
-    timing_break,
     timing_lines,
     visited_lines,
 )
@@ -37,114 +38,120 @@ if TYPE_CHECKING:
 
     from everyway.explorer.mutation.strength import Strength
 
+KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE = "!", "magenta"
+_LINE_STYLES = {
+    LineKind.PLAIN: "",
+    LineKind.BUG: STYLES[Outcome.VIOLATED],
+    LineKind.KNOWN_LIMIT: KNOWN_LIMIT_STYLE,
+    LineKind.UNDECIDED: STYLES[Outcome.UNKNOWN],
+}
+
 
 def print_frontier(
     frontier: Frontier,
     options: ReportOptions,
     words: Sequence[str],
     strength: Strength | None = None,
-    times: tuple[str, tuple[str, ...]] | None = None,
+    timing: tuple[str, tuple[str, ...]] | None = None,
     base: Mapping[str, Any] | None = None,
 ) -> None:
-    """Print a frontier: each promise with what it survives and what breaks it, and the shortest counterexample.
+    """Print the result of an automatic search, as text or as JSON.
 
     Args:
-        frontier: the frontier.
+        frontier: the result.
         options: how to print it.
-        words: the model as it was named on the command line, for the commands that show more.
-        worth: which mistakes in its code the promises noticed, if that was tried.
-        times: what ``long_enough`` returned.
-        base: the fields of the JSON that come from the base check.
+        words: the arguments that name the model, for the suggested commands.
+        strength: the result of mutation testing, if it ran.
+        timing: a promise that only premature timeouts break, and the alternative conditions under which it holds.
+        base: the JSON fields from the base check.
     """
     if options.brief:
         print_json(frontier_in_brief(frontier, words, strength), ascii_only=options.ascii)
         return
     if options.json:
-        noticed = (
-            None
-            if strength is None
-            else {"noticed": len(strength.noticed), "unnoticed": len(strength.unnoticed)}
-        )
-        timing = None if times is None else {"property": times[0], "holds": times[1]}
-        values = {**as_json(frontier), "strength": noticed, "timing": timing, **(base or {})}
-        print_json(values, ascii_only=options.ascii)
+        values = as_json(frontier) | {
+            "strength": strength and {"noticed": len(strength.noticed), "unnoticed": len(strength.unnoticed)},
+            "timing": timing and {"property": timing[0], "holds": timing[1]},
+        }
+        print_json({**values, **(base or {})}, ascii_only=options.ascii)
         return
     out = console()
     ascii_only = options.ascii or not supports_unicode(out)
-    system = frontier.check.system
-    say(out, subject(system), "bold", ascii_only=ascii_only)
-    if isinstance(system, System):
-        setting = f"{system.timeouts.value} timeouts, {system.network_description}"
-        say(out, f"checked with ever more faults; {setting}", "dim", ascii_only=ascii_only)
-    out.print()
-    _print_standings(frontier, out, ascii_only)
-    if frontier.assumptions or frontier.impossible or frontier.fails_on_notices:
-        out.print()
-    print_section(out, "assumes", frontier.assumptions, "yellow", ascii_only=ascii_only)
-    print_section(out, "faults", impossible_faults(frontier), ascii_only=ascii_only)
-    if frontier.fails_on_notices:
-        print_section(
-            out, "strict", ["the check fails because of its notices"], "bold red", ascii_only=ascii_only
-        )
-    if frontier.mistakes and not options.quiet:
-        print_trace(frontier.mistakes[0], out, ascii_only)
-    out.print()
+    print_heading(frontier, out, ascii_only)
     sections = {
         "visited": visited_lines(frontier),
         **extent_sections(frontier),
         "strength": strength_lines(strength),
-        "timing": timing_lines(times),
         "more": commands(frontier, words),
-        "notice": iter(frontier.notices),
     }
     for lead, lines in sections.items():
-        print_section(out, lead, lines, "yellow" if lead == "notice" else "", ascii_only=ascii_only)
+        print_section(out, lead, lines, ascii_only=ascii_only)
+    if not options.quiet:
+        _print_counterexamples(frontier, out, ascii_only)
+    out.print()
+    print_standings(frontier, out, ascii_only)
+    out.print()
+    print_section(out, "timing", timing_lines(timing), ascii_only=ascii_only)
+    print_section(out, "faults", impossible_faults(frontier), ascii_only=ascii_only)
+    print_section(out, "assumes", frontier.assumptions, "yellow", ascii_only=ascii_only)
+    print_section(out, "notice", frontier.notices, "yellow", ascii_only=ascii_only)
+    style = "bold" if frontier.outcome is Outcome.HOLDS else STYLES[frontier.outcome]
+    print_section(out, "verdict", [describe_outcome(frontier)], style, ascii_only=ascii_only)
 
 
-def _print_standings(frontier: Frontier, out: Console, ascii_only: bool) -> None:
-    """Print what is known of each promise; those of which the same is known together."""
-    marks = ASCII_MARKS if ascii_only else MARKS
+def print_heading(frontier: Frontier, out: Console, ascii_only: bool) -> None:
+    """Print the model and its environment, then an empty line."""
+    say(out, subject(frontier.check.system), "bold", ascii_only=ascii_only)
+    if setting := describe_setting(frontier):
+        say(out, setting, "dim", ascii_only=ascii_only)
+    out.print()
+
+
+def print_standings(frontier: Frontier, out: Console, ascii_only: bool) -> None:
+    """Print the table of promises. Those with identical results share an entry."""
     if not frontier.standings:
-        say(out, "It promises nothing, so there was nothing to decide.", "yellow")
-    alike: dict[tuple[Outcome, tuple[tuple[str, bool], ...]], list[str]] = {}
+        say(out, "The model has no promises, so nothing was checked.", "yellow")
+    groups: dict[tuple[tuple[str, str], tuple[tuple[str, LineKind], ...]], list[str]] = {}
     for standing in frontier.standings:
-        alike.setdefault((standing.outcome, tuple(describe_standing(frontier, standing))), []).append(
-            standing.property.name
-        )
-    for (outcome, lines), names in alike.items():
-        style = STYLES[outcome]
-        mark = f" {marks[outcome]}"
-        say(out, ", ".join(names), "bold", lead=mark, lead_style=style, column=3, ascii_only=ascii_only)
-        for line, is_bad in lines:
-            is_loud = is_bad or outcome is Outcome.UNKNOWN
-            say(out, line, style if is_loud else "", column=5, ascii_only=ascii_only)
+        key = _mark(standing, ascii_only), tuple(describe_standing(frontier, standing))
+        groups.setdefault(key, []).append(standing.property.name)
+    for ((mark, style), lines), names in groups.items():
+        say(out, ", ".join(names), "bold", lead=f" {mark}", lead_style=style, column=3, ascii_only=ascii_only)
+        for line, kind in lines:
+            say(out, line, _LINE_STYLES[kind], column=5, ascii_only=ascii_only)
 
 
-def print_trace(found: Break, out: Console, ascii_only: bool) -> None:
-    """Print the counterexample of a break below a line."""
+def _mark(standing: Standing, ascii_only: bool) -> tuple[str, str]:
+    """Return the mark of a promise, and its style."""
+    if standing.outcome is Outcome.HOLDS and standing.known_limits:
+        return KNOWN_LIMIT_MARK, f"bold {KNOWN_LIMIT_STYLE}"
+    return (ASCII_MARKS if ascii_only else MARKS)[standing.outcome], STYLES[standing.outcome]
+
+
+def _print_counterexamples(frontier: Frontier, out: Console, ascii_only: bool) -> None:
+    """Draw the smallest bug; without one, each known limit, the main one last. Equal runs are drawn once."""
+    distinct: dict[Any, Break] = {}
+    for one in frontier.mistakes or frontier.known_limits:
+        if trace_of(one) is not None:
+            distinct.setdefault(one.verdict.path, one)
+    shown = list(distinct.values())[: 1 if frontier.mistakes else None]
+    for one in reversed(shown):
+        title = "" if one.is_mistake else "known limit, outside the protocol's assumptions"
+        print_trace(one, out, ascii_only, title)
+    if shown:
+        out.rule(style="dim", characters="-" if ascii_only else "─")
+
+
+def print_trace(found: Break, out: Console, ascii_only: bool, title: str = "") -> None:
+    """Print the counterexample of a break below a rule with a title."""
+    from rich.text import Text
+
     from everyway.counterexamples.terminal import to_terminal
 
     trace = trace_of(found)
     if trace is None:
         return
     out.print()
-    out.rule(style="dim", characters="-" if ascii_only else "─")
+    label = Text(printable(title), style=KNOWN_LIMIT_STYLE)
+    out.rule(label, style="dim", characters="-" if ascii_only else "─", align="left")
     out.print(to_terminal(trace, ascii_only=ascii_only))
-
-
-def timing_condition(frontier: Frontier, seconds: float) -> tuple[str, tuple[str, ...]] | None:
-    """Return a promise that only premature timeouts break, and for which delays and timeouts it holds, in words.
-
-    None if there is no such promise, or it takes longer than so many seconds.
-    """
-    timed = timing_break(frontier)
-    if timed is None or frontier.is_interrupted:
-        return None
-
-    def solve() -> tuple[str, ...]:
-        from everyway.proofs.timing.condition import condition
-
-        return condition(timed.check.system, timed.verdict.property, seconds)
-
-    words = try_until(time.monotonic() + seconds, solve)
-    return (timed.verdict.property.name, words) if words else None

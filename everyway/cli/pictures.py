@@ -9,18 +9,22 @@ import math
 import shlex
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import typer
 
 from everyway.api.report import Report
-from everyway.explorer import Outcome
+from everyway.explorer import Outcome, Verdict
 from everyway.language import UsageError
 from everyway.language.printable import printable
 
 from .options import PictureOptions
 from .terminal import results
 
+if TYPE_CHECKING:
+    from everyway.counterexamples.trace import Trace
+
+NOTHING_TO_DRAW = "nothing to draw: no counterexample was found."
 MIN_DRAWING_SECONDS, DRAWING_SHARE, MAX_DRAWING_SHARE = 4.0, 0.05, 2 / 3
 """Drawing gets these seconds plus a share of the time limit, but no more than the maximum share."""
 
@@ -94,30 +98,36 @@ def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> N
     """Save the pictures of the shortest counterexample, or of a witness if nothing is violated."""
     if options.diagram is None and options.graph is None:
         return
+    verdict = report.shown()
+    if verdict is None:
+        typer.echo(NOTHING_TO_DRAW, err=True)
+        return
+    for line in save_trace_pictures(report.system, verdict, report.trace(verdict), options):
+        if not silent:
+            typer.echo(printable(line), file=results())
+
+
+def save_trace_pictures(system: Any, verdict: Verdict, trace: Trace, options: PictureOptions) -> list[str]:
+    """Save the requested pictures of one run; return the lines that announce them."""
     from everyway.counterexamples.render import save
     from everyway.counterexamples.stategraph import around, save_graph
 
-    drawn = report.shown()
-    if drawn is None:
-        typer.echo("nothing to draw: no counterexample was found.", err=True)
-        return
-    trace, theme = report.trace(drawn), _theme(options)
     if options.diagram is not None:
-        save(trace, options.diagram, theme)
+        save(trace, options.diagram, _theme(options))
     if options.graph is not None:
         path = list(zip([None, *(step.action for step in trace.steps)], trace.states, strict=True))
-        title = f"{trace.headline}: {trace.subject}" + (f" · {drawn.why}" if drawn.why else "")
+        title = f"{trace.headline}: {trace.subject}" + (f" · {verdict.why}" if verdict.why else "")
         picture = around(
-            report.system,
+            system,
             path,
             title=title,
-            trapped=drawn.trapped,
+            trapped=verdict.trapped,
             is_violation=trace.is_violation and trace.loop is None,
         )
-        save_graph(picture, options.graph, theme)
-    for saved in (options.diagram, options.graph):
-        if saved is not None and not silent:
-            typer.echo(printable(f"saved {saved}: {trace.headline}"), file=results())
+        save_graph(picture, options.graph, _theme(options))
+    return [
+        f"saved {path}: {trace.headline}" for path in (options.diagram, options.graph) if path is not None
+    ]
 
 
 def _theme(options: PictureOptions) -> Any:

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
+from everyway.api.frontier import trace_of
 from everyway.explorer.vacuity import assumptions
 
 from .brief_json import (
     MAX_LINES,
+    MAX_RUNS,
     MAX_WIDTH,
     SCHEMA,
     first_lines,
@@ -17,32 +19,38 @@ from .brief_json import (
     truncate,
     without_empty,
 )
+from .frontier_json import exit_code
+from .frontier_wording import (
+    commands,
+    describe_outcome,
+    describe_standing,
+    extent_sections,
+    impossible_faults,
+)
 from .wording import subject
 
 if TYPE_CHECKING:
-    from everyway.explorer.frontier.frontier import Frontier
+    from everyway.explorer.frontier.frontier import Break, Frontier
     from everyway.explorer.mutation.strength import Strength
 
 
 def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Strength | None) -> dict[str, Any]:
     """Return the brief JSON of an automatic search; ``model`` has the arguments that name the model."""
-    from everyway.api.frontier import trace_of
-
-    from .frontier_json import exit_code as of_climb
-    from .frontier_wording import commands, describe_standing, extent_sections, impossible_faults
-
     extent, noticed = extent_sections(frontier), None
     if strength is not None and (tried := len(strength.noticed) + len(strength.unnoticed)):
-        noticed = f"{len(strength.noticed)} of {tried} put into the code"
+        noticed = f"{len(strength.noticed)} of {tried} injected bugs"
     traces = [trace_of(one) for one in frontier.mistakes[:1]]
     return without_empty(
         {
             "schema": SCHEMA,
             "outcome": frontier.outcome.value,
-            "exit_code": of_climb(frontier),
+            "exit_code": exit_code(frontier),
+            "verdict": truncate(describe_outcome(frontier), 2 * MAX_WIDTH),
             "assumptions": full_texts(assumptions(frontier.findings)),
             "strict": "the check fails because of its notices" if frontier.fails_on_notices else None,
-            "checked": truncate(f"{subject(frontier.check.system)}, with ever more faults", 2 * MAX_WIDTH),
+            "checked": truncate(
+                f"{subject(frontier.check.system)}, with more and more faults", 2 * MAX_WIDTH
+            ),
             "states": frontier.states,
             "promises": {
                 one.property.name: truncate(
@@ -51,6 +59,10 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Streng
                 for one in frontier.standings
             },
             "first_mistake": next((run_in_brief(trace, True) for trace in traces if trace is not None), None),
+            "known_limits": [
+                _known_limit(one, with_steps=number < MAX_RUNS and not frontier.mistakes)
+                for number, one in enumerate(frontier.known_limits[:MAX_LINES])
+            ],
             "mistakes_noticed": noticed,
             "cannot_occur": first_lines(impossible_faults(frontier), 3 * MAX_WIDTH),
             "covered": truncate(" ".join(extent.get("covered", ())), 2 * MAX_WIDTH),
@@ -59,6 +71,17 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Streng
             ),
             "notices": first_lines(frontier.notices, 3 * MAX_WIDTH),
             "next": [f"{command} --brief" for command in commands(frontier, model)],
+        }
+    )
+
+
+def _known_limit(found: Break, *, with_steps: bool) -> dict[str, Any]:
+    trace = trace_of(found)
+    return without_empty(
+        {
+            "promise": found.verdict.property.name,
+            "broken_by": found.combination.describe(),
+            **({} if trace is None else run_in_brief(trace, with_steps)),
         }
     )
 

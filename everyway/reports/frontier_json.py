@@ -49,6 +49,11 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "outcome": frontier.outcome.value,
         "exit_code": exit_code(frontier),
         "is_done": frontier.is_done,
+        "ended_by": frontier.ended_by and frontier.ended_by.value,
+        "work": round(frontier.work, 3),
+        "known_limits": [
+            {"property": one.verdict.property.name, **_break(one)} for one in frontier.known_limits
+        ],
         "promises": [_standing(standing) for standing in frontier.standings],
         "grown": dict(frontier.grown),
         "checks": frontier.checks,
@@ -97,6 +102,7 @@ def _standing(standing: Standing) -> dict[str, Any]:
         "kind": standing.property.kind.value,
         "promise": standing.property.promise,
         "outcome": standing.outcome.value,
+        "has_known_limit": bool(standing.known_limits),
         "broken_by": [_break(one) for one in standing.breaks],
         "survives": [_combination(one) for one in standing.survived],
         "survives_any": {"number": number, "of": list(kinds)},

@@ -12,14 +12,23 @@ from everyway.api.frontier import trace_of
 from everyway.counterexamples.canvas import escaped
 from everyway.counterexamples.document import document
 from everyway.counterexamples.svg import to_svg
+from everyway.explorer import Outcome
 from everyway.explorer.deadline import try_until
 from everyway.explorer.frontier.budgets import Counts, is_within
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing, plural
 from everyway.invariants.property import PropertyKind
-from everyway.language import System
 from everyway.language.naming import counted, enumerated
 
-from .frontier_wording import cause, describe_standing, extent_sections, impossible_faults, survived
+from .frontier_wording import (
+    LineKind,
+    cause,
+    describe_outcome,
+    describe_setting,
+    describe_standing,
+    extent_sections,
+    impossible_faults,
+    survived,
+)
 from .wording import subject
 
 MAX_FAULTS = 3
@@ -27,7 +36,7 @@ MAX_FAULTS = 3
 _CELLS = {
     "holds": ("✓", "survives"),
     "broken": ("✗", "is broken by"),
-    "unmeant": ("✗", "is not meant to survive"),
+    "limit": ("!", "known limit: broken by"),
     "unknown": ("", "not decided:"),
     "unused": ("–", "never occurred:"),
 }
@@ -43,7 +52,9 @@ th { color: var(--soft) }
 td, th[scope=col] { text-align: center; padding: 0 }
 td { width: 1.7rem; height: 1.5rem; border-radius: 4px; border: 1px solid var(--line) }
 tr:first-child td { border: 0; width: auto }
-td.holds { color: var(--success); border-color: currentColor } td.unmeant { color: var(--soft) }
+td.holds { color: var(--success); border-color: currentColor }
+.limit { color: light-dark(#8a3ab0, #d9a3f5); font-weight: bold } td.limit { border-color: currentColor }
+.verdict { font-weight: bold; margin: .6rem 0 }
 td.unused { color: var(--soft); border-style: dashed }
 td.impossible { color: var(--soft); border-style: dashed; font-size: .85rem; white-space: nowrap; padding: 0 .4rem }
 .caveat { border-left: 3px solid var(--soft); padding-left: .6rem; margin: .5rem 0 }
@@ -59,8 +70,8 @@ Runs = Mapping[int, str]
 def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) -> Runs:
     """Draw the counterexamples, bugs first, until ``must_abort`` returns true."""
     runs = {}
-    for one in (*frontier.mistakes, *(one for standing in frontier.standings for one in standing.breaks)):
-        trace = None if id(one) in runs else trace_of(one, must_abort)
+    for one in frontier.all_breaks:
+        trace = trace_of(one, must_abort)
         if trace is not None and (svg := try_until(math.inf, partial(to_svg, trace, "auto"), must_abort)):
             runs[id(one)] = svg
     return runs
@@ -77,21 +88,19 @@ def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = 
     runs = draw_runs(frontier) if runs is None else runs
     system = frontier.check.system
     title = f"What {subject(system)} survives"
-    setting = (
-        f"{system.timeouts.value} timeouts, {system.network.value} network · "
-        if isinstance(system, System)
-        else ""
-    )
     visited = f"{counted(frontier.checks, 'check')}, {counted(frontier.states, 'state')}"
-    kept = "" if frontier.is_done else " · there is more to look at: more time shows more"
+    facts = [describe_setting(frontier), visited, "" if frontier.is_done else "a longer search covers more"]
+    verdict = describe_outcome(frontier)
     return document(
         title,
         _STYLE,
         [
             f"<h1>{escaped(title)}</h1>",
-            f'<p class="soft">{escaped(setting)}{visited}{kept}</p>',
-            '<p class="soft">✓ holds in all states · <span class="bad">✗</span> broken · ✗ broken, but not meant '
-            "to survive that · – that many never occurred · empty: not decided</p>",
+            f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict[0].upper() + verdict[1:])}</p>',
+            f'<p class="soft">{escaped(" · ".join(filter(None, facts)))}</p>',
+            '<p class="soft">✓ holds in all states · <span class="bad">✗</span> bug · <span class="limit">!</span> '
+            "known limit: broken, but only outside the protocol's assumptions · – that many faults never occurred · "
+            "empty: not decided</p>",
             *_caveats(frontier),
             *(line for standings in _group(frontier) for line in _article(frontier, standings, runs)),
             *_extent(frontier),
@@ -136,7 +145,9 @@ def _group(frontier: Frontier) -> list[list[Standing]]:
 
 def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> Iterator[str]:
     first, names = standings[0], [standing.property.name for standing in standings]
-    yield f"<article><h2>{escaped(enumerated(names).capitalize())}</h2>"
+    has_limit = first.known_limits and first.outcome is not Outcome.VIOLATED
+    label = ' <span class="limit">! known limit</span>' if has_limit else ""
+    yield f"<article><h2>{escaped(enumerated(names).capitalize())}{label}</h2>"
     for standing in standings:
         if standing.property.promise:
             yield f'<p class="soft">{escaped(standing.property.promise)}</p>'
@@ -148,12 +159,14 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
         yield "</table>"
     if first.property.kind is PropertyKind.POSSIBLE or not first.survived:
         yield from (
-            f"<p>{escaped(line)}</p>" for line, is_bad in describe_standing(frontier, first) if not is_bad
+            f"<p>{escaped(line)}</p>"
+            for line, kind in describe_standing(frontier, first)
+            if kind in (LineKind.PLAIN, LineKind.UNDECIDED)
         )
     else:
         yield f"<p>{escaped(survived(first, frontier.kinds))}</p>"
-    for found in first.breaks:
-        yield from _run(found, runs.get(id(found)))
+    for number, found in enumerate(first.breaks):
+        yield from _run(found, runs.get(id(found)), is_open=not number)
     yield "</article>"
 
 
@@ -180,7 +193,7 @@ def _budgets(kind: str, count: int) -> Counts:
 
 
 def cell_state(standing: Standing, kind: str, count: int) -> str:
-    """Return what is known of a promise in a cell: "holds", "broken", "unmeant", "unused" or "unknown"."""
+    """Return what is known of a promise in a cell: "holds", "broken", "limit", "unused" or "unknown"."""
     budgets = _budgets(kind, count)
 
     def applies(found: Combination) -> bool:
@@ -192,15 +205,15 @@ def cell_state(standing: Standing, kind: str, count: int) -> str:
 
     broken = [one for one in standing.breaks if applies(one.combination)]
     if broken:
-        return "broken" if any(one.is_mistake for one in broken) else "unmeant"
+        return "broken" if any(one.is_mistake for one in broken) else "limit"
     if standing.budgets.survives(budgets):
         return "holds"
     return "unused" if standing.budgets.holds(budgets) else "unknown"
 
 
-def _run(found: Break, svg: str | None) -> Iterator[str]:
-    lead = "broken " if found.is_mistake else "not meant to survive that: broken "
-    words = f'<span class="{"bad" if found.is_mistake else "soft"}">{lead}{escaped(cause(found))}</span>'
+def _run(found: Break, svg: str | None, *, is_open: bool) -> Iterator[str]:
+    lead = "broken " if found.is_mistake else "known limit: broken "
+    words = f'<span class="{"bad" if found.is_mistake else "limit"}">{lead}{escaped(cause(found))}</span>'
     trace = trace_of(found)
     if trace is None or svg is None:
         yield f"<p>{words}</p>"
@@ -208,6 +221,6 @@ def _run(found: Break, svg: str | None) -> Iterator[str]:
     # Embed it as an image, so that the ids and styles of different diagrams cannot collide.
     data = base64.b64encode(svg.encode()).decode()
     yield (
-        f'<details><summary>{words}</summary><div class="picture" tabindex="0"><img loading="lazy" '
+        f'<details{" open" * is_open}><summary>{words}</summary><div class="picture" tabindex="0"><img loading="lazy" '
         f'alt="Diagram of the run: {escaped(trace.summary)}" src="data:image/svg+xml;base64,{data}"></div></details>'
     )

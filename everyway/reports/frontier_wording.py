@@ -1,14 +1,16 @@
-"""The frontier of a climb, as a person reads it in a terminal."""
+"""Text that describes the result of an automatic search, shared by the terminal output, the page and brief JSON."""
 
 from __future__ import annotations
 
 import re
 import shlex
 from collections.abc import Collection, Iterator, Sequence
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
 
 from everyway.api.frontier import trace_of
 from everyway.explorer import Outcome
+from everyway.explorer.frontier.climb import Ending
 from everyway.explorer.frontier.extent import is_single
 from everyway.explorer.frontier.frontier import (
     Break,
@@ -23,19 +25,38 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.naming import counted, enumerated
 
+from .wording import fairness_arguments
+
 if TYPE_CHECKING:
     from everyway.explorer.mutation.strength import Strength
 
 MAX_LISTED = 4
-"""So many combinations that break a promise are listed."""
-MOST_BEYOND = 2
-"""So many are listed that it survives, beside all those of a certain number of faults."""
+"""How many combinations that break a promise are listed."""
+MAX_BEYOND = 2
+"""How many survived combinations are listed in addition to "any N faults"."""
 MAX_MIXED = 2
 """How many combinations of several faults or sizes are listed as covered, and as not covered."""
 
+_ENDINGS = {
+    Ending.BUG: "ended at the first bug: --within 1m keeps searching",
+    Ending.MAX_WORK: "the work budget is used up: --max-work 400 or --within 5m goes further",
+    Ending.MAX_SECONDS: "the time is up: a longer --within searches further",
+    Ending.SLOW_MODEL: "the model is so slow that a safety time limit ended the search before its work budget, so a "
+    "faster machine may find more; --within sets your own limit",
+}
+
+
+class LineKind(Enum):
+    """What a line about a promise reports."""
+
+    PLAIN = auto()
+    BUG = auto()
+    KNOWN_LIMIT = auto()
+    UNDECIDED = auto()
+
 
 def impossible_faults(frontier: Frontier) -> list[str]:
-    """Return which faults never struck and why, except those that a notice reports already."""
+    """Return which faults never occurred and why, except those that a notice reports already."""
     by_reason: dict[str, list[str]] = {}
     for kind, reason in frontier.impossible.items():
         if cannot_occur([kind], reason) not in frontier.notices:
@@ -44,7 +65,7 @@ def impossible_faults(frontier: Frontier) -> list[str]:
 
 
 def extent_sections(frontier: Frontier) -> dict[str, list[str]]:
-    """Return, by label, what a search that found no mistake has covered, and the next that it has not."""
+    """Return, by label, the bounds that a search without a bug has covered, and the next ones that it has not."""
     if frontier.mistakes:
         return {}
     covered, left = _listed(frontier.covered), _listed(frontier.not_covered)
@@ -65,47 +86,100 @@ def _listed(combinations: Sequence[Combination]) -> str:
     return "; ".join(words) + (f"; and {counted(more, 'other combination')}" if more > 0 else "")
 
 
-def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[str, bool]]:
-    """Yield what is told of a promise, and whether it is about a mistake."""
-    mistakes = [one for one in standing.breaks if one.is_mistake]
-    for one in mistakes[:MAX_LISTED]:
-        yield f"broken {cause(one)}", True
-    if len(mistakes) > MAX_LISTED:
-        yield f"and by {len(mistakes) - MAX_LISTED} other combinations", True
+def describe_setting(frontier: Frontier) -> str:
+    """Describe the timeouts and the network that all checks share; empty for a model without nodes."""
+    system = frontier.check.system
+    if not isinstance(system, System):
+        return ""
+    return f"{system.timeouts.description}; {system.network_conditions}"
+
+
+def describe_outcome(frontier: Frontier) -> str:
+    """Return the verdict of the whole search in one sentence."""
+    if frontier.mistakes:
+        first = frontier.mistakes[0]
+        name = first.verdict.property.name
+        others = {one.verdict.property.name for one in frontier.mistakes} - {name}
+        also = f"; {counted(len(others), 'other promise')} broken too"
+        return f"bug found: {name} is broken {_needs(first)}" + also * bool(others)
+    if frontier.fails_on_notices:
+        return "no bug found, but --strict makes the check fail because of its notices"
+    undecided = [one.property.name for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
+    if frontier.is_interrupted:
+        parts = ["interrupted; no bug found so far"]
+    elif frontier.ended_by is Ending.SLOW_MODEL:
+        parts = ["no bug found, but a safety time limit ended the search early"]
+    else:
+        parts = ["no bug found" if undecided else "no bug found within the covered bounds"]
+    if undecided:
+        parts.append(f"not decided: {', '.join(undecided)}")
+    if limits := [one.verdict.property.name for one in frontier.known_limits]:
+        parts.append(f"known limit{'s' * (len(limits) > 1)}: {', '.join(limits)}")
+    return "; ".join(parts)
+
+
+def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[str, LineKind]]:
+    """Yield the lines that describe the result for one promise."""
+    describe = _size if frontier.ended_by is None else cause  # the breaks of a preview cannot be replayed
+    bugs = [one for one in standing.breaks if one.is_mistake]
+    for one in bugs[:MAX_LISTED]:
+        yield f"broken {describe(one)}", LineKind.BUG
+    if len(bugs) > MAX_LISTED:
+        yield f"and by {counted(len(bugs) - MAX_LISTED, 'other combination')}", LineKind.BUG
     if standing.property.kind is PropertyKind.POSSIBLE:
-        if not mistakes:
-            yield ("possible" if standing.outcome is Outcome.HOLDS else "not seen yet"), False
+        if standing.outcome is Outcome.HOLDS:
+            yield "possible", LineKind.PLAIN
+        elif not bugs:
+            yield "not seen yet", LineKind.UNDECIDED
         return
     if standing.survived:
-        yield survived(standing, frontier.kinds), False
-    elif frontier.stuck_call and not standing.breaks:
-        yield f"not decided: {frontier.stuck_call}", False
-    elif not frontier.checks:
-        yield "not decided: no check finished within the limits", False
-    elif not standing.breaks:
-        yield "not decided: there are too many states even with nothing failing", False
-    expected = [one for one in standing.breaks if not one.is_mistake]
-    if expected:
-        listed = [
-            f"{one.combination.describe()} ({counted(one.length, 'step')})" for one in expected[:MAX_LISTED]
-        ]
-        more = f", and {len(expected) - MAX_LISTED} more" if len(expected) > MAX_LISTED else ""
-        yield f"not meant to survive {'; '.join(listed)}{more}", False
+        yield survived(standing, frontier.kinds), LineKind.PLAIN
+    elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
+        yield _why_undecided(frontier, standing), LineKind.UNDECIDED
+    if standing.known_limits:
+        first, *others = standing.known_limits
+        yield f"known limit: broken {describe(first)}", LineKind.KNOWN_LIMIT
+        listed = [f"{one.combination.describe()} ({counted(one.length, 'step')})" for one in others]
+        if len(listed) >= MAX_LISTED:
+            listed[MAX_LISTED - 1 :] = [f"and {len(listed) - MAX_LISTED + 1} more"]
+        if listed:
+            yield f"also by {'; '.join(listed)}", LineKind.KNOWN_LIMIT
+
+
+def _why_undecided(frontier: Frontier, standing: Standing) -> str:
+    if frontier.ended_by is None:
+        return "no violation so far; not all states searched yet" if frontier.checks else "checking"
+    if frontier.stuck_call:
+        return f"not decided: {frontier.stuck_call}"
+    if not frontier.checks:
+        return "not decided: no check finished within the limits"
+    if standing.known_limits:
+        return "not decided within the protocol's assumptions"
+    if frontier.ended_by is Ending.BUG:
+        return "not decided: the search ended at the first bug"
+    return "not decided: no violation in a sample, but there are too many states to search them all"
 
 
 def cause(found: Break) -> str:
-    """Return what breaks a promise, in how many steps, and how."""
+    """Describe a break: its faults, the length of its counterexample, and the reason."""
     if found.verdict.path is None:
-        return f"with {found.combination.describe()}: it never happens"
+        return _size(found)
     trace = trace_of(found)
-    is_alone = not found.combination.faults
-    how = f"{'with' if is_alone else 'by'} {found.combination.describe()}"
-    steps = f", {counted(found.length, 'step')}" if found.length else " from the start"
-    return f"{how}{steps}: {trace.sentence if trace is not None else 'there was no time to replay the run'}"
+    return f"{_size(found)}: {trace.sentence if trace is not None else 'there was no time to replay the run'}"
+
+
+def _needs(found: Break) -> str:
+    return f"{'by' if found.combination.faults else 'with'} {found.combination.describe()}"
+
+
+def _size(found: Break) -> str:
+    if found.verdict.path is None:
+        return f"{_needs(found)}: it never happens"
+    return _needs(found) + (f", {counted(found.length, 'step')}" if found.length else " from the start")
 
 
 def survived(standing: Standing, kinds: Collection[str]) -> str:
-    """Return in words which faults a promise survives, of the kinds that concern the model."""
+    """Describe the faults that a promise survives, among the kinds that apply to the model."""
     number, alone = standing.any_of
     parts = []
     if number and set(alone) == set(kinds) - {"restarts"} and len(alone) > 1:
@@ -123,12 +197,12 @@ def survived(standing: Standing, kinds: Collection[str]) -> str:
     if fewer:
         parts[0] += f", though no run has more than {enumerated(fewer, 'or')}"
     beyond = [one for one in standing.survived if _is_beyond(one, number, alone)]
-    parts += [_describe_survived(standing, one, kinds) for one in beyond[:MOST_BEYOND]]
+    parts += [_describe_survived(standing, one, kinds) for one in beyond[:MAX_BEYOND]]
     return f"survives {'; '.join(parts)}" if parts else "holds with nothing failing"
 
 
 def _describe_survived(standing: Standing, one: Combination, kinds: Collection[str]) -> str:
-    """Return a combination that a promise survives, in words that say whether crashed nodes restart."""
+    """Describe a combination that a promise survives, including whether crashed nodes restart."""
     crashes = one.faults.get("crashes", 0)
     if crashes and "restarts" in kinds and standing.budgets.holds_with_any_restarts(one.faults):
         faults = {kind: count for kind, count in one.faults.items() if kind != "restarts"}
@@ -137,7 +211,7 @@ def _describe_survived(standing: Standing, one: Combination, kinds: Collection[s
 
 
 def _is_beyond(one: Combination, number: int, kinds: Collection[str]) -> bool:
-    """Return whether a combination is not among all those of a number of faults of some kinds."""
+    """Return whether "any ``number`` faults of these kinds" does not include a combination."""
     faults = {kind: count for kind, count in one.faults.items() if kind != "restarts"}
     return bool(faults) and (sum(faults.values()) > number or not faults.keys() <= set(kinds))
 
@@ -148,41 +222,41 @@ def visited_lines(frontier: Frontier) -> Iterator[str]:
     yield f"{checks}, {states} in all, in {frontier.seconds:.1f} s"
     if frontier.grown and frontier.mistakes:  # otherwise the sizes are listed as covered
         sizes = [f"{name.replace('_', ' ')} = {value}" for name, value in frontier.grown.items()]
-        yield f"with nothing failing also all states of {enumerated(sizes, 'and')}"
+        yield f"also searched completely, without faults: {enumerated(sizes, 'and')}"
     if frontier.stuck_call:
         yield f"{frontier.stuck_call} in time: look for an endless loop"
     if frontier.is_out_of_memory:
         yield "the memory limit ended some checks: --memory sets another limit"
     if frontier.is_interrupted:
-        yield "interrupted: there is more to look at"
-    elif not frontier.is_done and not frontier.is_out_of_memory:
-        yield "there is more to look at: --within takes another time, such as 10s or 300s"
+        yield "interrupted before the search was finished"
+    elif frontier.ended_by in _ENDINGS:
+        yield _ENDINGS[frontier.ended_by]
 
 
 def strength_lines(found: Strength | None) -> Iterator[str]:
     """Yield how many mutants the promises detected."""
     if found is not None and (found.noticed or found.unnoticed):
-        mistakes = counted(len(found.noticed) + len(found.unnoticed), "mistake")
-        yield f"the promises noticed {len(found.noticed)} of {mistakes} put into the code"
+        bugs = counted(len(found.noticed) + len(found.unnoticed), "bug")
+        yield f"the promises detect {len(found.noticed)} of {bugs} injected into the model's code"
 
 
 def commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
-    """Yield commands that show other counterexamples, and what the promises are worth."""
-    network, timeouts = _environment(frontier.check.system)
-    words = [*words, *network]
+    """Yield commands that show other counterexamples, the timing condition and the undetected mutants."""
+    network, timeouts = _environment_arguments(frontier.check.system)
+    words, environment = [*words, *network], [*timeouts, *fairness_arguments(frontier.check.system)]
     shown = frontier.mistakes[:1]
     others = [one for standing in frontier.standings for one in standing.breaks if one not in shown]
     for one in others[: MAX_LISTED - 1]:
-        yield shlex.join(["everyway", "check", *words, *timeouts, *_options(one)])
+        yield shlex.join(["everyway", "check", *words, *environment, *_check_arguments(one)])
     timed = timing_break(frontier)
     if timed is not None:
         promise = timed.verdict.property.name.replace(" ", "-")
         yield shlex.join(["everyway", "timing", *words, "-p", promise])
-    if not frontier.mistakes and frontier.standings:  # then they may be weak
-        yield shlex.join(["everyway", "strength", *words, *timeouts])
+    if not frontier.mistakes and frontier.standings:  # promises that hold may be too weak
+        yield shlex.join(["everyway", "strength", *words, *environment])
 
 
-def _environment(system: Any) -> tuple[list[str], list[str]]:
+def _environment_arguments(system: Any) -> tuple[list[str], list[str]]:
     """Return the options for the network and for the timeouts, where they differ from the protocol's own."""
     if not isinstance(system, System):
         return [], []
@@ -196,17 +270,18 @@ def _environment(system: Any) -> tuple[list[str], list[str]]:
 def timing_lines(found: tuple[str, tuple[str, ...]] | None) -> Iterator[str]:
     """Yield the condition on delays and timeouts under which a promise holds."""
     if found is not None:
-        yield f"with delays from dmin to dmax, {found[0]} holds iff {' or '.join(found[1])}"
+        yield f"{found[0]} holds if and only if {' or '.join(found[1])}"
+        yield "(dmin and dmax are the shortest and the longest message delay)"
 
 
 def timing_break(frontier: Frontier) -> Break | None:
-    """Return what only a premature timeout breaks, if anything: first of all what is shown."""
+    """Return the most important break that needs only premature timeouts, if there is one."""
     breaks = [one for standing in frontier.standings for one in standing.breaks]
-    return next((one for one in (*frontier.mistakes[:1], *breaks) if _takes_time(one)), None)
+    return next((one for one in (*frontier.mistakes[:1], *breaks) if _is_timing_dependent(one)), None)
 
 
-def _takes_time(found: Break) -> bool:
-    """Return whether only a premature timeout breaks a promise, so that long enough timeouts may keep it."""
+def _is_timing_dependent(found: Break) -> bool:
+    """Return whether a break needs only premature timeouts, so that longer timeouts may prevent it."""
     from everyway.explorer.timed.search import DECIDED
 
     if set(found.combination.faults) != {"premature"}:
@@ -214,7 +289,7 @@ def _takes_time(found: Break) -> bool:
     return found.verdict.property.kind in DECIDED and Network.SET not in found.check.system.networks
 
 
-def _options(found: Break) -> Iterator[str]:
+def _check_arguments(found: Break) -> Iterator[str]:
     for name, value in found.combination.parameters.items():
         if name in FAULT_KINDS:
             yield from ("--param", f"{name}={value}")

@@ -26,10 +26,15 @@ def abort_condition(max_memory: int | None) -> Callable[[], bool] | None:
     return lambda: _is_cancelled() or in_use() > ABORT_AT_MEMORY * max_memory
 
 
-def set_cancel_condition(is_cancelled: Callable[[], bool]) -> None:
+def set_cancel_condition(condition: Callable[[], bool]) -> None:
     """Set the function that says whether the running task of this process is cancelled."""
     global _is_cancelled
-    _is_cancelled = is_cancelled
+    _is_cancelled = condition
+
+
+def is_cancelled() -> bool:
+    """Return whether the running task of this process is cancelled."""
+    return _is_cancelled()
 
 
 def raise_if_cancelled(*_: object) -> None:

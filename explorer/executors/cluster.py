@@ -41,7 +41,7 @@ def connect(address: str) -> Iterator[Executor]:
         with _mpi() as executor:
             yield executor
     else:
-        raise UsageError(f"there is no place '{address}': it is dask://host:port, or mpi.")
+        raise UsageError(f"unknown cluster address '{address}': use dask://host:port or mpi.")
 
 
 @contextmanager

@@ -10,17 +10,20 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Iterator
-from concurrent.futures import Executor, ProcessPoolExecutor
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor, Future, ProcessPoolExecutor
 from contextlib import contextmanager, suppress
+from functools import partial
 from multiprocessing import get_all_start_methods, get_context
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from everyway.language.declaration import call_declaration
 from everyway.language.errors import EverywayError
 
 from .cancellation import set_cancel_condition
+
+Result = TypeVar("Result")
 
 SHUTDOWN_SECONDS = 0.3
 """How long workers may take to exit before they are killed."""
@@ -59,6 +62,26 @@ def _cpu_quotas(root: Path) -> Iterator[float]:
                         yield quota / period
 
 
+class ForkPool(ProcessPoolExecutor):
+    """A pool of forked workers whose tasks can be cancelled while they run; see ``cancellation.py``."""
+
+    def __init__(self, workers: int) -> None:
+        context = get_context("fork")
+        self._submitted = 0
+        self._cancelled = context.RawValue(ctypes.c_int64, 0)  # no lock, which a killed worker could leave held
+        """The tasks up to this number are cancelled."""
+        super().__init__(workers, context, _init_worker, (self._cancelled, os.getpid()))
+
+    def submit(self, fn: Callable[..., Result], /, *args: Any, **kwargs: Any) -> Future[Result]:
+        """Run a function in a worker."""
+        self._submitted += 1
+        return super().submit(_run_numbered, self._submitted, partial(fn, *args, **kwargs))
+
+    def cancel_submitted(self) -> None:
+        """Ask all tasks that were submitted so far to stop. Later ones run as usual."""
+        self._cancelled.value = self._submitted
+
+
 @contextmanager
 def processes(number: int, shared: Any) -> Iterator[Executor | None]:
     """Yield a process pool, or None if the tasks must run in this process.
@@ -74,8 +97,7 @@ def processes(number: int, shared: Any) -> Iterator[Executor | None]:
         yield None
         return
     context = get_context("fork")
-    ended = context.RawValue(ctypes.c_bool, False)  # no lock, which a killed worker could leave held
-    pool = ProcessPoolExecutor(number, context, _init_worker, (ended, os.getpid()))
+    pool = ForkPool(number)
     workers: list[Any] = []
     try:
         others = set(context.active_children())
@@ -84,7 +106,7 @@ def processes(number: int, shared: Any) -> Iterator[Executor | None]:
         started.result()
         yield pool
     finally:
-        ended.value = True
+        pool.cancel_submitted()
         # A worker may be blocked where it cannot be aborted, as in a system call.
         killer = threading.Timer(SHUTDOWN_SECONDS, _kill, (workers,))
         killer.start()
@@ -113,11 +135,21 @@ def is_picklable(shared: Any) -> bool:
         return False
 
 
-def _init_worker(ended: Any, parent: int) -> None:
+_task_number = 0
+"""In a worker: the number of the running task."""
+
+
+def _run_numbered(number: int, task: Callable[[], Result]) -> Result:
+    global _task_number
+    _task_number = number
+    return task()
+
+
+def _init_worker(cancelled: Any, parent: int) -> None:
     """Initialise a worker. It ignores Ctrl-C, because the parent handles that and cancels all tasks."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    set_cancel_condition(lambda: bool(ended.value))
+    set_cancel_condition(lambda: _task_number <= cancelled.value)
     exit_with_parent(parent)
 
 

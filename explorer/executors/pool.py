@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from typing import Any, Generic, TypeVar
@@ -88,6 +88,8 @@ class Job(Generic[Task, Result]):
 
     task: Task
     future: Future[Result]
+    is_deferred: bool = False
+    """Whether the task has no worker, and runs in this process when its result is requested."""
 
     @classmethod
     def done(cls, task: Task, result: Result) -> Job[Task, Result]:
@@ -107,7 +109,7 @@ class Workers(Generic[Task, Result]):
 
     Args:
         work: the function. In this process it gets ``report`` as a second argument.
-        executor: runs the tasks; with None, each runs in this process when it is submitted.
+        executor: runs the tasks; with None, each runs in this process when its result is requested.
         report: called several times a second; it may stop the work by raising ``KeyboardInterrupt``.
     """
 
@@ -131,7 +133,16 @@ class Workers(Generic[Task, Result]):
             with suppress(BrokenExecutor):
                 return Job(task, self._executor.submit(self._work, task))
             self._executor = None
-        return Job.done(task, self._work(task, self._report))
+        return Job(task, Future(), is_deferred=True)
+
+    def cancel(self, jobs: Iterable[Job[Task, Result]]) -> None:
+        """Cancel all unfinished jobs, which must be given. Only local workers also stop those that have started."""
+        from .local import ForkPool
+
+        for job in jobs:
+            job.future.cancel()
+        if isinstance(self._executor, ForkPool):
+            self._executor.cancel_submitted()
 
     def result(self, job: Job[Task, Result], deadline: float = math.inf) -> Result:
         """Wait for the result of a job. If its local worker died, for example out of memory, run the task here.
@@ -140,6 +151,8 @@ class Workers(Generic[Task, Result]):
         """
         while True:
             self._report()
+            if job.is_deferred:
+                return self._work(job.task, self._report)
             try:
                 return job.future.result(max(0, min(PROGRESS_INTERVAL_SECONDS, deadline - time.monotonic())))
             except TimeoutError:
@@ -151,7 +164,7 @@ class Workers(Generic[Task, Result]):
             except Exception as error:
                 if has_killed_workers(error):
                     raise UsageError(
-                        "a check ended every worker that began it, probably for want of memory. Give the workers more, "
-                        "or let it run here, without --on."
+                        "a check killed every worker that ran it, probably by using too much memory. Give the workers "
+                        "more memory, or run it on this machine, without --on."
                     ) from error
                 raise

@@ -27,6 +27,7 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
 
 from .coverage import Coverage, measure_coverage, with_budgets
+from .work import Effort
 
 UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
@@ -52,6 +53,10 @@ def _load_coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | No
     return Coverage(**stored) if isinstance(stored, Mapping) else stored
 
 
+def _load_effort(stored: Effort | Mapping[str, int]) -> Effort:
+    return Effort(**stored) if isinstance(stored, Mapping) else stored
+
+
 @frozen
 class Result:
     """The result of one check."""
@@ -73,6 +78,9 @@ class Result:
     """Digests of the files and environment variables that the model read."""
     stuck_call: str = field(default="", eq=False)
     """Says which function of the model did not return before the time limit; empty if all did."""
+    effort: Effort = field(factory=Effort, converter=_load_effort, eq=False)
+    """The counts from which its work is computed; all 0 if it comes from a journal that does not record them."""
+    cpu_seconds: float = field(default=0.0, eq=False)
 
     @classmethod
     def aborted(cls, stopped_by: str) -> Result:
@@ -173,6 +181,13 @@ class CachedChecker:
                 system, properties, search.statistics, actions, purity.findings() if purity else ()
             ),
             stuck_call=search.time_limit.stuck_call,
+            effort=Effort(
+                search.statistics.states,
+                search.statistics.transitions,
+                search.statistics.depth + 1,
+                len(actions),
+                sum(prop.kind is PropertyKind.TEMPORAL for prop in properties),
+            ),
         )
 
     def _confirm_purity(self, purity: Purity, search: _Search) -> None:

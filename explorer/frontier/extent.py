@@ -14,91 +14,92 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import EverywayError, System
 
 from .budgets import CheckedBudget, Counts, Survival
-from .climb import REPAIRABLE, Climb, Configuration, is_below, moved
+from .configurations import Configuration, is_below, moved
+from .evidence import REPAIRABLE, Evidence
 
 
 class Extent:
     """The conclusions that follow from the complete checks of a search.
 
     Args:
-        climb: the search.
+        evidence: the results of the search.
         impossible: the kinds of faults that never occurred.
     """
 
-    def __init__(self, climb: Climb, impossible: Collection[str]) -> None:
-        self._climb, self._impossible = climb, impossible
-        self._checked = {config: self._checked_budget(config) for config in climb.complete}
+    def __init__(self, evidence: Evidence, impossible: Collection[str]) -> None:
+        self._evidence, self._impossible = evidence, impossible
+        self._checked = {config: self._checked_budget(config) for config in evidence.complete}
         self._survivals: dict[tuple[str, Configuration], Survival] = {}
         self._decided: dict[Configuration, bool] = {}
         self._crashable: dict[Configuration, int | None] = {}
         self._names = [
-            name for name, prop in climb.properties.items() if prop.kind is not PropertyKind.POSSIBLE
+            name for name, prop in evidence.properties.items() if prop.kind is not PropertyKind.POSSIBLE
         ]
 
     def survival(self, name: str, config: Configuration) -> Survival:
         """Return the fault budgets under which a promise holds with the parameters of a configuration."""
-        climb, parameters = self._climb, self._climb.parameters_of(config)
+        evidence, parameters = self._evidence, self._evidence.space.parameters_of(config)
         if (name, parameters) not in self._survivals:
-            held = sorted(climb.held[name] & self._checked.keys())
+            held = sorted(evidence.held[name] & self._checked.keys())
             self._survivals[name, parameters] = Survival(
-                tuple(self._checked[one] for one in held if climb.parameters_of(one) == parameters),
-                climb.properties[name].kind in REPAIRABLE,
-                self._max_down(config) if parameters == climb.parameters_of(climb.usual) else None,
+                tuple(self._checked[one] for one in held if evidence.space.parameters_of(one) == parameters),
+                evidence.properties[name].kind in REPAIRABLE,
+                self._max_down(config) if parameters == evidence.space.parameters_of(evidence.space.default) else None,
             )
         return self._survivals[name, parameters]
 
     def holds(self, name: str, config: Configuration) -> bool:
         """Return whether a promise is known to hold in a configuration."""
-        if self._climb.properties[name].kind is PropertyKind.POSSIBLE:
-            return self._climb.usual in self._climb.held[name]
+        if self._evidence.properties[name].kind is PropertyKind.POSSIBLE:
+            return self._evidence.space.default in self._evidence.held[name]
         return self.survival(name, config).holds(self._counts(config))
 
     @cached_property
     def independent_kinds(self) -> tuple[str, ...]:
         """The kinds of faults that can occur with the default parameters and no other additional fault."""
-        climb = self._climb
+        evidence = self._evidence
         return tuple(
             axis.name
-            for d, axis in enumerate(climb.axes)
-            for config in [moved(climb.usual, d, 0 if axis.usual else 1)]
+            for d, axis in enumerate(evidence.axes)
+            for config in [moved(evidence.space.default, d, 0 if axis.usual else 1)]
             if axis.is_fault and config in self._checked and self._checked[config].occurred.get(axis.name)
         )
 
     def _max_down(self, config: Configuration) -> int | None:
         """Return how many nodes can crash with a configuration's parameters; None if the model rejects these."""
-        climb, parameters = self._climb, self._climb.parameters_of(config)
+        evidence, parameters = self._evidence, self._evidence.space.parameters_of(config)
         if parameters not in self._crashable:
             self._crashable[parameters] = None
-            if isinstance(first := climb.check.system, System):
+            if isinstance(first := evidence.check.system, System):
                 budget = next(
-                    (one.values[0] for one in climb.axes if one.name == "crashes"), first.faults.crashes
+                    (one.values[0] for one in evidence.axes if one.name == "crashes"), first.faults.crashes
                 )
                 with suppress(EverywayError, ValueError):
-                    is_usual = parameters == climb.parameters_of(climb.usual)
+                    is_usual = parameters == evidence.space.parameters_of(evidence.space.default)
                     system = first if is_usual else as_system(self._model_at(config))
                     self._crashable[parameters] = sum(system._concerns(budget, name) for name in system.start)
         return self._crashable[parameters]
 
     def _model_at(self, config: Configuration) -> Any:
-        at = zip(self._climb.axes, config, strict=True)
+        at = zip(self._evidence.axes, config, strict=True)
         return evolve(
-            self._climb.model, **{axis.name: axis.value(level) for axis, level in at if not axis.is_fault}
+            self._evidence.model, **{axis.name: axis.value(level) for axis, level in at if not axis.is_fault}
         )
 
     def _counts(self, config: Configuration) -> Counts:
         return {
             axis.name: level
-            for axis, level in zip(self._climb.axes, config, strict=True)
+            for axis, level in zip(self._evidence.axes, config, strict=True)
             if axis.is_fault and level
         }
 
     def _checked_budget(self, config: Configuration) -> CheckedBudget:
-        climb, counts = self._climb, self._counts(config)
-        coverage = climb.complete[config]
+        evidence, counts = self._evidence, self._counts(config)
+        coverage = evidence.complete[config]
         if coverage is None:
             return CheckedBudget(counts, {k: n for k, n in counts.items() if k not in self._impossible})
         unlimited = {kind for kind in counts if kind not in coverage.exhausted or kind not in coverage.struck}
-        unlimited |= {axis.name for axis in climb.axes if climb.cannot_strike(axis.name, config)}
+        unlimited |= {axis.name for axis in evidence.axes if evidence.cannot_strike(axis.name, config)}
         occurred = {
             kind: count if kind in coverage.exhausted else self._most_used(kind, config)
             for kind, count in counts.items()
@@ -108,12 +109,12 @@ class Extent:
 
     def _most_used(self, kind: str, config: Configuration) -> int:
         """Return the largest budget of a kind that was used up in a configuration or below it; at least 1."""
-        climb = self._climb
+        evidence = self._evidence
         used = (
             self._counts(other).get(kind, 0)
-            for other, coverage in climb.complete.items()
+            for other, coverage in evidence.complete.items()
             if coverage is not None and kind in coverage.exhausted
-            if is_below(other, config) and climb.parameters_of(other) == climb.parameters_of(config)
+            if is_below(other, config) and evidence.space.parameters_of(other) == evidence.space.parameters_of(config)
         )
         return max([1, *used])
 
@@ -121,7 +122,7 @@ class Extent:
 
     def covered(self) -> list[Configuration]:
         """Return the largest configurations in which every promise is decided: on each axis alone, then mixed."""
-        usual = self._climb.usual
+        usual = self._evidence.space.default
         configs = [
             config
             for config, checked in sorted(self._checked.items())
@@ -140,12 +141,12 @@ class Extent:
 
     def not_covered(self) -> list[Configuration]:
         """Return the smallest configurations with an undecided promise. A level may be one beyond its axis."""
-        climb = self._climb
+        evidence = self._evidence
         if not self._names:
             return []
-        if not self._is_decided(climb.usual):
-            return [climb.usual]
-        known = {climb.usual, *filter(self._is_raised, self._checked)}
+        if not self._is_decided(evidence.space.default):
+            return [evidence.space.default]
+        known = {evidence.space.default, *filter(self._is_raised, self._checked)}
         candidates = {above for config in known if self._is_decided(config) for above in self._above(config)}
         undecided = [config for config in candidates if not self._is_decided(config)]
         smallest = [one for one in undecided if not any(one != o and is_below(o, one) for o in undecided)]
@@ -159,7 +160,7 @@ class Extent:
         )
 
     def _above(self, config: Configuration) -> Iterator[Configuration]:
-        for d, axis in enumerate(self._climb.axes):
+        for d, axis in enumerate(self._evidence.axes):
             is_at_bound = axis.is_bounded and config[d] + 1 == len(axis.values)
             if axis.kind != "narrows" and not is_at_bound:
                 above = moved(config, d, 1)
@@ -194,42 +195,42 @@ class Extent:
         return self._decided[config]
 
     def _is_broken(self, name: str, config: Configuration) -> bool:
-        climb = self._climb
-        repairs = climb.properties[name].kind in REPAIRABLE
+        evidence = self._evidence
+        repairs = evidence.properties[name].kind in REPAIRABLE
         restarts = self._counts(config).get("restarts", 0)
         return any(
             is_below(violated, config)
-            and climb.is_usual(violated)
+            and not evidence.space.is_lowered(violated)
             and not (repairs and self._counts(violated).get("restarts", 0) < restarts)
-            for violated in climb.violations[name]
+            for violated in evidence.violations[name]
         )
 
     def _is_absent(self, name: str, config: Configuration) -> bool:
         """Return whether the model omits a promise with the parameters of a configuration."""
-        climb, parameters = self._climb, self._climb.parameters_of(config)
-        if name in {prop.name for prop in climb.check.properties}:
+        evidence, parameters = self._evidence, self._evidence.space.parameters_of(config)
+        if name in {prop.name for prop in evidence.check.properties}:
             return False
-        is_checked = any(climb.parameters_of(one) == parameters for one in climb.complete)
-        met = (*climb.held[name], *climb.violations[name])
-        return is_checked and not any(climb.parameters_of(one) == parameters for one in met)
+        is_checked = any(evidence.space.parameters_of(one) == parameters for one in evidence.complete)
+        met = (*evidence.held[name], *evidence.violations[name])
+        return is_checked and not any(evidence.space.parameters_of(one) == parameters for one in met)
 
     def _is_raised(self, config: Configuration) -> bool:
         """Return whether a configuration is above the default on some axis, below it on none, and not narrowed."""
-        at = zip(self._climb.axes, config, strict=True)
+        at = zip(self._evidence.axes, config, strict=True)
         is_narrowed = any(axis.kind == "narrows" and level != axis.usual for axis, level in at)
-        return config != self._climb.usual and self._climb.is_usual(config) and not is_narrowed
+        return config != self._evidence.space.default and not self._evidence.space.is_lowered(config) and not is_narrowed
 
     def _raised(self, config: Configuration) -> tuple[str, ...]:
         return tuple(
-            axis.name for axis, level in zip(self._climb.axes, config, strict=True) if level > axis.usual
+            axis.name for axis, level in zip(self._evidence.axes, config, strict=True) if level > axis.usual
         )
 
     def _size(self, config: Configuration) -> int:
-        return self._climb.raises(config)
+        return self._evidence.space.raises(config)
 
     def _order(self, config: Configuration) -> tuple[list[int], Configuration]:
         """Sort by the axes that are raised, in their order."""
-        return [d for d, axis in enumerate(self._climb.axes) if config[d] > axis.usual], config
+        return [d for d, axis in enumerate(self._evidence.axes) if config[d] > axis.usual], config
 
 
 def is_single(axes: Collection[str]) -> bool:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+import builtins
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from attrs import evolve, field, frozen
@@ -18,8 +19,10 @@ from everyway.language.naming import enumerated
 
 from .budgets import Counts, Survival
 from .cached_checker import Violation, normalize_path
-from .climb import Climb, Configuration, is_below
+from .climb import Climb, Ending
+from .configurations import Configuration, is_below
 from .coverage import UNUSED_BUDGET
+from .evidence import REPAIRABLE
 from .extent import Extent
 
 SINGULAR = {
@@ -129,6 +132,11 @@ class Standing:
     budgets: Survival = field(factory=Survival, repr=False)
     """Answers for any fault budgets whether the promise is known to hold under them."""
 
+    @builtins.property
+    def known_limits(self) -> tuple[Break, ...]:
+        """The breaks outside the protocol's assumptions, those with the fewest faults and steps first."""
+        return tuple(one for one in self.breaks if not one.is_mistake)
+
 
 @frozen
 class Frontier:
@@ -166,6 +174,10 @@ class Frontier:
     """Whether a notice is a failure."""
     stuck_call: str = ""
     """Says which function of the model did not return before the time limit; empty if all did."""
+    ended_by: Ending | None = None
+    """Why the search ended; None in a preview of a running search."""
+    work: float = 0.0
+    """The work that was done, in the units of the work budget."""
 
     @property
     def assumptions(self) -> tuple[str, ...]:
@@ -191,6 +203,29 @@ class Frontier:
         """The bugs: violations within the protocol's assumptions, those with the fewest faults and steps first."""
         found = [one for standing in self.standings for one in standing.breaks if one.is_mistake]
         return tuple(sorted(found, key=lambda one: (one.combination.size, one.length)))
+
+    @property
+    def known_limits(self) -> tuple[Break, ...]:
+        """The smallest break outside the assumptions of each promise that has one; safety properties come first."""
+        found = [one for standing in self.standings for one in standing.known_limits[:1]]
+        return tuple(
+            sorted(
+                found,
+                key=lambda one: (one.verdict.property.kind in REPAIRABLE, one.combination.size, one.length),
+            )
+        )
+
+    @property
+    def main_break(self) -> Break | None:
+        """The counterexample to show first: the smallest bug, or else the first known limit."""
+        breaks = self.mistakes or self.known_limits
+        return next((one for one in breaks if one.verdict.path is not None), None)
+
+    @property
+    def all_breaks(self) -> tuple[Break, ...]:
+        """Every break, in the order of importance."""
+        others = (one for standing in self.standings for one in standing.breaks)
+        return tuple({id(one): one for one in (*self.mistakes, *self.known_limits, *others)}.values())
 
     def __getitem__(self, name: str) -> Standing:
         """Return the result for the promise with this name."""
@@ -230,8 +265,8 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         climb.checks,
         climb.states,
         climb.seconds,
-        climb.is_done,
-        climb.is_interrupted,
+        climb.ended_by is Ending.DONE,
+        climb.ended_by is Ending.INTERRUPT,
         tuple(axis.name for axis in climb.axes if axis.is_fault),
         _grown(climb),
         tuple(notices),
@@ -241,6 +276,32 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         tuple(combination(climb, config) for config in extent.not_covered()),
         StopReason.MAX_MEMORY in climb.stopped_by,
         stuck_call=climb.stuck_call,
+        ended_by=climb.ended_by,
+        work=climb.budget.used,
+    )
+
+
+def preview_of(climb: Climb) -> Frontier:
+    """Return the standings of a running search, for display.
+
+    It does not call the model, so a progress callback may use it. Its breaks can be neither replayed nor reproduced.
+    """
+    extent, standings = Extent(climb, ()), []
+    for name, prop in climb.properties.items():
+        breaks = [
+            Break(
+                combination(climb, config),
+                climb.check,
+                Verdict(prop, Outcome.VIOLATED, climb.violations[name][config].path),
+                climb.space.is_within_assumptions(name, config),
+            )
+            for config in _minimal_violations(climb, prop)
+        ]
+        if breaks or not is_implicit(prop):
+            standings.append(_standing(climb, extent, prop, _in_order(breaks)))
+    kinds = tuple(axis.name for axis in climb.axes if axis.is_fault)
+    return Frontier(
+        climb.check, tuple(standings), climb.checks, climb.states, climb.seconds, False, False, kinds, {}
     )
 
 
@@ -254,7 +315,7 @@ def _untried(climb: Climb) -> Iterator[Finding]:
 
 def _unused(climb: Climb, impossible: Mapping[str, str], required: Collection[str]) -> Iterator[Finding]:
     """Yield a notice for each fault that was asked for and cannot occur."""
-    asked = {*required, *combination(climb, climb.usual).faults}
+    asked = {*required, *combination(climb, climb.space.default).faults}
     if "restarts" in required and "crashes" not in required:
         impossible = {**impossible, "restarts": "nothing crashes"}
     for kind, reason in impossible.items():
@@ -278,12 +339,18 @@ def _breaks(climb: Climb, prop: Property) -> tuple[Break, ...]:
         _break(climb, prop, config, climb.violations[prop.name][config])
         for config in _minimal_violations(climb, prop)
     ]
+    return _in_order(breaks)
+
+
+def _in_order(breaks: Iterable[Break]) -> tuple[Break, ...]:
     return tuple(sorted(breaks, key=lambda one: (not one.is_mistake, one.combination.size, one.length)))
 
 
 def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break, ...]) -> Standing:
-    budgets = extent.survival(prop.name, climb.usual)
-    outcome = Outcome.HOLDS if climb.usual in climb.held[prop.name] or budgets.checked else Outcome.UNKNOWN
+    budgets = extent.survival(prop.name, climb.space.default)
+    outcome = (
+        Outcome.HOLDS if climb.space.default in climb.held[prop.name] or budgets.checked else Outcome.UNKNOWN
+    )
     if any(one.is_mistake for one in breaks):
         outcome = Outcome.VIOLATED
     kinds = [axis.name for axis in climb.axes if axis.is_fault]
@@ -305,7 +372,7 @@ def _minimal_violations(climb: Climb, prop: Property) -> Iterator[Configuration]
     """
     best: dict[Configuration, Configuration] = {}
     for config in climb.violations[prop.name]:
-        usual = tuple(max(level, axis.usual) for level, axis in zip(config, climb.axes, strict=True))
+        usual = climb.space.restored(config)
         if usual in climb.held[prop.name]:
             continue
         more = tuple(
@@ -330,7 +397,9 @@ def _break(climb: Climb, prop: Property, config: Configuration, violation: Viola
     asked = check.properties[0]
     broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else _reason(asked, path)
     verdict = Verdict(asked, Outcome.VIOLATED, path, broken, violation.is_shortest, loop=violation.loop)
-    return Break(combination(climb, config), check, verdict, climb.is_within_assumptions(prop.name, config))
+    return Break(
+        combination(climb, config), check, verdict, climb.space.is_within_assumptions(prop.name, config)
+    )
 
 
 def _reason(prop: Property, path: Any) -> Any:
@@ -362,7 +431,7 @@ def _grown(climb: Climb) -> dict[str, Any]:
     ]
     for d, axis in enumerate(climb.axes):
         for level in range(axis.usual, len(axis.values)):
-            config = (*climb.usual[:d], level, *climb.usual[d + 1 :])
+            config = (*climb.space.default[:d], level, *climb.space.default[d + 1 :])
             if not axis.is_fault and level > axis.usual and asked and all(config in held for held in asked):
                 found[axis.name] = axis.values[level]
     return found

@@ -21,7 +21,14 @@ from everyway.explorer.check import Check
 from everyway.explorer.corrections import corrections_since
 from everyway.explorer.inputs import merge_inputs, recording_inputs
 from everyway.explorer.limits import Limits
-from everyway.explorer.provenance import RESTARTED, OutdatedError, Provenance, announce_restart, model_changed
+from everyway.explorer.provenance import (
+    RESTARTED,
+    FolderInUseError,
+    OutdatedError,
+    Provenance,
+    announce_restart,
+    model_changed,
+)
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.tables.checkpoint import LOCK, lock_folder
 from everyway.explorer.tables.identity import budgets, changed_setting
@@ -30,9 +37,9 @@ from everyway.language import EverywayError, Faults, System, UsageError
 from .axes import Axis, axes_of
 from .cached_checker import CachedChecker, Result
 
-FORMAT = "everyway-climb/2"
-READABLE = (FORMAT, "everyway-climb/1")
-"""The formats that can be continued. Format 1 has only the sources of its provenance."""
+FORMAT = "everyway-climb/3"
+READABLE = (FORMAT, "everyway-climb/2", "everyway-climb/1")
+"""The formats that can be continued. Format 1 has only the sources of its provenance; 1 and 2 have no work counts."""
 NAME = "climb.jsonl"
 """The journal file. Its first line describes the search; every other line has a result, or the inputs of a check."""
 NOT_REPRODUCIBLE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)
@@ -126,10 +133,7 @@ class Journal:
                 self.folder /= RESTARTED
                 self._lock_folder()
         elif any(path.name != LOCK for path in self.folder.iterdir()):
-            raise UsageError(
-                f"{self.folder} is not empty. Go on with the check in it by `everyway resume {self.folder}`, or "
-                f"choose another folder."
-            )
+            raise FolderInUseError(self.folder, "is not empty")
         head["provenance"] = asdict(self._provenance)
         # Rewrite the file, which removes a truncated last line.
         part = self.folder / f"{NAME}.part"
@@ -158,7 +162,7 @@ class Journal:
             or budgets(written["of"]) != budgets(head["of"])
             or not (is_same or is_upgraded)
         ):
-            raise UsageError(f"{self.folder} holds a climb of another model, or of other promises.")
+            raise UsageError(f"{self.folder} holds a search of another model, or of other promises.")
         then.require_unchanged(now, self.folder)
         for correction in corrections_since(then.revision, self.check.system, self.check.properties):
             raise OutdatedError(f"an earlier version of everyway wrote it, and {correction.reason}")
@@ -285,7 +289,8 @@ def _facts(result: Result) -> tuple[int, bool, frozenset[str]]:
 
 
 def _stored(result: Result) -> dict[str, Any]:
-    return {name: value for name, value in asdict(result).items() if name not in ("inputs", "stuck_call")}
+    transient = ("inputs", "stuck_call", "cpu_seconds")
+    return {name: value for name, value in asdict(result).items() if name not in transient}
 
 
 def _line(values: Any) -> str:

@@ -11,7 +11,7 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.deadline import AbortedError, run_until
-from everyway.explorer.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
+from everyway.explorer.executors.cancellation import abort_condition, is_cancelled, raise_if_cancelled, seconds_left
 from everyway.explorer.inputs import recording_inputs
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import release_freed_memory
@@ -87,7 +87,7 @@ _checkers: OrderedDict[tuple[CheckTemplate, Any], CachedChecker] = OrderedDict()
 def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Failure:
     """Run one check. ``on_progress`` is called several times a second and may raise ``KeyboardInterrupt``."""
     seconds = seconds_left(task.limits.max_seconds, task.deadline)
-    if seconds <= 0:
+    if seconds <= 0 or is_cancelled():
         return Result.aborted(StopReason.MAX_SECONDS)
     task = evolve(task, limits=evolve(task.limits, max_seconds=seconds))
     deadline = time.monotonic() + seconds
@@ -109,12 +109,12 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Fai
 
 
 def _run(task: Task, on_progress: ProgressCallback) -> Result | Failure:
-    checker = None
+    checker, started = None, time.process_time()
     try:
         with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
             checker = _checker(task)
             result = checker.run(task.faults or Faults(), task.skipped, task.width, task.limits, on_progress)
-        return evolve(result, inputs=inputs)
+        return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
         return Failure(error, isinstance(error, UndeclaredFieldError), checker is not None)
 

@@ -1,4 +1,4 @@
-"""A climb finds out which faults a protocol stands, and which break it."""
+"""``climb`` and ``assert_survives``: which faults a protocol survives, and which break it."""
 
 from __future__ import annotations
 
@@ -41,14 +41,14 @@ def test_the_smallest_combination_of_faults_is_found() -> None:
     assert found.outcome is Outcome.VIOLATED
 
 
-def test_what_a_protocol_assumes_away_is_no_mistake() -> None:
+def test_a_violation_outside_the_assumptions_is_not_a_bug() -> None:
     found = climb(Careful, within="100s", workers=1)
     assert broken_by(found, "no money from nowhere") == [("1 duplicate", 4, False)]
     assert found.outcome is Outcome.HOLDS
     assert not found.mistakes
 
 
-# A restart repairs: it must not pass for one more thing that goes wrong.
+# A restart can repair a run, so it does not count as one more fault.
 
 
 @frozen
@@ -83,7 +83,7 @@ def test_as_many_restarts_as_crashes_keep_a_promise_that_a_crash_breaks() -> Non
     assert found.is_done
 
 
-# What breaks only since a bound is lower than usual is no mistake.
+# A violation that needs a parameter below its default is not a bug.
 
 
 @frozen
@@ -119,7 +119,7 @@ def test_a_bound_below_its_default_is_not_blamed_on_the_protocol() -> None:
 
 @frozen
 class Late(Trying):
-    """It promises more if it may try more often."""
+    """Makes an additional promise with more than one try."""
 
     def promises(self) -> Any:
         return [sends, *([sends_twice] if self.tries > 1 else [])]
@@ -130,12 +130,12 @@ def sends_twice(world: Any) -> bool:
     return not world["S"].has_sent
 
 
-def test_a_promise_that_is_made_only_with_other_parameters_is_met_on_the_way() -> None:
+def test_a_promise_that_is_made_only_with_other_parameters_is_checked_there() -> None:
     found = climb(Late(), within=5, workers=1)
     assert broken_by(found, "sends twice") == [("nothing failing (tries = 2)", 1, True)]
 
 
-# Models that cannot crash, or fail themselves.
+# Models that cannot crash, or that raise exceptions.
 
 
 @frozen
@@ -160,7 +160,7 @@ class Undeclared(Protocol):
         return [sees_little]
 
 
-def test_a_model_that_does_not_say_what_a_crash_wipes_is_not_crashed() -> None:
+def test_crashes_are_skipped_if_the_model_does_not_declare_its_durable_fields() -> None:
     found = climb(Undeclared(), within=5, workers=1)
     assert found.outcome is Outcome.HOLDS
     assert [notice for notice in found.notices if notice.startswith("no crash was tried: Forgetful.seen")]
@@ -178,12 +178,12 @@ class Fails(Transfer):
         return {"ann": Careless(NodeId("bob")), "bob": Careless(NodeId("ann"))}
 
 
-def test_an_error_in_the_model_ends_the_climb() -> None:
+def test_an_error_in_the_model_ends_the_search() -> None:
     with pytest.raises(ModelError, match="IndexError"):
         climb(Fails(), within=5, workers=1)
 
 
-def test_what_makes_no_sense_is_refused() -> None:
+def test_invalid_arguments_are_refused() -> None:
     with pytest.raises(UsageError, match="Did you mean 'crashes'"):
         assume(crashs=0)
     with pytest.raises(UsageError, match="unknown unit"):
@@ -191,36 +191,36 @@ def test_what_makes_no_sense_is_refused() -> None:
 
 
 @pytest.mark.slow
-def test_the_answer_does_not_depend_on_how_many_processes_there_are() -> None:
+def test_the_result_does_not_depend_on_the_number_of_processes() -> None:
     answers = [as_json(climb(OneJob(), within=60, workers=number)) for number in (1, 2, 4)]
     assert answers[0]["is_done"]
     assert all(answer | {"seconds": 0} == answers[0] | {"seconds": 0} for answer in answers)
 
 
-def test_a_climb_goes_on_with_what_was_known(tmp_path: Path) -> None:
+def test_a_resumed_search_ends_like_an_uninterrupted_one(tmp_path: Path) -> None:
     whole = as_json(climb(OneJob(), within=60, workers=1))
     stopped = climb(
         OneJob(), within=60, workers=1, checkpoints=tmp_path / "kept", on_progress=stop_after(9, 10**9)
     )
     assert (stopped.checks, stopped.is_interrupted) == (9, True)
     with open(tmp_path / "kept" / "climb.jsonl", "a") as file:
-        file.write('["(1, 0')  # killed while it wrote
+        file.write('["(1, 0')  # truncated by a kill
     done = climb(OneJob(), within=60, workers=1, checkpoints=tmp_path / "kept", resumes=True)
     assert as_json(done) | {"seconds": 0} == whole | {"seconds": 0}
 
 
-def test_a_folder_belongs_to_one_climb(tmp_path: Path) -> None:
+def test_a_folder_belongs_to_one_search(tmp_path: Path) -> None:
     climb(OneJob(), within=0, workers=1, checkpoints=tmp_path)
-    with pytest.raises(UsageError, match="Go on with the check in it by `everyway resume"):
+    with pytest.raises(UsageError, match="is not empty"):
         climb(OneJob(), within=0, workers=1, checkpoints=tmp_path)
-    with pytest.raises(UsageError, match="holds a climb of another model"):
+    with pytest.raises(UsageError, match="holds a search of another model"):
         climb(Transfer(), within=0, workers=1, checkpoints=tmp_path, resumes=True)
 
 
-# In tests.
+# assert_survives.
 
 
-def test_what_a_protocol_survives_is_asserted() -> None:
+def test_assert_survives_returns_the_frontier() -> None:
     found = assert_survives(Transfer(), losses=1, crashes=1, within="60s")
     assert str(found["no money from nowhere"].survived[0]) == "1 loss + 1 crash"
 
@@ -231,6 +231,6 @@ def test_a_failure_names_the_fewest_faults() -> None:
     assert raised.value.trace is not None
 
 
-def test_what_could_not_be_seen_to_hold_fails() -> None:
+def test_assert_survives_fails_if_the_search_is_incomplete() -> None:
     with pytest.raises(CounterexampleFound, match="not all states could be visited"):
         assert_survives(evolve(Transfer()), losses=3, crashes=2, within=0.0)

@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 import json
+import os
+import subprocess
+import sys
+from contextlib import suppress
 
 import pytest
 import transfer as accounts
@@ -17,7 +21,7 @@ def transfer():
     return accounts.__file__
 
 
-def test_the_fewest_faults_are_named_and_their_run_is_drawn(everyway, transfer):
+def test_a_bug_is_reported_with_its_fewest_faults_and_its_counterexample(everyway, transfer):
     result = everyway("check", transfer, "--within", "100s")
     assert result.exit_code == 1
     assert " ✗ no money from nowhere\n     broken by 1 duplicate, 4 steps:" in result.stdout
@@ -25,10 +29,12 @@ def test_the_fewest_faults_are_named_and_their_run_is_drawn(everyway, transfer):
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 
-def test_what_is_assumed_away_is_no_mistake(everyway, transfer):
+def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     result = everyway("check", transfer, "--variant", "careful", "--within", "100s", "--ascii")
     assert result.exit_code == 0
-    assert "not meant to survive 1 duplicate (4 steps)" in result.stdout
+    assert " ! no money from nowhere\n" in result.stdout
+    assert "known limit: broken by 1 duplicate, 4 steps:" in result.stdout
+    assert "known limit, outside the protocol's assumptions ---" in result.stdout
     assert "transfer.py --variant careful --duplicates 1 -p no-money-from-nowhere" in " ".join(
         result.stdout.replace("'", "").split()
     )
@@ -49,31 +55,32 @@ def test_json_has_the_frontier(everyway, transfer):
 
 
 @pytest.mark.slow
-def test_where_a_timeout_comes_too_soon_it_is_told_how_long_is_enough(everyway):
-    asked = ("check", "redlock", "--servers", 1, "--premature", 1, "--climb", "--within", "60s")
-    result = everyway(*asked, "-p", "mutual-exclusion", "--on", 1)
+def test_a_violation_by_a_premature_timeout_comes_with_the_timing_condition(everyway):
+    arguments = ("check", "redlock", "--servers", 1, "--premature", 1, "--climb", "--within", "60s")
+    result = everyway(*arguments, "-p", "mutual-exclusion", "--on", 1)
     assert "everyway timing redlock -p mutual-exclusion" in result.stdout
-    assert "holds iff server > client - 2·dmin" in " ".join(result.stdout.split())
+    assert "holds if and only if server > client - 2·dmin" in " ".join(result.stdout.split())
 
 
-def test_a_climb_begins_where_it_is_told(everyway, transfer):
+def test_climb_starts_at_the_given_bounds(everyway, transfer):
     result = everyway("check", transfer, "--duplicates", "1", "--climb", "--within", "100s", "--json")
     (promise,) = json.loads(result.stdout)["promises"]
     assert promise["broken_by"][0]["faults"] == {"duplicates": 1}
 
 
-def test_a_bound_asks_for_one_check(everyway, transfer):
+def test_a_bound_selects_a_single_check(everyway, transfer):
     assert "holds in all" in everyway("check", transfer, "--crashes", "0").stdout
 
 
-def test_what_is_for_a_single_check_is_refused(everyway, transfer):
+def test_invalid_and_incompatible_options_are_refused(everyway, transfer):
     assert "--max-states is for a single check" in everyway.complaint(
         "check", transfer, "--climb", "--max-states", "5"
     )
     assert "unknown unit" in everyway.complaint("check", transfer, "--within", "5y")
+    assert "--max-work must be a positive number" in everyway.complaint("check", transfer, "--max-work", 0)
 
 
-def test_the_report_of_a_climb_is_a_page_with_each_run(everyway, transfer, tmp_path):
+def test_the_page_has_the_table_and_each_counterexample(everyway, transfer, tmp_path):
     page = tmp_path / "frontier.html"
     result = everyway("check", transfer, "--within", "100s", "--report", page)
     assert "frontier.html: open it in a browser" in " ".join(result.stdout.split())
@@ -84,9 +91,9 @@ def test_the_report_of_a_climb_is_a_page_with_each_run(everyway, transfer, tmp_p
 
 
 def test_json_also_has_the_base_check(everyway, transfer):
-    asked = ("check", transfer, "--json", "--on", 1)
-    plain = json.loads(everyway(*asked, "--within", "100s").stdout)
-    single = json.loads(everyway(*asked[:3], "--crashes", 0).stdout)
+    arguments = ("check", transfer, "--json", "--on", 1)
+    plain = json.loads(everyway(*arguments, "--within", "100s").stdout)
+    single = json.loads(everyway(*arguments[:3], "--crashes", 0).stdout)
     for key in ("verdicts", "is_complete", "stopped", "stopped_by", "findings", "growth", "search"):
         assert plain[key] == single[key]
     assert plain["statistics"]["states"] == single["statistics"]["states"]
@@ -94,7 +101,72 @@ def test_json_also_has_the_base_check(everyway, transfer):
     assert (plain["outcome"], single["outcome"]) == ("violated", "holds")
 
 
-def test_a_memory_limit_applies_to_a_climb(everyway, transfer):
+def test_the_verdict_and_the_table_come_last(everyway, transfer):
+    lines = everyway("check", transfer, "--on", 1).stdout.splitlines()
+    assert lines[-1] == "verdict   bug found: no money from nowhere is broken by 1 duplicate"
+    assert " ✗ no money from nowhere" in lines[-8:]
+
+
+def test_known_limits_are_in_the_json_and_the_exit_code_is_0(everyway, transfer):
+    arguments = ("check", transfer, "--variant", "careful", "--max-work", 0.6, "--on", 1)
+    report, brief = (json.loads(everyway(*arguments, option).stdout) for option in ("--json", "--brief"))
+    assert (report["exit_code"], report["outcome"], brief["exit_code"]) == (0, "holds", 0)
+    assert report["promises"][0]["has_known_limit"]
+    (limit,) = report["known_limits"]
+    assert (limit["property"], limit["faults"]) == ("no money from nowhere", {"duplicates": 1})
+    assert len(limit["trace"]["steps"]) == 4
+    (limit,) = brief["known_limits"]
+    assert (limit["promise"], limit["broken_by"], len(limit["run"])) == (
+        "no money from nowhere",
+        "1 duplicate",
+        4,
+    )
+
+
+def test_pictures_without_bounds_show_the_known_limit(everyway, tmp_path):
+    diagram, graph = tmp_path / "run.svg", tmp_path / "states.svg"
+    result = everyway("check", "2pc", "--max-work", 0.6, "--on", 1, "--diagram", diagram, "--graph", graph)
+    assert result.exit_code == 0
+    assert "waits for ever while C is down" in diagram.read_text(encoding="utf-8")
+    assert "non-blocking" in graph.read_text(encoding="utf-8").lower().replace("&#45;", "-")
+    assert result.stdout.count("saved ") == 2
+
+
+def test_pictures_show_a_witness_if_nothing_is_broken(everyway, tmp_path):
+    diagram = tmp_path / "run.svg"
+    arguments = ("check", "2pc", "--max-work", 0.01, "--on", 1, "--diagram", diagram)
+    assert "nothing to draw" in everyway(*arguments, "-p", "agreement").stderr
+    assert not diagram.exists()
+    assert everyway(*arguments).exit_code == 0
+    assert "commit is possible" in diagram.read_text(encoding="utf-8").lower()
+
+
+@pytest.mark.slow
+def test_the_main_known_limit_is_a_safety_violation(everyway):
+    report = json.loads(everyway("check", "3pc", "--max-work", 2, "--on", 1, "--brief").stdout)
+    assert report["known_limits"][0]["promise"] == "agreement"
+    assert "committed although" in report["known_limits"][0]["reason"]
+
+
+def test_a_terminal_shows_the_table_while_it_fills_in(transfer):
+    pty = pytest.importorskip("pty")
+    reader, writer = pty.openpty()
+    command = [sys.executable, "-m", "everyway", "check", transfer, "--on", "1"]
+    environment = {**os.environ, "TERM": "xterm", "COLUMNS": "80", "LINES": "24", "PYTHONIOENCODING": "utf-8"}
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=writer, env=environment) as process:
+        os.close(writer)
+        shown = b""
+        with suppress(OSError):  # Linux reports the end of a terminal as an error
+            while chunk := os.read(reader, 4096):
+                shown += chunk
+        final = process.stdout.read()
+    os.close(reader)
+    assert shown.index(b"holds with nothing failing") < shown.index(b"broken by 1 duplicate")
+    assert b"holds with nothing failing" not in final
+    assert process.returncode == 1
+
+
+def test_the_memory_limit_applies_to_the_automatic_search(everyway, transfer):
     result = everyway("check", transfer, "--within", "100s", "--memory", "2M")
     assert result.exit_code == 3
     assert "the memory limit ended some checks" in result.stdout
@@ -116,4 +188,6 @@ class Idle(Protocol):
 def test_suggested_commands_keep_the_network_and_the_timeouts():
     found = climb(Idle(), within=60, workers=1, network="fifo", timeouts="early")
     assert list(commands(found, ["idle.py"])) == ["everyway strength idle.py --network fifo --timeouts early"]
+    found = climb(Idle(), within=60, workers=1, fairness="none")
+    assert list(commands(found, ["idle.py"])) == ["everyway strength idle.py --fairness none"]
     assert list(commands(climb(Idle(), within=60, workers=1), ["idle.py"])) == ["everyway strength idle.py"]

@@ -41,7 +41,7 @@ def test_a_violation_says_what_broke_and_how(everyway):
 
 def test_the_automatic_search_lists_what_each_promise_survives(everyway):
     told = json.loads(everyway("check", "2pc", "--within", "2s", "--brief").stdout)
-    assert "not meant to survive 1 crash (2 steps)" in told["promises"]["non-blocking"]
+    assert "known limit: broken by 1 crash, 2 steps" in told["promises"]["non-blocking"]
     assert any(command.startswith("everyway check 2pc --crashes 1") for command in told["next"])
 
 

@@ -80,13 +80,13 @@ def test_diagram_and_graph_need_different_paths(everyway, tmp_path):
 
 
 def test_without_a_counterexample_the_witness_is_drawn(everyway, tmp_path):
-    result = everyway("check", "2pc", "--diagram", tmp_path / "w.svg")
+    result = everyway("check", "2pc", "--crashes", 0, "--diagram", tmp_path / "w.svg")
     assert result.exit_code == 0
     assert (tmp_path / "w.svg").exists()
 
 
 def test_nothing_to_draw_is_reported(everyway, tmp_path):
-    result = everyway("check", "2pc", "-p", "agreement", "--diagram", tmp_path / "n.svg")
+    result = everyway("check", "2pc", "-p", "agreement", "--crashes", 0, "--diagram", tmp_path / "n.svg")
     assert result.exit_code == 0
     assert "nothing to draw" in result.stderr
     assert not (tmp_path / "n.svg").exists()

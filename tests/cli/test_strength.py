@@ -9,15 +9,15 @@ import transfer
 
 
 @pytest.mark.slow
-def test_mistakes_that_no_promise_notices_are_listed_with_their_runs(everyway):
+def test_undetected_mutants_are_listed_with_their_runs(everyway):
     result = everyway("strength", transfer.__file__, "--variant", "careful", "--within", "300s")
     assert result.exit_code == 0
-    assert "its promises notice 3 of 9 mistakes" in result.stdout
+    assert "its promises detect 3 of 9 injected bugs" in result.stdout
     assert "Account.transfer takes 'self.euros > 0' for true" in result.stdout
     assert "ann: transfer, which should not happen there" in result.stdout
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 
-def test_what_there_was_no_time_for_is_told(everyway):
+def test_mutants_that_were_not_tested_are_counted(everyway):
     report = json.loads(everyway("strength", transfer.__file__, "--within", "0s", "--json").stdout)
     assert (report["schema"], report["mutants"], report["left"]) == ("everyway-strength/1", [], 9)

@@ -16,6 +16,7 @@ from everyway.api.signals import interruptible
 from everyway.cli.automatic_search import (
     ClimbOption,
     ClimbOptions,
+    MaxWorkOption,
     run_automatic_search,
     wants_automatic_search,
 )
@@ -146,6 +147,7 @@ def check(
     deadlock: DeadlockOption = None,
     strict: StrictOption = False,
     climbing: ClimbOptions,
+    max_work: MaxWorkOption = None,
     climb: ClimbOption = False,
     pictures: PictureOptions,
     page: PageOption = None,
@@ -166,14 +168,27 @@ def check(
     ranks = ranks_of_search(resume_hint) if is_started_by_mpi() and on != "mpi" else None
     subject = subject_of(context, model)
     options: Any = {**environment_of(environment), "fairness": fairness or None}
-    is_asked = climb or bool(climbing.within or (on and not on.startswith(MPI_PREFIX)))
+    is_asked = (
+        climb or max_work is not None or bool(climbing.within or (on and not on.startswith(MPI_PREFIX)))
+    )
     if wants_automatic_search(context, subject, is_asked=is_asked):
         if ranks is not None:
             raise UsageError("an MPI search needs explicit bounds, such as --crashes 1.")
         options["properties"] = property or None
         options["deadlock"] = False if property and deadlock is None else deadlock
         with suggesting_resume(resume_hint):
-            return run_automatic_search(context, subject, model, options, climbing, checkpoint, page, report)
+            return run_automatic_search(
+                context,
+                subject,
+                model,
+                options,
+                climbing=climbing,
+                max_work=max_work,
+                checkpoint=checkpoint,
+                pictures=pictures,
+                page=page,
+                report=report,
+            )
     if max_states is None and not (spill or ranks or on):  # these options are for larger searches
         max_states = DEFAULT_MAX_STATES
     options |= {

@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from everyway.cli.automatic_search import ClimbOptions, climb_status, parse_workers
+from everyway.cli.automatic_search import ClimbOptions, parse_workers
 from everyway.cli.command import command
+from everyway.cli.frontier_progress import climb_status
 from everyway.cli.frontier_summary import print_trace
 from everyway.cli.options import (
     EnvironmentOptions,

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from everyway.api.frontier import strength as run
-from everyway.cli.automatic_search import ClimbOptions, parse_workers, status
+from everyway.cli.automatic_search import ClimbOptions, parse_workers
 from everyway.cli.command import command
+from everyway.cli.frontier_progress import status
 from everyway.cli.options import EnvironmentOptions, MemoryOption, ModelOptions, PropertyOption, ReportOptions
 from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS
@@ -48,6 +49,9 @@ def strength(
     model: ModelOptions,
     property: PropertyOption = [],  # noqa: B006
     environment: EnvironmentOptions,
+    fairness: Annotated[
+        str, typer.Option(help="As for `everyway check`.", metavar="none|weak|strong|...", show_default=False)
+    ] = "",
     climbing: ClimbOptions,
     memory: MemoryOption = "",
     report: ReportOptions,
@@ -58,7 +62,11 @@ def strength(
     searched under more and more faults until a promise is violated. For an undetected mutant, a run shows how it
     behaves differently: either a promise is missing, or that code is unnecessary.
     """
-    options: Any = {**environment_of(environment), "deadlock": False if property else None}
+    options: Any = {
+        **environment_of(environment),
+        "fairness": fairness or None,
+        "deadlock": False if property else None,
+    }
     asked = subject_of(context, model)
     with _progress(is_wanted=not report.quiet) as show:
         limit = parse_duration(climbing.within or DEFAULT_WITHIN_SECONDS, "--within")
@@ -88,7 +96,7 @@ def _print(found: Strength, options: ReportOptions) -> None:
     out.print()
     for one in found.unnoticed if not options.quiet else ():
         _print_unnoticed(one, out, ascii_only, marks)
-    sections = {"noticed": _by_promise(found), "tried": _tried(found)}
+    sections = {"detected": _by_promise(found), "tried": _tried(found)}
     for lead, lines in sections.items():
         for number, line in enumerate(lines):
             say(
@@ -99,10 +107,10 @@ def _print(found: Strength, options: ReportOptions) -> None:
 def _headline(found: Strength) -> str:
     """Return how many mutants are detected, counting only the promises that the unchanged model keeps."""
     if found.breaks_all_promises:
-        return "it breaks all of its promises as it is: mend that first"
-    mistakes = counted(len(found.noticed) + len(found.unnoticed), "mistake")
+        return "the unchanged model violates all of its promises: fix that first"
+    bugs = counted(len(found.noticed) + len(found.unnoticed), "injected bug")
     others = "the promises that it keeps" if found.broken else "its promises"
-    return f"{others} notice {len(found.noticed)} of {mistakes}"
+    return f"{others} detect {len(found.noticed)} of {bugs}"
 
 
 def _print_unnoticed(one: MutantResult, out: Any, ascii_only: bool, marks: Any) -> None:
@@ -135,11 +143,11 @@ def _tried(found: Strength) -> Iterator[str]:
     yield f"{counted(len(found.attempts), 'change')} to the code, in {found.seconds:.0f} s"
     without = len(found.attempts) - len(found.noticed) - len(found.unnoticed)
     if without:
-        yield f"{without} of them made no difference that was seen"
+        yield f"{without} of them did not change the behaviour in the states searched"
     if found.broken:
-        yield f"not asked, as it is broken anyway: {', '.join(found.broken)}"
+        yield f"not checked, because the unchanged model violates them: {', '.join(found.broken)}"
     if found.left:
-        yield f"there was no time or memory for {found.left} more: --within takes another time, such as 5m"
+        yield f"no time or memory for {found.left} more: allow more with --within 5m or --memory"
 
 
 @contextmanager

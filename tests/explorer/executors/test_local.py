@@ -12,6 +12,7 @@ import pytest
 from transfer import Transfer
 
 from everyway.explorer.executors import pool as workers
+from everyway.explorer.executors.cancellation import is_cancelled
 from everyway.explorer.executors.local import cores, processes
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="workers are forked")
@@ -62,6 +63,21 @@ def test_a_blocked_worker_does_not_hold_up_the_end():
         while not blocked.running():
             time.sleep(0.01)
     assert blocked.exception() is not None
+
+
+def wait_until_cancelled():
+    while not is_cancelled():
+        time.sleep(0.01)
+    return "cancelled"
+
+
+@needs_fork
+def test_cancellation_reaches_running_tasks_but_not_later_ones():
+    with processes(2, (Transfer(),)) as pool:
+        running = pool.submit(wait_until_cancelled)
+        pool.cancel_submitted()
+        assert running.result(120) == "cancelled"
+        assert [pool.submit(is_cancelled).result(120) for _ in range(4)] == [False] * 4
 
 
 PARENT = """

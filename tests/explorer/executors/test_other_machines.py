@@ -1,4 +1,4 @@
-"""Checks on other machines: real schedulers and workers, as processes of this one, which do not have the model."""
+"""Remote executors, tested with real Dask and MPI workers on this machine that cannot import the model."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
             process.wait()
 
 
-def test_the_answer_is_the_same_on_a_dask_cluster(cluster: Cluster) -> None:
+def test_the_result_is_the_same_on_a_dask_cluster(cluster: Cluster) -> None:
     here = as_json(climb(transfer.Transfer(), within="300s", workers=1))
     there = as_json(climb(transfer.Transfer(), within="300s", workers=cluster.address))
     assert there | {"seconds": 0} == here | {"seconds": 0}
@@ -76,15 +76,15 @@ def test_claims_are_decided_on_a_dask_cluster(cluster: Cluster) -> None:
 
 
 def test_a_worker_that_dies_loses_nothing(cluster: Cluster) -> None:
-    def kill_one(trial: Any) -> None:
-        if trial.attempts:
+    def kill_one(run: Any) -> None:
+        if run.attempts:
             cluster.workers[0].kill()
 
     found = strength(transfer.Careful(), within="300s", workers=cluster.address, on_progress=kill_one)
     assert (len(found.noticed), len(found.unnoticed)) == (3, 6)
 
 
-def test_the_answer_is_the_same_in_a_program_of_mpi() -> None:
+def test_the_result_is_the_same_under_mpi() -> None:
     pytest.importorskip("mpi4py")
     start = [
         str(Path(sys.executable).with_name("mpiexec")),
@@ -110,12 +110,12 @@ def test_the_answer_is_the_same_in_a_program_of_mpi() -> None:
     assert (report["noticed"], report["unnoticed"], report["left"]) == (3, 6, 0)
 
 
-def test_the_source_of_a_model_travels_with_it() -> None:
+def test_the_source_of_a_user_model_is_sent() -> None:
     assert "transfer.py" in sources_of(transfer.Transfer)
     assert not sources_of(TwoPhaseCommit)
 
 
-def test_a_worker_imports_a_model_anew_after_it_was_edited(
+def test_a_worker_imports_a_model_again_after_it_was_edited(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "travelled.py").write_text("def answer(): return 0")
@@ -136,15 +136,15 @@ def test_a_model_that_others_cannot_import_is_refused() -> None:
         climb(Local(), workers="dask://nowhere:1")
 
 
-def test_a_place_where_nobody_is_gets_a_clear_error() -> None:
-    with pytest.raises(UsageError, match="it is dask://host:port, or mpi"):
+def test_an_invalid_cluster_address_is_a_usage_error() -> None:
+    with pytest.raises(UsageError, match="use dask://host:port or mpi"):
         climb(TwoPhaseCommit(), workers="dusk://host")
     with pytest.raises(UsageError, match="was not started by MPI"):
         climb(TwoPhaseCommit(), workers="mpi")
 
 
 class Deadly(Executor):
-    """A cluster on which every worker dies of its task."""
+    """A cluster on which every task kills its worker."""
 
     def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
         distributed = pytest.importorskip("distributed")
@@ -153,8 +153,8 @@ class Deadly(Executor):
         return future
 
 
-def test_a_check_that_ends_every_worker_is_one_clear_line() -> None:
-    with pytest.raises(UsageError, match="ended every worker that began it"):
+def test_a_check_that_kills_every_worker_is_a_usage_error() -> None:
+    with pytest.raises(UsageError, match="killed every worker that ran it"):
         climb(transfer.Transfer(), within=5, workers=Deadly())
 
 

@@ -1,4 +1,4 @@
-"""Checks on shared tables see what single checks see."""
+"""Checks on shared transition tables agree with independent single checks."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ BUDGETS = [
     ],
     ids=str,
 )
-def test_the_same_states_and_verdicts_whatever_was_asked_before(protocol: Protocol) -> None:
+def test_states_and_verdicts_do_not_depend_on_earlier_checks(protocol: Protocol) -> None:
     checker = CachedChecker(Check.of(protocol))
     for faults in BUDGETS:
         found = checker.run(faults)

@@ -1,4 +1,4 @@
-"""What did not happen in an automatic search was not survived."""
+"""The automatic search reports a fault as survived only if it occurred."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def search(model, *properties, **options):
     return climb(model, properties or None, within=math.inf, workers=1, **options)
 
 
-def said(frontier, name):
+def described(frontier, name):
     return [line for line, _ in describe_standing(frontier, frontier[name])]
 
 
@@ -80,11 +80,11 @@ class Silent(Protocol):
 
 def test_faults_without_anything_to_strike_are_reported_and_searched_once():
     configs = []
-    found = search(Silent(), on_progress=lambda climb: configs.append(climb.subject(climb.current)[1]))
+    found = search(Silent(), on_progress=lambda climb: configs.append(climb.space.subject(climb.current)[1]))
     assert found.impossible == dict.fromkeys(
         ["losses", "duplicates", "partitions"], "no node sends a message"
     )
-    assert said(found, "anything") == [
+    assert described(found, "anything") == [
         "survives any 3 crashes (with or without restart), though no run has more than 2 crashes without restart"
     ]
     assert found.findings == ()
@@ -162,7 +162,7 @@ def test_a_fault_may_strike_only_at_a_larger_size():
     assert not any("duplicates" in one.faults for one in found["heard once"].survived)
 
 
-def test_a_search_without_a_mistake_names_its_extent():
+def test_a_search_without_a_bug_reports_its_extent():
     found = search(Crowd(), anything)
     assert extent_sections(found)["covered"][0].startswith(
         "up to greeters = 2; 2 crashes; 3 crashes with restart;"
@@ -284,7 +284,7 @@ def test_calls_are_duplicated_only_at_least_once():
 
 
 @pytest.mark.parametrize("asked", ["credited once", "credited"])
-def test_an_exception_in_the_code_is_found_whichever_promise_is_asked(asked):
+def test_an_exception_in_the_code_is_found_whichever_promise_is_selected(asked):
     found = search(Typo(), asked, on_progress=stop_after(10, 10**6, stop_at_first_bug=True))
     assert [(one.verdict.property.name, one.combination.size) for one in found.mistakes] == [
         ("no mistakes", 0)
@@ -295,7 +295,7 @@ def test_an_exception_in_the_code_is_found_whichever_promise_is_asked(asked):
 
 
 @pytest.mark.slow
-def test_a_promise_that_is_broken_anyway_notices_no_mutant():
+def test_a_promise_that_the_original_violates_detects_no_mutant():
     too_short = search(Transfer(), on_progress=stop_after(1, 10**6))
     found = strength(Transfer(), within=math.inf, workers=1, frontier=too_short)
     # Transfer itself is broken by a duplicate, so the promise is no evidence against a mutant there.

@@ -165,13 +165,13 @@ SEEDS = [2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 3, 4, 5
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_statements_about_a_generated_system(seed):
+def test_single_checks_confirm_the_frontier_of_a_generated_system(seed):
     model = Generated(str(seed))
     verify(model, climb(model, within=math.inf, workers=1, on_progress=stop_after(60, 30_000)))
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_survival_of_a_box_agrees_with_its_corners(seed):
+def test_survival_agrees_with_single_checks_of_the_largest_budgets(seed):
     model, most = Generated(str(seed)), {"losses": 3, "crashes": 2, "restarts": 2}
     for name in ("safe", "leaves"):
         found = survival(model, name, Faults(**most), math.inf)

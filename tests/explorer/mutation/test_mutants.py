@@ -1,4 +1,4 @@
-"""Mistakes in a model's code, and whether its promises notice them."""
+"""The mutants of a model, and which of them its promises detect."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ CHANGES = {
 }
 
 
-def test_mutants_have_the_mistakes_that_people_make() -> None:
+def test_every_kind_of_mutation_is_generated() -> None:
     assert {(one.method, one.words) for one in mutants_of(Transfer())} == CHANGES
 
 
-def test_a_mutant_is_alive_only_for_a_while() -> None:
+def test_a_mutation_is_undone_when_its_context_ends() -> None:
     def euros() -> list[int]:
         system = System(Transfer())
         (start,) = system.initial()
@@ -68,7 +68,7 @@ class Shipping(Protocol):
         }
 
 
-def test_production_code_has_mutants_but_not_what_surrounds_it() -> None:
+def test_production_code_is_mutated_but_its_clients_and_fakes_are_not() -> None:
     assert {(one.method, one.words) for one in mutants_of(Shipping())} == {
         ("ship", "takes 'await shop.is_paid(order)' for true"),
         ("ship", "takes 'await shop.is_paid(order)' for false"),
@@ -78,7 +78,7 @@ def test_production_code_has_mutants_but_not_what_surrounds_it() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
-def test_what_no_promise_notices_comes_with_a_run_that_shows_it(workers: int) -> None:
+def test_an_undetected_mutant_comes_with_a_run_that_shows_the_difference(workers: int) -> None:
     found = strength(Careful(), within="300s", workers=workers)
     assert {one.words: (one.noticed_by, str(one.combination), one.length) for one in found.noticed} == {
         "loses euros in a crash": ("no money from nowhere", "1 crash", 3),
@@ -92,7 +92,7 @@ def test_what_no_promise_notices_comes_with_a_run_that_shows_it(workers: int) ->
     assert len(found.noticed) + len(found.unnoticed) == len(found.attempts) == len(CHANGES)
 
 
-def test_a_model_that_breaks_all_its_promises_is_to_be_mended_first() -> None:
+def test_a_model_that_violates_all_its_promises_is_not_mutated() -> None:
     found = strength(Transfer(), within="300s", workers=1)
     assert found.broken == ("no money from nowhere",)
     assert (found.attempts, found.left) == ((), len(CHANGES))

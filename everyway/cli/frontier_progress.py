@@ -1,0 +1,136 @@
+"""Live output of the automatic search on a terminal: the results so far, and a status line. A pipe gets nothing."""
+
+from __future__ import annotations
+
+import math
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from attrs import evolve
+
+from everyway.language.naming import counted
+from everyway.language.printable import printable
+
+from .terminal import TO_ASCII, console, supports_unicode
+
+if TYPE_CHECKING:
+    from rich.live import Live
+    from rich.text import Text
+
+    from everyway.explorer.frontier.climb import Climb
+    from everyway.explorer.frontier.frontier import Frontier
+
+TABLE_SECONDS = 0.25
+"""The minimum interval between updates of the table, after its first results."""
+STATUS_SECONDS = 0.08
+"""The minimum interval between updates of the status line."""
+FIRST_RESULTS = 3
+"""This many results are shown without delay."""
+
+
+class SearchProgress:
+    """Shows the table of promises while it fills in. Without a ``live`` display it does nothing."""
+
+    def __init__(self, live: Live | None = None, *, ascii_only: bool = False) -> None:
+        self._live, self._ascii_only = live, ascii_only
+        self._table: list[Text] = []
+        self._checks, self._updated, self._shown = -1, -math.inf, -math.inf
+        if live is not None:
+            from rich.spinner import Spinner
+
+            self._spinner = Spinner("line" if ascii_only else "dots", style="green")
+
+    def show_search(self, climb: Climb) -> None:
+        """The progress callback of a search."""
+        from everyway.explorer.frontier.frontier import preview_of
+
+        if self._live is None:
+            return
+        is_due = climb.checks <= FIRST_RESULTS or climb.seconds >= self._updated + TABLE_SECONDS
+        if is_due and climb.checks != self._checks:
+            self._checks, self._updated = climb.checks, climb.seconds
+            self._set_table(preview_of(climb))
+        elif climb.seconds < self._shown + STATUS_SECONDS:
+            return
+        self._shown = climb.seconds
+        self._show(describe_progress(climb))
+
+    def show_stage(self, stage: str, frontier: Frontier) -> None:
+        """Show what is being done after the search."""
+        if self._live is not None:
+            self._set_table(evolve(frontier, ended_by=None))  # like a preview, so that nothing is replayed
+            self._show(stage)
+
+    def _set_table(self, frontier: Frontier) -> None:
+        from rich.text import Text
+
+        from .frontier_summary import print_heading, print_standings
+
+        out = console(sys.stderr)
+        with out.capture() as captured:
+            print_heading(frontier, out, self._ascii_only)
+            print_standings(frontier, out, self._ascii_only)
+        self._table = list(Text.from_ansi(captured.get().rstrip("\n")).split())
+
+    def _show(self, status: str) -> None:
+        from rich.console import Group
+        from rich.text import Text
+
+        assert self._live is not None
+        status = printable(status.translate(TO_ASCII) if self._ascii_only else status)
+        text = Text(status, style="dim")
+        text.truncate(self._live.console.width - 3, overflow="crop")
+        self._spinner.update(text=text)
+        # A display that is taller than the terminal could not be erased.
+        table = self._table[: max(0, self._live.console.height - 3)]
+        self._live.update(Group(*table, Text(), self._spinner), refresh=True)
+
+
+def describe_progress(climb: Climb) -> str:
+    """Return how much of its budget a search has used, and what it is checking."""
+    from everyway.explorer.frontier.frontier import combination
+
+    parts = [counted(climb.checks, "check"), f"trying {combination(climb, climb.current).describe()}"]
+    if climb.within < math.inf:
+        parts.insert(0, f"{max(0, climb.within - climb.seconds):.0f} s left")
+    elif climb.budget.total < math.inf:
+        parts.insert(0, f"{min(1, climb.budget.used / climb.budget.total):.0%}")
+    return " · ".join(parts)
+
+
+@contextmanager
+def search_progress(*, is_wanted: bool, ascii_only: bool) -> Iterator[SearchProgress]:
+    """Yield the display of a search, which is erased at the end."""
+    if not is_wanted or not sys.stderr.isatty():
+        yield SearchProgress()
+        return
+    from rich.console import Console
+    from rich.live import Live
+
+    out = Console(file=sys.stderr)
+    # Without a refresh thread, the workers are forked from a process with one thread.
+    with Live(console=out, transient=True, auto_refresh=False) as live:
+        yield SearchProgress(live, ascii_only=ascii_only or not supports_unicode(out))
+
+
+@contextmanager
+def status(*, is_wanted: bool) -> Iterator[Callable[[str], None] | None]:
+    """Yield a function that shows a status line until the context ends; None if there is no terminal."""
+    if not is_wanted or not sys.stderr.isatty():
+        yield None
+        return
+    from rich.console import Console
+    from rich.status import Status
+    from rich.text import Text
+
+    with Status("checking", console=Console(stderr=True)) as shown:
+        yield lambda text: shown.update(Text(printable(text), no_wrap=True, overflow="ellipsis"))
+
+
+@contextmanager
+def climb_status(*, is_wanted: bool) -> Iterator[Callable[[Climb], None] | None]:
+    """Yield a progress callback that shows only the status line of a search; None if there is no terminal."""
+    with status(is_wanted=is_wanted) as update:
+        yield None if update is None else lambda climb: update(describe_progress(climb))

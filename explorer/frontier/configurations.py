@@ -1,0 +1,139 @@
+"""Configurations: the points at which the automatic search checks a model, and how they relate to each other."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.language import Faults, Model, Protocol
+
+from .axes import Axis
+
+Configuration = tuple[int, ...]
+"""A level for each axis: one value of every parameter and of every fault budget."""
+
+
+@frozen(slots=False)
+class ConfigurationSpace:
+    """All configurations of one model."""
+
+    model: Model
+    """The model with its default parameters."""
+    axes: tuple[Axis, ...]
+    faults: Faults | None
+    """The fault budgets of the default configuration; None for a model without nodes."""
+
+    @cached_property
+    def default(self) -> Configuration:
+        """The configuration at which the search starts."""
+        return tuple(axis.usual for axis in self.axes)
+
+    def subject(self, config: Configuration) -> tuple[dict[str, Any], Faults | None]:
+        """Return the parameters and the fault budgets of a configuration."""
+        values = {axis: axis.values[level] for axis, level in self._levels(config)}
+        parameters = {axis.name: value for axis, value in values.items() if not axis.is_fault}
+        budgets = {axis.name: value for axis, value in values.items() if axis.is_fault}
+        return parameters, None if self.faults is None else evolve(self.faults, **budgets)
+
+    def parameters_of(self, config: Configuration) -> Configuration:
+        """Return the levels of the parameters, without those of the faults."""
+        return tuple(level for axis, level in self._levels(config) if not axis.is_fault)
+
+    def level(self, name: str, config: Configuration) -> int:
+        """Return the level of the axis with this name; 0 if there is no such axis."""
+        return next((level for axis, level in self._levels(config) if axis.name == name), 0)
+
+    def is_within_assumptions(self, name: str, config: Configuration) -> bool:
+        """Return whether the protocol's assumptions for a promise allow the faults of a configuration."""
+        _, faults = self.subject(config)
+        assumptions = self.model.assumes if isinstance(self.model, Protocol) else ()
+        return faults is None or all(one.allows(name, faults) for one in assumptions)
+
+    def is_lowered(self, config: Configuration) -> bool:
+        """Return whether a parameter is below its default."""
+        return any(level < axis.usual for axis, level in self._levels(config))
+
+    def restored(self, config: Configuration) -> Configuration:
+        """Return a configuration with its lowered parameters back at their defaults."""
+        return tuple(max(level, axis.usual) for axis, level in self._levels(config))
+
+    def has_fewer_nodes(self, config: Configuration) -> bool:
+        """Return whether a parameter that counts nodes is below its default."""
+        return any(axis.kind == "size" and level < axis.usual for axis, level in self._levels(config))
+
+    def has_spare_restarts(self, config: Configuration) -> bool:
+        """Return whether the restarts were raised beyond the crashes, so that some can never be used."""
+        needed = max(self.level("crashes", config), self.level("restarts", self.default))
+        return self.level("restarts", config) > needed
+
+    def raises(self, config: Configuration) -> int:
+        """Return the number of levels above the default. Restarts do not count: each belongs to a crash."""
+        return sum(
+            level - axis.usual
+            for axis, level in self._levels(config)
+            if level > axis.usual and axis.kind != "narrows" and axis.name != "restarts"
+        )
+
+    def lowerings(self, config: Configuration) -> float:
+        """Return the number of levels below the default. Lowering a ``wider`` bound counts a fifth."""
+        return sum(
+            (axis.usual - level) * (0.2 if axis.kind == "wider" else 1)
+            for axis, level in self._levels(config)
+            if level < axis.usual
+        )
+
+    @property
+    def smallest(self) -> Configuration:
+        """The default configuration with every ``wider`` bound at its minimum."""
+        return tuple(axis.least if axis.kind == "wider" else axis.usual for axis in self.axes)
+
+    def successors(self, config: Configuration, *, is_cut: bool) -> Iterator[Configuration]:
+        """Yield the configurations to check after one. If it was too large, narrow it first, or remove a node."""
+        narrowed = tuple(
+            axis.usual + 1 if axis.kind == "narrows" else level for axis, level in self._levels(config)
+        )
+        if is_cut and narrowed != config:
+            yield narrowed
+            return
+        for d, axis in enumerate(self.axes):
+            if axis.kind != "narrows" and config[d] + 1 < len(axis.values):
+                yield moved(config, d, 1)
+            if is_cut and axis.kind == "size" and axis.least < config[d] <= axis.usual:
+                yield moved(config, d, -1)
+
+    def larger_parameters(self, config: Configuration) -> Iterator[Configuration]:
+        """Yield the configurations with the same faults and one parameter raised."""
+        for d, axis in enumerate(self.axes):
+            if axis.kind not in ("fault", "narrows") and config[d] + 1 < len(axis.values):
+                yield moved(config, d, 1)
+
+    def simplifications(self, config: Configuration) -> Iterator[Configuration]:
+        """Yield the configurations that show whether a violation is minimal.
+
+        These have one raised level less. One more restores the lowered bounds, because with too few retries nearly
+        any protocol fails.
+        """
+        restored = tuple(
+            max(level, axis.usual) if axis.kind == "wider" else level for axis, level in self._levels(config)
+        )
+        if restored != config:
+            yield restored
+        for d, axis in enumerate(self.axes):
+            if config[d] > axis.usual and axis.kind != "narrows":
+                yield moved(config, d, -1)
+
+    def _levels(self, config: Configuration) -> Iterator[tuple[Axis, int]]:
+        return zip(self.axes, config, strict=True)
+
+
+def is_below(one: Configuration, other: Configuration) -> bool:
+    """Return whether no level of one configuration is higher than that of the other."""
+    return all(low <= high for low, high in zip(one, other, strict=True))
+
+
+def moved(config: Configuration, d: int, by: int) -> Configuration:
+    """Return a configuration with the level of axis ``d`` changed."""
+    return (*config[:d], config[d] + by, *config[d + 1 :])

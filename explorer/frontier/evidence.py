@@ -1,0 +1,220 @@
+"""The results of the checks of an automatic search, and what they imply for configurations that were not checked."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from attrs import evolve
+
+from everyway.explorer.check import Check
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language import EverywayError, Faults, Model, System
+
+from .axes import Axis, axes_of
+from .cached_checker import Result, Violation
+from .configurations import Configuration, ConfigurationSpace, is_below, moved
+from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
+from .tasks import CheckTemplate, Failure
+
+REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
+"""The kinds of promises that a restart can repair. Any other violation persists under larger fault budgets."""
+
+
+class Evidence:
+    """What is known about a model so far.
+
+    Args:
+        model: the model with its default parameters.
+        template: the properties and options of each check.
+        faults: the fault budgets of the first check; by default none.
+        axes: what the search may change; by default every parameter and every fault that applies.
+    """
+
+    def __init__(
+        self, model: Model, template: CheckTemplate, faults: Faults | None, axes: Sequence[Axis] | None
+    ) -> None:
+        self.model, self.template = model, template
+        self.check = template.check(model, faults)
+        system = self.check.system
+        self.axes = tuple(axes_of(system) if axes is None else axes)
+        self.space = ConfigurationSpace(
+            model, self.axes, system.faults if isinstance(system, System) else None
+        )
+        self.properties: dict[str, Property] = {}
+        self.checks = self.states = 0
+        self.undeclared: EverywayError | None = None
+        """The error that rules out crashes, if the model does not declare which fields survive them."""
+        self.failures: dict[Configuration, EverywayError] = {}
+        """The errors that the model raised with a lowered parameter."""
+        self.violations: dict[str, dict[Configuration, Violation]] = {}
+        """For each promise, the configurations in which it is violated."""
+        self.held: dict[str, set[Configuration]] = {}
+        """For each promise, the configurations in which it holds in all states."""
+        self.complete: dict[Configuration, Coverage | None] = {}
+        """The configurations that were searched completely, with their coverage if it is known."""
+        self.coverage = TotalCoverage()
+        self.sizes: dict[Configuration, int] = {}
+        """The number of states of each checked configuration; an estimate if it is in ``cut``."""
+        self.cut: set[Configuration] = set()
+        """The configurations of which only a sample was searched."""
+        self._add_properties(self.check.properties)
+
+    def check_at(self, config: Configuration) -> Check:
+        """Return the single check of a configuration."""
+        parameters, faults = self.space.subject(config)
+        return self.template.check(evolve(self.model, **parameters), faults)
+
+    def add_result(self, config: Configuration, result: Result) -> bool:
+        """Record the result of a check; return whether it has a violation that was not implied by earlier ones."""
+        self.checks += 1
+        self.states += result.states
+        if result.coverage is not None:
+            faults, parameters = self.space.subject(config)[1], self.space.parameters_of(config)
+            self.coverage.add(result.coverage, faults, parameters, result.is_complete)
+        if not {*result.broken, *result.held} <= self.properties.keys():
+            self._add_properties(self.check_at(config).properties)
+        added = [self.add_violation(name, config, violation) for name, violation in result.broken.items()]
+        for name in result.held:
+            self.held[name].add(config)
+        self.sizes[config] = max(self.sizes.get(config, 1), result.states * (2 if result.is_cut else 1))
+        if result.is_cut:
+            self.cut.add(config)
+        else:
+            self.cut.discard(config)
+        if result.is_complete:
+            self.complete[config] = result.coverage
+        return any(added)
+
+    def add_violation(self, name: str, config: Configuration, violation: Violation) -> bool:
+        """Record a violation unless earlier results imply it; return whether it was recorded."""
+        if self.is_implied(name, config):
+            return False
+        known = self.violations[name].get(config, violation)
+        self.violations[name][config] = min(
+            violation, known, key=lambda one: (one.length, not one.is_shortest)
+        )
+        return True
+
+    def add_failure(self, config: Configuration, failure: Failure) -> None:
+        """Record the error of a check. Raise it if it is a bug of the model: if no parameter was lowered."""
+        if failure.is_undeclared:
+            self.undeclared = failure.error
+        elif failure.is_during_search:
+            if not self.space.is_lowered(config):
+                raise failure.error
+            self.failures[config] = failure.error
+
+    def _add_properties(self, properties: Sequence[Property]) -> None:
+        """Register promises. A model may make some of them only with certain parameters."""
+        for prop in properties:
+            self.properties.setdefault(prop.name, prop)
+            self.violations.setdefault(prop.name, {})
+            self.held.setdefault(prop.name, set())
+
+    # Bugs.
+
+    def _bugs(self) -> Iterator[tuple[str, Configuration]]:
+        for name, violations in self.violations.items():
+            yield from ((name, one) for one in violations if self.space.is_within_assumptions(name, one))
+
+    @property
+    def has_found_bug(self) -> bool:
+        """Whether a promise is violated within the assumptions, and not known to hold with the default parameters."""
+        for name, config in self._bugs():
+            restored = self.space.restored(config)
+            if restored == config or (restored in self.sizes and restored not in self.held[name]):
+                return True
+        return False
+
+    @property
+    def has_confirmed_bug(self) -> bool:
+        """Whether a bug needs no lowered parameter, so that no later result can withdraw it."""
+        return any(not self.space.is_lowered(config) for _, config in self._bugs())
+
+    def would_confirm_bug(self, config: Configuration) -> bool:
+        """Return whether a configuration decides if a violation with lowered parameters is a bug."""
+        return any(
+            one != config == self.space.restored(one)
+            and config not in self.held[name]
+            and config not in self.violations[name]
+            for name, one in self._bugs()
+        )
+
+    # Implications.
+
+    def is_implied(self, name: str, config: Configuration) -> bool:
+        """Return whether the results so far make it unnecessary to check a promise in a configuration."""
+        kind, space = self.properties[name].kind, self.space
+        if kind is PropertyKind.POSSIBLE:  # larger configurations only add reachable states
+            return config != space.default or bool(self.held[name])
+        if kind in REPAIRABLE and space.has_fewer_nodes(config):
+            return True  # fewer nodes tolerate fewer faults: one of two acceptors is no majority
+        restarts = space.level("restarts", config) if kind in REPAIRABLE else 0
+        return any(
+            is_below(violated, config)
+            and not (violated == config and config in self.cut and not violation.is_shortest)
+            and (kind not in REPAIRABLE or restarts <= space.level("restarts", violated))
+            and (space.is_lowered(config) or not space.is_lowered(violated))
+            for violated, violation in self.violations[name].items()
+        ) or any(
+            is_below(config, held)
+            and (kind not in REPAIRABLE or restarts == space.level("restarts", held))
+            and space.parameters_of(config) == space.parameters_of(held)
+            for held in self.held[name]
+        )
+
+    def cannot_strike(self, kind: str, config: Configuration) -> bool:
+        """Return whether a fault is known to affect no message in the states of a configuration."""
+        coverage = self.complete.get(config)
+        if kind not in MESSAGE_FAULTS or coverage is None:
+            return False
+        return self.coverage.cannot_strike(kind, coverage, self.space.parameters_of(config))
+
+    def adds_only_impossible_fault(self, config: Configuration, properties: Sequence[Property]) -> bool:
+        """Return whether the promises hold in a configuration that lacks only a fault which cannot occur there."""
+        without = [
+            (axis.name, moved(config, d, axis.usual - config[d]))
+            for d, axis in enumerate(self.axes)
+            if axis.is_fault and config[d] > axis.usual
+        ]
+        return any(
+            self.cannot_strike(kind, lower) and all(lower in self.held[prop.name] for prop in properties)
+            for kind, lower in without
+        )
+
+    def unused_faults(self, config: Configuration) -> set[str]:
+        """Return the raised faults that never occurred in the complete check of a configuration."""
+        coverage = self.complete.get(config)
+        levels = zip(self.axes, config, strict=True)
+        kinds = {axis.name for axis, level in levels if axis.is_fault and level > axis.usual}
+        return set() if coverage is None else kinds.difference(coverage.struck)
+
+    def raise_had_no_effect(self, config: Configuration) -> bool:
+        """Return whether one raised level added no states, so that the successors are reached without it."""
+        if config not in self.complete:
+            return False
+        return bool(self.unused_faults(config)) or any(
+            axis.kind != "narrows"
+            and level > (axis.usual if axis.kind != "wider" else axis.least)
+            and moved(config, d, -1) in self.complete
+            and self.sizes[moved(config, d, -1)] == self.sizes[config]
+            for d, (axis, level) in enumerate(zip(self.axes, config, strict=True))
+        )
+
+    def estimate_states(self, config: Configuration) -> float | None:
+        """Estimate the size of a configuration from the growth between its checked neighbours; None without any."""
+        sizes = self.sizes
+        if config in sizes:
+            return sizes[config]
+        estimates = []
+        for d, level in enumerate(config):
+            below = moved(config, d, -1)
+            if level == 0 or below not in sizes:
+                continue
+            ratios = [
+                sizes[moved(config, e, -1)] / sizes[moved(below, e, -1)]
+                for e, other in enumerate(below)
+                if other and e != d and {moved(config, e, -1), moved(below, e, -1)} <= sizes.keys()
+            ]
+            estimates.append(sizes[below] * max(ratios, default=4.0))
+        return max(estimates, default=None)

@@ -1,0 +1,97 @@
+"""The work budget of the automatic search, which makes its verdict independent of the machine's speed and load.
+
+Work is computed from the counts of each check, never from a clock or from the contents of a worker's cache. One unit is
+about one second of CPU time for the library's models on a current core. The coefficients are a least-squares fit to
+the checks of sixteen of these models; the CPU time of most is within a factor of 2 of their work.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Hashable
+
+from attrs import define, field, frozen
+
+DEFAULT_WORK = 80.0
+"""The budget of ``everyway check`` without ``--within``: about a minute on two cores."""
+WORK_AFTER_BUG = 1.0
+"""The work that is still spent after the first bug, on shorter counterexamples and on the other promises."""
+
+PER_MODEL = 0.02
+"""Building the system for one combination of parameters."""
+PER_LEVEL = 2.2e-3
+PER_STATE = 1.2e-6
+PER_TRANSITION = 5e-8
+PER_LIVENESS_TRANSITION = 3e-7
+PER_MOVE = 2.5e-5
+PER_NEW_MOVE = 3.2e-4
+"""A move that is not in the tables yet needs a call of the model's handler."""
+
+MAX_SECONDS = 600.0
+"""Safety limit on the wall-clock time of a search with the default budget. It grows with a larger budget."""
+MAX_CPU_FACTOR = 4
+"""Safety limit on the CPU time of all checks, as a multiple of the budget, plus ``MIN_CHECK_SECONDS``."""
+MIN_CHECK_SECONDS, CHECK_SECONDS_PER_WORK = 60.0, 30.0
+"""Safety limit on the wall-clock time of one check: a minimum, plus this much for each unit of its estimated work."""
+
+
+@frozen
+class Effort:
+    """The counts from which the work of a check is computed. None of them depends on earlier checks."""
+
+    states: int = 0
+    transitions: int = 0
+    levels: int = 0
+    moves: int = 0
+    """The number of distinct moves that were taken; each is one cached response of the model."""
+    liveness_properties: int = 0
+
+
+@define
+class WorkBudget:
+    """The work that a search may do, and the work that it has done."""
+
+    total: float = math.inf
+    used: float = 0.0
+    cpu_seconds: float = 0.0
+    """The measured CPU time of the checks. It is used only for the safety limit."""
+    _moves: dict[Hashable, int] = field(factory=dict, init=False)
+    """The largest number of moves in one check, for each combination of parameters."""
+
+    @property
+    def left(self) -> float:
+        """The work that may still be done."""
+        return self.total - self.used
+
+    def charge(self, effort: Effort, parameters: Hashable) -> float:
+        """Add the work of a check with some parameters, and return it."""
+        work = (
+            PER_MODEL * (parameters not in self._moves)
+            + PER_LEVEL * effort.levels
+            + PER_STATE * effort.states
+            + (PER_TRANSITION + PER_LIVENESS_TRANSITION * effort.liveness_properties) * effort.transitions
+            + PER_MOVE * effort.moves
+            + PER_NEW_MOVE * max(0, effort.moves - self._moves.get(parameters, 0))
+        )
+        self._moves[parameters] = max(effort.moves, self._moves.get(parameters, 0))
+        self.used += work
+        return work
+
+
+@frozen
+class SafetyLimits:
+    """Time limits that end a search with a work budget if the model is far slower than usual, or never returns."""
+
+    seconds: float = math.inf
+    cpu_seconds: float = math.inf
+
+    @classmethod
+    def for_budget(cls, work: float) -> SafetyLimits:
+        """Return the limits for a budget; an infinite budget has none."""
+        return cls(MAX_SECONDS * max(1, work / DEFAULT_WORK), MIN_CHECK_SECONDS + MAX_CPU_FACTOR * work)
+
+    def check_seconds(self, estimated_work: float) -> float:
+        """Return the wall-clock limit of one check."""
+        if self.seconds == math.inf:
+            return math.inf
+        return MIN_CHECK_SECONDS + CHECK_SECONDS_PER_WORK * estimated_work
