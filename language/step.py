@@ -15,7 +15,6 @@ from .naming import order_key
 
 if TYPE_CHECKING:
     from .call_changes import Change
-    from .node import Node
     from .timers import TimerUpdate
 
 
@@ -41,8 +40,10 @@ class Step:
     chained: ``self.become(phase=Phase.WAITING).send(self.participants, Request())``.
     """
 
-    state: Node
+    state: Any
+    """The node's next state, an instance of the same ``Node`` class."""
     sends: tuple[Send, ...] = ()
+    """The messages to send, in order."""
     label: str = ""
     """Replaces the handler's name in diagrams."""
     note: str = ""

@@ -71,7 +71,8 @@ def test_a_programming_error_is_a_violation_by_default(function, node):
     broken = report["no mistakes"].broken
     assert broken.nodes == ("a",)
     assert broken.reason.startswith(
-        f"AttributeError in test_programming_errors.py, line {lower.__code__.co_firstlineno + 1}: 'str' object has no attribute"
+        f"AttributeError in test_programming_errors.py, line {lower.__code__.co_firstlineno + 1}: "
+        "'str' object has no attribute"
     )
     assert report.trace(report["no mistakes"]).steps
 
