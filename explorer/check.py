@@ -43,8 +43,9 @@ from .unused_names import declared_unused
 Search = Literal["bfs", "dfs", "walks"]
 """Breadth-first, for shortest counterexamples; depth-first; or random walks (``everyway.simulate``)."""
 
-Engine = Literal["auto", "reference"]
-"""``reference`` runs the Python semantics state by state. ``auto`` uses the faster table engine where it applies."""
+Engine = Literal["auto", "reference", "diagrams"]
+"""``reference`` runs the Python semantics state by state. ``auto`` uses the faster table engine where it applies.
+``diagrams`` stores sets of states as decision diagrams (``docs/symbolic.md``)."""
 
 OldEngine = Literal["plain", "tables"]
 """Deprecated: both mean ``auto``."""
@@ -144,6 +145,10 @@ class Check:
         if self.spill is not None and not (uses_tables and self.search == "bfs"):
             raise UsageError(
                 "spill works only for breadth-first searches on the table engine, without time bounds. Leave it out."
+            )
+        if self.engine == "diagrams" and self.search != "bfs":
+            raise UsageError(
+                "decision diagrams cannot search depth-first or run random walks; leave out engine='diagrams'."
             )
         if self.timing is None:
             return

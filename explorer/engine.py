@@ -1,7 +1,8 @@
 """Chooses the engine for a check and runs it.
 
 The table engine (``tables/``) explores protocols and shared-variable models. The reference explorer handles plain
-transition systems, and any model with ``engine="reference"``. Both give the same counts, verdicts and traces.
+transition systems, and any model with ``engine="reference"``. Both give the same counts, verdicts and traces. The
+diagram engine (``diagrams/``) runs on request, and when the table engine stops at the default state limit.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ import time
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from everyway.invariants.property import PropertyKind
 from everyway.language.errors import UsageError
@@ -22,6 +23,7 @@ from .growth import Growth
 from .memory import reduced_gc
 from .reference import Exploration
 from .statistics import Statistics
+from .stop_reason import StopReason
 from .time_limit import ProgressCallback, TimeLimit
 from .verdict import Verdict
 
@@ -89,6 +91,12 @@ def explore(
         "stop_when_decided": check.stop_when_decided,
     }
     uses_tables = isinstance(system, (System, Shared)) and check.engine != "reference"
+    if check.engine == "diagrams":
+        if checkpoints is not None or ranks is not None:
+            raise UsageError("checkpoints and MPI are for the table engine; leave out engine='diagrams'.")
+        from .diagrams.selection import search_on_diagrams
+
+        return cast(Explored, search_on_diagrams(check, on_progress, partial(_enumerate_states, common)))
     if ranks is not None:
         if not uses_tables or check.timing is not None or check.search != "bfs":
             raise UsageError(
@@ -111,7 +119,13 @@ def explore(
     if not uses_tables:
         return Exploration(system, properties, **common).run()
     if checkpoints is None:
-        return _search_on_tables(check, None, resumes=False, common=common, ranks=ranks)
+        tables = _search_on_tables(check, None, resumes=False, common=common, ranks=ranks)
+        if ranks is None and tables.stopped_by == StopReason.MAX_STATES:
+            from .diagrams.selection import attempt_on_diagrams, is_worth_an_attempt
+
+            if is_worth_an_attempt(check, tables):
+                return cast(Explored, attempt_on_diagrams(check, tables, on_progress))
+        return tables
     from .tables.checkpoint import Checkpoints
 
     keeper = Checkpoints(Path(checkpoints), request=request or {})
@@ -124,6 +138,13 @@ def explore(
         keeper.close()
 
 
+def _enumerate_states(common: Mapping[str, Any], check: Check, spent: float) -> Explored:
+    """Decide the properties that the diagram engine cannot, with ``spent`` seconds of the time limit used up."""
+    if isinstance(check.system, (System, Shared)):
+        return _search_on_tables(check, None, resumes=False, common=common, spent=spent)
+    return Exploration(check.system, check.properties, **common).run()
+
+
 def _search_on_tables(
     check: Check,
     keeper: Checkpoints | None,
@@ -131,6 +152,7 @@ def _search_on_tables(
     resumes: bool,
     common: Mapping[str, Any],
     ranks: Ranks | None = None,
+    spent: float = 0.0,
 ) -> Explored:
     """Search on the table engine. Start again without symmetry reduction if the model turns out not to be symmetric."""
     from .tables.search import TableSearch
@@ -154,7 +176,6 @@ def _search_on_tables(
         symmetry = False
         if any(interchangeable(check.system)):
             reason = "a liveness property refers to individual nodes"
-    spent = 0.0
     while True:
         begun = time.monotonic()
         try:
@@ -176,7 +197,7 @@ def _search_on_tables(
         except NotSymmetricError as error:
             if not symmetry:
                 raise
-            symmetry, reason, spent = False, str(error), time.monotonic() - begun
+            symmetry, reason, spent = False, str(error), spent + time.monotonic() - begun
             continue
         searching.statistics.sample = searching.symmetry.sample if searching.symmetry is not None else ""
         searching.statistics.checkpoint_error = keeper.problem if keeper is not None else ""

@@ -76,6 +76,10 @@ class Statistics:
     """Why symmetry reduction was not used although the protocol declares interchangeable nodes."""
     pruned: int = field(default=0, eq=False)
     """States outside the model's ``within_boundary``. They count among ``states``, but were not expanded."""
+    engine: str = field(default="", eq=False)
+    """``diagrams`` if the states were counted by decision diagrams, which leave ``depth`` at 0; otherwise empty."""
+    engine_note: str = field(default="", eq=False)
+    """Says which part of the check went to another engine, and why; empty if one engine did it all."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""

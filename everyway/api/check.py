@@ -8,6 +8,8 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack
 
+from attrs import evolve
+
 from everyway.deprecated import progress_callback
 from everyway.explorer import (
     Check,
@@ -109,6 +111,9 @@ def run(
     ran_out = exploration.stopped_by in RESUMABLE_REASONS
     growth = exploration.time_limit.try_call(exploration.growth) if ran_out else None
     statistics = exploration.statistics
+    if statistics.engine == "diagrams":
+        # Decision diagrams ignore the state limit, so the report must not list it as a bound.
+        check = evolve(check, limits=evolve(check.limits, max_states=None))
     found = findings(
         check,
         statistics,

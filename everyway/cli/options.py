@@ -210,8 +210,9 @@ MemoryOption = Annotated[
 EngineOption = Annotated[
     str,
     typer.Option(
-        help="auto: the fast table engine; reference: a slow, simple engine that gives the same results.",
-        metavar="auto|reference",
+        help="auto: the fast table engine; diagrams: decision diagrams, for billions of states; "
+        "reference: a slow, simple engine that gives the same results.",
+        metavar="NAME",
         rich_help_panel=_SEARCH,
     ),
 ]
@@ -346,7 +347,7 @@ _MINIMUMS = {
 
 def normalize_choices(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options with each choice in its canonical case, e.g. ``FIFO`` as ``fifo``."""
-    choices = {**_CHOICES, "engine": ("auto", "reference")}
+    choices = {**_CHOICES, "engine": ("auto", "reference", "diagrams")}
     return {
         name: match_case(value, choices[name]) if name in choices and isinstance(value, str) else value
         for name, value in options.items()

@@ -29,6 +29,8 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
             counts = f"{statistics.states:,} states · {statistics.transitions:,} transitions"
             # Only the queue's length is known, not how many more states it leads to.
             where = f"depth {statistics.depth:,} · {frontier:,} queued · {rate:,.0f}/s"
+            if statistics.engine == "diagrams":
+                counts, where = f"at least {statistics.states:,} states", "decision diagrams"
             if statistics.memory:
                 where += f" · {format_size(statistics.memory)}"
             status.update(Text(f"{counts} · {where}", no_wrap=True, overflow="ellipsis"))

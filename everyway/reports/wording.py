@@ -16,7 +16,7 @@ from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import PropertyKind
 from everyway.language import Fairness, Kind, System, Timeouts
-from everyway.language.naming import counted, hyphenated, spaced
+from everyway.language.naming import counted, enumerated, hyphenated, spaced
 from everyway.models.catalogue import PLACES, model
 
 MIN_STATES_FOR_MEMORY_LINE = 10_000
@@ -103,6 +103,9 @@ def describe_statistics(report: Report) -> Iterator[str]:
     states = counted(statistics.states, "state")
     if report.check.timing:
         states = f"{counted(statistics.states, 'zone')} of {counted(statistics.worlds, 'state')}"
+    if statistics.engine == "diagrams":
+        yield from _describe_diagram_statistics(report)
+        return
     yield f"{states}, {counted(statistics.transitions, 'transition')}, {depth}"
     unit = "zone" if report.check.timing else "state"
     ends = (
@@ -125,6 +128,20 @@ def describe_statistics(report: Report) -> Iterator[str]:
         yield f"symmetry reduction was not used: {statistics.asymmetry}"
     if statistics.checkpoint_error:
         yield statistics.checkpoint_error
+
+
+def _describe_diagram_statistics(report: Report) -> Iterator[str]:
+    statistics = report.statistics
+    seconds = max(statistics.seconds, time.monotonic() - report.began)
+    starts = counted(statistics.starts, "initial state")
+    if report.is_complete:
+        yield f"{counted(statistics.states, 'state')}, {counted(statistics.transitions, 'transition')}"
+        yield f"{starts}, {counted(statistics.ends, 'state')} where a run ends, in {seconds:.2f} s"
+    else:
+        yield f"{counted(statistics.states, 'state')} from {starts}, in {seconds:.2f} s"
+    yield "counted by decision diagrams, without symmetry reduction"
+    if statistics.states > MIN_STATES_FOR_MEMORY_LINE:
+        yield f"{format_size(statistics.memory)} for the diagrams; peak memory {format_size(statistics.peak)}"
 
 
 def describe_coverage(report: Report) -> Iterator[str]:
@@ -152,6 +169,7 @@ def describe_coverage(report: Report) -> Iterator[str]:
             report.stopped_by == StopReason.MAX_MEMORY
             and report.check.search == "bfs"
             and not report.check.spill
+            and not report.statistics.engine
         ):
             yield "raise --memory to see more, or keep the states on disk: --spill DIR"
         elif report.stopped_by in raised:
@@ -160,6 +178,12 @@ def describe_coverage(report: Report) -> Iterator[str]:
             yield "raise --max-depth to see more"
     if report.check.search == "dfs" and any(v.path is not None and v.length for v in report.verdicts):
         yield "searched depth-first: a shorter schedule may exist; --search bfs finds the shortest"
+    if report.statistics.engine_note:
+        yield report.statistics.engine_note
+    if report.statistics.engine or report.statistics.engine_note:
+        longer = [f"'{one.property.name}'" for one in report.verdicts if one.length and not one.is_shortest]
+        if longer:
+            yield f"a shorter schedule may exist for {enumerated(longer)}"
     if isinstance(report.system, System):
         for kind, budget in report.system.faults:
             if budget:
