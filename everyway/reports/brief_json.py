@@ -108,7 +108,7 @@ def _next_steps(report: Report, model: Sequence[str]) -> Iterator[str]:
         yield "make the model smaller, or raise the limit that stopped the search"
     elif report.outcome is Outcome.HOLDS and model:
         yield shlex.join(["everyway", "check", *model, *fairness, "--brief"])
-        yield shlex.join(["everyway", "strength", *model, "--brief"])
+        yield shlex.join(["everyway", "strength", *model, *fairness, "--brief"])
 
 
 def full_texts(findings: Iterable[Finding]) -> list[str]:

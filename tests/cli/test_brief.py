@@ -45,8 +45,9 @@ def test_the_automatic_search_lists_what_each_promise_survives(everyway):
     assert any(command.startswith("everyway check 2pc --crashes 1") for command in told["next"])
 
 
-def test_the_suggested_check_repeats_the_fairness(everyway):
+def test_the_suggested_commands_repeat_the_fairness(everyway):
     words = ["2pc", "-p", "agreement", "--crashes", "0", "--fairness", "strong,restarts=none", "--brief"]
-    suggested = shlex.split(json.loads(everyway("check", *words).stdout)["next"][0])
-    fairness = suggested[suggested.index("--fairness") + 1]
-    assert Fairness.parsed(fairness) == Fairness.parsed("strong,restarts=none")
+    check, strength = map(shlex.split, json.loads(everyway("check", *words).stdout)["next"])
+    for suggested in (check, strength):
+        fairness = suggested[suggested.index("--fairness") + 1]
+        assert Fairness.parsed(fairness) == Fairness.parsed("strong,restarts=none")
