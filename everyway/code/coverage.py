@@ -83,7 +83,7 @@ class Coverage:
         if self._skipped_replays:
             yield Finding(
                 "clean-replay-skipped",
-                f"{id} is assumed to keep no hidden state between runs, such as in a C extension; this was not "
+                f"{id} keeps no hidden state between runs, such as in a C extension; this was not "
                 f"tested in a fresh interpreter, because {enumerated(list(self._skipped_replays))}",
                 is_assumption=True,
             )

@@ -44,7 +44,7 @@ def assumptions(value=1):
 
 def skipped(reason):
     return [
-        f"{node} is assumed to keep no hidden state between runs, such as in a C extension; this was not tested in a "
+        f"{node} keeps no hidden state between runs, such as in a C extension; this was not tested in a "
         f"fresh interpreter, because {reason}"
         for node in ("user", "server")
     ]

@@ -100,7 +100,7 @@ def test_a_url_that_reaches_another_database_is_refused(monkeypatch):
 
 
 def test_bad_urls_are_explained_without_their_password(folder):
-    with pytest.raises(UsageError, match="url= is no connection string") as raised:
+    with pytest.raises(UsageError, match="url= is not a PostgreSQL connection string") as raised:
         postgres(PostgresSql, SCHEMA, url="postgresql+asyncpg://ann:secret@/shop")
     assert "secret" not in str(raised.value)
     with pytest.raises(UsageError, match=r"url= cannot be used: .*none"):
