@@ -121,4 +121,7 @@ def test_plain_transition_systems_are_explored_whatever_the_engine(engine):
 def test_an_unknown_engine_is_refused_with_the_known_names(subject):
     with pytest.raises(UsageError) as caught:
         check(subject, [], engine="referee")
-    assert str(caught.value) == "unknown engine 'referee'. Did you mean 'reference'? Known: auto, reference."
+    assert (
+        str(caught.value)
+        == "unknown engine 'referee'. Did you mean 'reference'? Known: auto, reference, diagrams."
+    )
