@@ -195,7 +195,7 @@ def test_the_fairness_is_said_with_every_verdict():
     [
         ("week", "unknown fairness 'week'. Did you mean 'weak'?"),
         ("deliveries=often", "unknown fairness 'often'"),
-        ("losses=weak", "fairness of 'losses' makes no sense"),
+        ("losses=weak", "fairness of 'losses' is unknown"),
         ("exempt=pong", "has no choice or timeout called 'pong'. Did you mean 'ping'?"),
     ],
 )

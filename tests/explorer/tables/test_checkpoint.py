@@ -364,7 +364,7 @@ def test_arrays_that_do_not_fit_are_refused_though_their_digests_are_right(kept)
         written = json.loads((folder / "contents.json").read_text())["contents"]
         written["arrays"]["parents"] = sources.digest(folder / "parents.npy")
         checkpoint.write_contents(folder, written)
-    with pytest.raises(UsageError, match=r"the arrays in . do not fit together"):
+    with pytest.raises(UsageError, match=r"the arrays in . are inconsistent"):
         commit(kept, resumes=True)
 
 

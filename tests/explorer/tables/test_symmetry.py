@@ -59,8 +59,8 @@ def orbits(states, symmetry) -> int:
         return k
 
     for world, k in number.items():
-        for column in symmetry._swaps_of_neighbours():
-            root[find(k)] = find(number[symmetry.world_renamed(world, symmetry._swap(column))])
+        for column in symmetry.swappable_columns():
+            root[find(k)] = find(number[symmetry.world_renamed(world, symmetry.swap(column))])
     return len({find(k) for k in range(len(states))})
 
 
