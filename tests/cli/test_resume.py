@@ -153,6 +153,16 @@ def test_an_automatic_search_resumes_as_one(everyway, tmp_path):
     assert f"{STATES} is for a single check" in everyway.complaint("resume", folder, STATES, 5)
 
 
+def test_max_work_applies_only_to_an_automatic_search(everyway, tmp_path):
+    single, automatic = tmp_path / "single", tmp_path / "automatic"
+    everyway("check", "gray-lamport", STATES, 20, "--checkpoint", single)
+    assert "--max-work is for automatic searches" in everyway.complaint("resume", single, "--max-work", 1)
+    first = everyway("check", "2pc", "--max-work", 0.01, "--on", 1, "--json", "--checkpoint", automatic)
+    resumed = everyway("resume", automatic, "--max-work", 0.3)
+    before, after = (json.loads(one.stdout)["states"] for one in (first, resumed))
+    assert before < after
+
+
 def test_resuming_without_a_checkpoint_is_a_usage_error(everyway, tmp_path):
     assert "there is no checkpoint" in everyway.complaint("resume", tmp_path)
 

@@ -8,7 +8,7 @@ from typing import Annotated
 import attrs
 import typer
 
-from everyway.cli.automatic_search import OnOption, WithinOption
+from everyway.cli.automatic_search import MaxWorkOption, OnOption, WithinOption
 from everyway.cli.command import command
 from everyway.cli.options import (
     DiagramOption,
@@ -62,6 +62,7 @@ def resume(
         ),
     ] = "",
     within: WithinOption = "",
+    max_work: MaxWorkOption = None,
     on: OnOption = "",
     max_states: MaxStatesOption = None,
     max_seconds: MaxSecondsOption = None,
@@ -91,6 +92,10 @@ def resume(
         raise UsageError(
             f"{folder} holds a single check, and --within is for automatic searches; use --max-seconds."
         )
+    if journal_request is None and max_work is not None:
+        raise UsageError(
+            f"{folder} holds a single check, and --max-work is for automatic searches; use --max-states."
+        )
     files = {"--diagram": diagram, "--graph": graph, "--report": page, "--as-test": as_test}
     for option, file in files.items():
         if file is None and words != (words := _without(words, option)):
@@ -104,6 +109,7 @@ def resume(
     words = _without(words, "--spill")
     values = {
         "--within": within or None,
+        "--max-work": max_work,
         "--on": on or None,
         "--max-states": max_states,
         "--max-seconds": max_seconds,
