@@ -99,6 +99,9 @@ class CheckOptions(SystemOptions, total=False):
     (``docs/big-searches.md``)."""
     strict: bool
     """Whether a notice, such as a fault that cannot occur, makes the check fail."""
+    reduce: bool
+    """Whether to remove dead messages, to which their receiver will never react: the same verdicts with fewer states.
+    Where it applies, it takes the place of symmetry reduction."""
 
 
 def _tuple(properties: Iterable[Property]) -> tuple[Property, ...]:
@@ -132,6 +135,7 @@ class Check:
     stop_when_decided: bool = False
     spill: Path | None = field(default=None, converter=attrs.converters.optional(Path))
     strict: bool = False
+    reduce: bool = False
 
     def __attrs_post_init__(self) -> None:
         """Reject unknown values and incompatible options."""
@@ -150,6 +154,8 @@ class Check:
             raise UsageError(
                 "decision diagrams cannot search depth-first or run random walks; leave out engine='diagrams'."
             )
+        if self.reduce and (self.engine != "auto" or self.timing is not None):
+            raise UsageError("reduce works only on the table engine, without time bounds. Leave it out.")
         if self.timing is None:
             return
         if not isinstance(self.system, System):

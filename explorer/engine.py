@@ -97,6 +97,10 @@ def explore(
         from .diagrams.selection import search_on_diagrams
 
         return cast(Explored, search_on_diagrams(check, on_progress, partial(_enumerate_states, common)))
+    if check.reduce and (checkpoints is not None or ranks is not None):
+        raise UsageError(
+            "a search with reduce can neither use checkpoints nor run on MPI. Leave one of them out."
+        )
     if ranks is not None:
         if not uses_tables or check.timing is not None or check.search != "bfs":
             raise UsageError(
@@ -120,7 +124,7 @@ def explore(
         return Exploration(system, properties, **common).run()
     if checkpoints is None:
         tables = _search_on_tables(check, None, resumes=False, common=common, ranks=ranks)
-        if ranks is None and tables.stopped_by == StopReason.MAX_STATES:
+        if ranks is None and not check.reduce and tables.stopped_by == StopReason.MAX_STATES:
             from .diagrams.selection import attempt_on_diagrams, is_worth_an_attempt
 
             if is_worth_an_attempt(check, tables):
@@ -155,10 +159,20 @@ def _search_on_tables(
     spent: float = 0.0,
 ) -> Explored:
     """Search on the table engine. Start again without symmetry reduction if the model turns out not to be symmetric."""
+    from .reduction.applicability import reducible_networks
     from .tables.search import TableSearch
     from .tables.symmetry import NotSymmetricError, interchangeable
 
     kind: Callable[..., TableSearch] = partial(TableSearch, check.system, check.properties)
+    symmetry, reason = check.symmetry, ""
+    networks, obstacle = reducible_networks(check.system, check.properties) if check.reduce else ((), "")
+    if networks:
+        from .reduction.search import ReducedSearch
+
+        kind = partial(ReducedSearch, check.system, check.properties)
+        if symmetry and any(interchangeable(check.system)):
+            reason = "it cannot be combined with the removal of dead messages"
+        symmetry = False
     if ranks is not None:
         from everyway.explorer.large.mpi_search import MpiSearch
 
@@ -170,7 +184,6 @@ def _search_on_tables(
         kind = partial(
             kind, store=partial(LargeStore, disk=Disk(check.spill, keeper.folder if keeper else None))
         )
-    symmetry, reason = check.symmetry, ""
     if symmetry and any(prop.kind is PropertyKind.TEMPORAL for prop in check.properties):
         # Fairness refers to individual nodes, and a cycle in the symmetry-reduced graph need not be a real cycle.
         symmetry = False
@@ -181,6 +194,7 @@ def _search_on_tables(
         try:
             searching = kind(checkpoints=keeper, symmetry=symmetry, **common)
             searching.statistics.asymmetry, searching.time_limit.spent = reason, spent
+            searching.statistics.reduction_obstacle = obstacle
             # Other ranks, or the process before a resume, may not have evaluated the properties on whole orbits.
             is_partial = resumes or ranks is not None
             if keeper is not None and resumes:

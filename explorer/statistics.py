@@ -80,6 +80,10 @@ class Statistics:
     """``diagrams`` if the states were counted by decision diagrams, which leave ``depth`` at 0; otherwise empty."""
     engine_note: str = field(default="", eq=False)
     """Says which part of the check went to another engine, and why; empty if one engine did it all."""
+    is_reduced: bool = field(default=False, eq=False)
+    """Whether dead messages were removed from the states."""
+    reduction_obstacle: str = field(default="", eq=False)
+    """Why they were not, although ``reduce`` asked for it."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""

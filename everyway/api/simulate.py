@@ -75,7 +75,7 @@ def simulate(
     Each walk starts in an initial state and takes state-changing steps until only faults are enabled. When a fault is
     enabled, the walk takes one with probability ``fault_rate``, choosing uniformly first its kind (crash, loss, ...)
     and then a step of that kind. Otherwise it chooses uniformly among the other steps. The shortest walk that violates
-    a promise is reported, but a shorter counterexample may exist.
+    a promise is shrunk until no step can be deleted, but a shorter counterexample may exist.
 
     Args:
         subject: the model, as for ``check``. So are ``properties`` and the options.
@@ -97,12 +97,13 @@ def simulate(
     >>> simulate(TwoPhaseCommit(), walks=100)["commit is possible"]
     <commit is possible holds in 7 steps>
     """
+    from everyway.explorer.shrinking.verdicts import shrink_verdicts
     from everyway.explorer.simulation.engine import walk
 
     on_progress = progress_callback(on_progress, watcher, threads)
     walks, steps = parse_count(walks, "walks"), parse_count(steps, "steps")
     max_seconds = parse_duration(max_seconds, "max_seconds")
-    for name in ("search", "limits", "timing", "symmetry", "stop_when_decided"):
+    for name in ("search", "limits", "timing", "symmetry", "reduce", "stop_when_decided"):
         if options.get(name) is not None:
             raise UsageError(
                 f"random walks do not take {name}; limit them with walks, steps and max_seconds."
@@ -126,7 +127,7 @@ def simulate(
         )
     return Simulation(
         check,
-        reported(walked.verdicts()),
+        reported(shrink_verdicts(check, walked.verdicts(), walked.time_limit)),
         walked.statistics,
         is_complete=False,
         stopped=walked.limit_description,

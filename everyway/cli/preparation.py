@@ -33,7 +33,8 @@ ThreadsOption = Annotated[
         help="Deprecated: has no effect.", metavar="N", show_default=False, rich_help_panel="Search"
     ),
 ]
-_SHARED_WITH_MODELS = ("--strict", "--threads")
+_SHARED_FLAGS = ("--strict", "--reduce")
+_SHARED_WITH_MODELS = (*_SHARED_FLAGS, "--threads")
 """Options that a model parameter of the same name overrides, for compatibility with existing models."""
 _BOOLEANS = ("yes", "no", "true", "false")
 
@@ -44,7 +45,7 @@ class ModelCommand(TyperCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Save the raw arguments, because ``--help`` is handled before the model argument is parsed."""
         ctx.meta[WORDS] = list(args)
-        return super().parse_args(ctx, _without_value_of_strict(args))
+        return super().parse_args(ctx, _without_values_of_flags(args))
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         """Print the usual help, followed by the model's parameters."""
@@ -58,14 +59,14 @@ class ModelCommand(TyperCommand):
                 return
 
 
-def _without_value_of_strict(words: Sequence[str]) -> list[str]:
-    """Rewrite ``--strict VALUE`` as ``--param``. With a value, it can only be a parameter of the model."""
+def _without_values_of_flags(words: Sequence[str]) -> list[str]:
+    """Rewrite ``--strict VALUE`` and the like as ``--param``. With a value, it can only be a model parameter."""
     rewritten: list[str] = []
     for word in words:
-        if word.startswith("--strict="):
+        if "=" in word and word.partition("=")[0] in _SHARED_FLAGS:
             rewritten += ["--param", word.removeprefix("--")]
-        elif rewritten[-1:] == ["--strict"] and (word.lower() in _BOOLEANS or word.isdecimal()):
-            rewritten[-1:] = ["--param", f"strict={word}"]
+        elif rewritten and rewritten[-1] in _SHARED_FLAGS and (word.lower() in _BOOLEANS or word.isdecimal()):
+            rewritten[-1:] = ["--param", f"{rewritten[-1].removeprefix('--')}={word}"]
         else:
             rewritten.append(word)
     return rewritten

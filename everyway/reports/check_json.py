@@ -60,6 +60,8 @@ def as_json(report: Report) -> dict[str, Any]:
             "interchangeable": statistics.alike or None,
             "asymmetry": statistics.asymmetry or None,
             "told_apart": statistics.asymmetry or None,
+            "reduced": statistics.is_reduced,
+            "reduction_obstacle": statistics.reduction_obstacle or None,
             "sampled": statistics.sample or None,
             "checkpoint_error": statistics.checkpoint_error or None,
             "handler_calls": report.system.handler_calls if isinstance(report.system, System) else None,

@@ -203,3 +203,5 @@ def _search_options(check: Check) -> Iterator[str]:
         yield 'search="dfs"'
     if not check.symmetry:
         yield "symmetry=False"
+    if check.reduce:
+        yield "reduce=True"

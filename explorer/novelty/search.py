@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import heapq
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, Self
 
 import numpy as np
@@ -132,9 +132,8 @@ class NoveltySearch(BoundedSearch):
         self._was_offered = GrowingArray(np.bool_)
         """For each move, whether this search has seen it."""
         self._budget = 0.0
-        numbers = [
-            self._tables.numbers_of(state) for state in (system.initial() if starts is None else starts)
-        ]
+        states: Iterable[Any] = system.initial() if starts is None else starts
+        numbers = [self._tables.numbers_of(state) for state in states]
         self._model.change_layout(self._model.wider())
         self._seen, self._queue = self._model.row_set(), _BucketQueue()
         _, first = self._seen.add(self._model.layout.packed(numbers))

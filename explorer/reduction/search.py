@@ -62,7 +62,7 @@ class _Unvalidated:
         return getattr(self._order, name)
 
     def is_expanded(self) -> Mask:
-        return np.zeros_like(self._order.is_expanded())
+        return np.zeros(len(self._order.is_expanded()), np.bool_)
 
 
 class ReducedSearch(TableSearch):
@@ -143,7 +143,7 @@ class ReducedSearch(TableSearch):
 
     def _finish(self) -> None:
         if not self._is_valid:
-            self._is_valid = bool(self.time_limit.tried(self._validate_without_correction))
+            self._is_valid = bool(self.time_limit.try_call(self._validate_without_correction))
         if not self._is_valid:
             self._keep_certain_results()
         super()._finish()
@@ -218,19 +218,21 @@ class ReducedSearch(TableSearch):
         """Add the step that leads to a state of the search, after consuming the dead messages that delay it."""
         source, wanted = self.store.read("parents", np.array([target])).item(), self.world(target)
         while True:
-            for action, after in self.system.steps(path[-1].state):
+            before: Any = path[-1].state
+            for action, after in self.system.steps(before):
                 if self._reduces_to(after, wanted, target):
                     path.append(Visit(action, after))
                     return
             if not self._consume_dead_message(path, source):
                 raise EverywayError(
-                    f"internal error: the reduced search has a step from {path[-1].state} to {wanted}, but the model "
+                    f"internal error: the reduced search has a step from {before} to {wanted}, but the model "
                     f"does not."
                 )
 
     def _consume_dead_message(self, path: list[Visit], number: int) -> bool:
         """Add a step that only removes a dead message from a state of the search; return whether there is one."""
-        before, wanted = path[-1].state, self.world(number)
+        before: Any = path[-1].state
+        wanted = self.world(number)
         for action, after in self.system.steps(before):
             is_consumed = action.kind in (Kind.DELIVERY, Kind.DROP) and not action.handler and after != before
             if is_consumed and self._reduces_to(after, wanted, number):

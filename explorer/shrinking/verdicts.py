@@ -38,7 +38,7 @@ def shrink_verdicts(check: Check, verdicts: Iterable[Verdict], time_limit: TimeL
             if verdict.outcome is Outcome.VIOLATED and verdict.path is not None and not verdict.why:
                 shrunk[at] = evolve(verdict, why=_describe_lower_bounds(check, verdict))
 
-    time_limit.tried(shrink_all)
+    time_limit.try_call(shrink_all)
     return shrunk
 
 

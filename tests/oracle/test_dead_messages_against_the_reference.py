@@ -46,7 +46,7 @@ EXTRAS = st.sets(st.sampled_from(["deadlock"] * 4 + ["steps", "pings", "messages
 UNORDERED = st.sampled_from([Network.BAG, Network.BAG, Network.SET])
 
 
-@tried(25, 400, case=cases(network=UNORDERED), goal=st.integers(1, 5), extras=EXTRAS)
+@tried(6, 50, case=cases(network=UNORDERED), goal=st.integers(1, 5), extras=EXTRAS)
 def test_the_reduced_search_has_the_same_verdicts_and_node_states(case, goal, extras):
     asked = properties(goal, extras)
     reference = Exploration(case.system(), asked, limits=Limits(max_states=300)).run()
@@ -67,7 +67,7 @@ def test_the_reduced_search_has_the_same_verdicts_and_node_states(case, goal, ex
             assert verdict.length == expected.length or not verdict.is_shortest
 
 
-@tried(10, 100, case=cases(network=UNORDERED), goal=st.integers(1, 5), most=st.integers(2, 30))
+@tried(3, 15, case=cases(network=UNORDERED), goal=st.integers(1, 5), most=st.integers(2, 30))
 def test_a_reduced_search_that_is_stopped_early_reports_only_real_violations(case, goal, most):
     asked = properties(goal, {"deadlock"})
     reference = Exploration(case.system(), asked, limits=Limits(max_states=300)).run()

@@ -134,6 +134,14 @@ def check(
             rich_help_panel="Search",
         ),
     ] = True,
+    reduce: Annotated[
+        bool,
+        typer.Option(
+            "--reduce",
+            help="Remove the messages to which their receiver will never react: the same verdicts with fewer states.",
+            rich_help_panel="Search",
+        ),
+    ] = False,
     checkpoint: Annotated[
         Path | None,
         typer.Option(
@@ -198,7 +206,9 @@ def check(
         "engine": engine_of(engine),
         "symmetry": symmetry,
         "spill": spill,
-        "strict": bool(context.params.get("strict")),  # unless it is a parameter of the model
+        # These two are missing if they are parameters of the model.
+        "strict": bool(context.params.get("strict")),
+        "reduce": bool(context.params.get("reduce")),
     }
     asked, request = check_of(subject, property, deadlock, options), request_of(context)
     if spill is not None:

@@ -127,7 +127,7 @@ def _coverage(report: Simulation) -> Iterator[str]:
     """Yield lines about what the verdicts cover, and how often each fault budget was used up."""
     yield f"not the whole space: {report.stopped}"
     if any(verdict.path is not None and verdict.length for verdict in report.verdicts):
-        yield "the shortest walk is shown; a shorter schedule may exist, and `everyway check` would find it"
+        yield "a violating walk is shrunk; a shorter schedule may exist, and `everyway check` would find it"
     if isinstance(report.system, System):
         first = "the first " if report.distinct is None else ""
         for kind, budget in report.system.faults:
