@@ -21,7 +21,7 @@ from attrs import frozen
 
 from everyway.language import UsageError
 
-Result = TypeVar("Answer")
+Result = TypeVar("Result")
 
 CONNECT_TIMEOUT = "10s"
 """The timeout for connecting to a Dask scheduler."""

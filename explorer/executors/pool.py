@@ -18,7 +18,7 @@ from everyway.language import UsageError
 from .cluster import RemoteExecutor, connect, has_killed_workers
 
 Task = TypeVar("Task")
-Result = TypeVar("Answer")
+Result = TypeVar("Result")
 
 PROGRESS_INTERVAL_SECONDS = 0.1
 """The interval of progress callbacks while waiting for a worker."""

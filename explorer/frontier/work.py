@@ -14,7 +14,7 @@ from attrs import define, field, frozen
 
 DEFAULT_WORK = 80.0
 """The budget of ``everyway check`` without ``--within``: about a minute on two cores."""
-WORK_AFTER_BUG = 1.0
+WORK_AFTER_BUG = 0.5
 """The work that is still spent after the first bug, on shorter counterexamples and on the other promises."""
 
 PER_MODEL = 0.02
