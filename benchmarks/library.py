@@ -1,7 +1,7 @@
-"""Checks that ``everyway check MODEL`` finds no mistake in the library's correct models, even with extra time.
+"""Checks that ``everyway check MODEL`` finds no bug in the library's correct models, even with a larger budget.
 
-A longer automatic search reaches configurations that the default budget reaches only on a fast or idle machine. A
-violation there is a wrong verdict: the model has a bug, or lacks an assumption.
+A longer automatic search reaches configurations that the default budget does not. A violation there means that the
+model has a bug, or lacks an assumption.
 """
 
 from __future__ import annotations
@@ -14,25 +14,25 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
+from everyway.explorer.frontier.work import DEFAULT_WORK
 from everyway.models.catalogue import PLACES
 
 BUDGET_FACTOR = 3
-"""The time for each model, as a multiple of the default of ``everyway check``."""
+"""The work budget for each model, as a multiple of the default of ``everyway check``."""
 BROKEN_BY_DESIGN = ("duel",)
 """Models that exist to show a violation."""
 CORRECT_MODELS = tuple(name for name in PLACES if name not in BROKEN_BY_DESIGN)
 
 
-def check_command(name: str, within: str, on: str | None) -> list[str]:
+def check_command(name: str, max_work: float, on: str | None) -> list[str]:
     """Return the command that searches a model, or a variant given as ``model/variant``."""
     model, _, variant = name.partition("/")
-    command = [sys.executable, "-m", "everyway", "check", model, "--within", within, "--json"]
+    command = [sys.executable, "-m", "everyway", "check", model, "--max-work", str(max_work), "--json"]
     return command + (["--variant", variant] if variant else []) + (["--on", on] if on else [])
 
 
 def summarize(report: Mapping[str, Any]) -> str:
-    """Return the size of a search, its mistakes and its undecided promises, from its JSON report."""
+    """Return the size of a search, its bugs and its undecided promises, from its JSON report."""
     if "promises" not in report:
         return str(report["message"])
     parts = [f"{report['checks']:,} checks, {report['states']:,} states"]
@@ -47,9 +47,9 @@ def summarize(report: Mapping[str, Any]) -> str:
     return "; ".join(parts)
 
 
-def search(name: str, within: str, on: str | None) -> tuple[int, str]:
+def search(name: str, max_work: float, on: str | None) -> tuple[int, str]:
     """Run the automatic search on one model; return its exit code and a summary."""
-    done = subprocess.run(check_command(name, within, on), capture_output=True, text=True, check=False)
+    done = subprocess.run(check_command(name, max_work, on), capture_output=True, text=True, check=False)
     try:
         return done.returncode, summarize(json.loads(done.stdout))
     except json.JSONDecodeError:
@@ -64,10 +64,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
         "models", nargs="*", metavar="MODEL", help="a model, or MODEL/VARIANT (default: all correct models)"
     )
     parser.add_argument(
-        "--within",
-        default=f"{BUDGET_FACTOR * DEFAULT_WITHIN_SECONDS:g}s",
-        metavar="TIME",
-        help="the time for each model (default: %(default)s)",
+        "--max-work",
+        type=float,
+        default=BUDGET_FACTOR * DEFAULT_WORK,
+        metavar="N",
+        help="the work budget for each model (default: %(default)s)",
     )
     parser.add_argument("--on", metavar="PLACE", help="as for everyway check (default: all cores)")
     options = parser.parse_args(arguments)
@@ -75,7 +76,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     failed = []
     for name in names:
         started = time.monotonic()
-        code, summary = search(name, options.within, options.on)
+        code, summary = search(name, options.max_work, options.on)
         result = f"EXIT {code}" if code else "ok"
         print(f"{name:20} {result:6} {time.monotonic() - started:4.0f} s  {summary}", flush=True)
         if code:

@@ -1,7 +1,7 @@
-"""Forty mistakes in six protocols, of the kind that students and engineers make: does a climb find them?
+"""Forty seeded bugs in six protocols, of the kind that students and engineers write.
 
-Each is the library's protocol with one rule read wrongly or forgotten, at its usual parameters; none is among the
-library's own variants. ``climbing.py`` lets `everyway check` without bounds look for each.
+Each is a library protocol with its default parameters and one rule misread or forgotten. None is among the library's
+own variants. ``climbing.py`` checks that plain ``everyway check`` finds each.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from everyway.models import (
 
 @frozen
 class CountingProposer(paxos.Proposer):
-    """Counts promises, not who made them."""
+    """Counts promises instead of distinct acceptors."""
 
     heard: int = volatile(0)
 
@@ -44,13 +44,13 @@ class CountingProposer(paxos.Proposer):
 
 
 class PromisesCounted(paxos.Paxos):
-    """One acceptor's promise that arrives twice counts for two."""
+    """A duplicated promise counts twice."""
 
     proposer_class = CountingProposer
 
 
 class SecretiveAcceptor(paxos.Acceptor):
-    """Promises, and does not say what it has accepted."""
+    """Omits its accepted proposal from a promise."""
 
     @on(paxos.Prepare)
     def promise(self, prepare: paxos.Prepare, proposer: NodeId) -> Steps:
@@ -60,13 +60,13 @@ class SecretiveAcceptor(paxos.Acceptor):
 
 
 class AcceptedNotTold(paxos.Paxos):
-    """A promise does not tell what was accepted."""
+    """A promise does not report the accepted proposal."""
 
     acceptor_class = SecretiveAcceptor
 
 
 class DemocraticProposer(paxos.Proposer):
-    """Takes the value that most acceptors tell of."""
+    """Proposes the value that most acceptors report."""
 
     def value(self, answers: paxos.Answers) -> str:
         values = Counter(one.value for one in paxos.accepted_in(answers))
@@ -74,7 +74,7 @@ class DemocraticProposer(paxos.Proposer):
 
 
 class MostFrequentValue(paxos.Paxos):
-    """Of the values that it hears of, a proposer takes the most frequent one, not that of the highest number."""
+    """A proposer takes the most frequent reported value, not the one with the highest number."""
 
     proposer_class = DemocraticProposer
 
@@ -95,7 +95,7 @@ class ComparedWithAccepted(paxos.Paxos):
 
 
 class RepeatingProposer(paxos.Proposer):
-    """Proposes at every promise from the majority on."""
+    """Proposes again for each promise after the majority."""
 
     @on(paxos.Promise)
     def count_promise(self, promise: paxos.Promise, acceptor: NodeId) -> Steps:
@@ -111,13 +111,13 @@ class RepeatingProposer(paxos.Proposer):
 
 
 class ProposesAgain(paxos.Paxos):
-    """A promise that comes after the majority's makes the proposer propose once more, perhaps another value."""
+    """A promise that arrives after the majority makes the proposer propose again, possibly another value."""
 
     proposer_class = RepeatingProposer
 
 
 class ForgettingAcceptor(paxos.Acceptor):
-    """Begins anew with each promise."""
+    """Clears its accepted proposal with each promise."""
 
     @on(paxos.Prepare)
     def promise(self, prepare: paxos.Prepare, proposer: NodeId) -> Steps:
@@ -135,7 +135,7 @@ class PromiseClearsAccepted(paxos.Paxos):
 
 @frozen
 class HalfDurableAcceptor(paxos.Acceptor):
-    """Has only its promise on disk."""
+    """Stores only its promise durably."""
 
     accepted: paxos.Proposal | None = volatile(None)
 
@@ -150,7 +150,7 @@ class AcceptedNotOnDisk(paxos.Paxos):
 
 
 class ReleasedServer(raft.Server):
-    """Takes its vote back once there is a leader."""
+    """Clears its vote when it hears from a leader."""
 
     @on(raft.Append)
     def append(self, append: raft.Append, leader: NodeId) -> Steps:
@@ -165,7 +165,7 @@ class VoteFreeAfterHeartbeat(raft.Raft):
 
 
 class AcceptingServer(raft.Server):
-    """Does not look at the term of what it is to append."""
+    """Ignores the term of an append request."""
 
     @on(raft.Append)
     def append(self, append: raft.Append, leader: NodeId) -> Steps:
@@ -173,13 +173,13 @@ class AcceptingServer(raft.Server):
 
 
 class StaleLeaderObeyed(raft.Raft):
-    """Followers append what the leader of an earlier term sends."""
+    """Followers accept entries from the leader of an earlier term."""
 
     server_class = AcceptingServer
 
 
 class UnrecordedServer(raft.Server):
-    """Counts its own vote, and makes no note of it."""
+    """Counts its own vote without recording it."""
 
     def candidacy(self, term: int) -> Step:
         step = super().candidacy(term)
@@ -187,14 +187,14 @@ class UnrecordedServer(raft.Server):
 
 
 class OwnVoteNotNoted(raft.Raft):
-    """A candidate counts its own vote, but does not write it down, and votes for another as well."""
+    """A candidate counts its own vote without recording it, and also votes for another."""
 
     server_class = UnrecordedServer
 
 
 @frozen
 class TermForgettingServer(raft.Server):
-    """Has its vote and its log on disk, but not the term."""
+    """Stores its vote and its log durably, but not its term."""
 
     term: int = volatile(0)
 
@@ -206,20 +206,20 @@ class TermNotOnDisk(raft.Raft):
 
 
 class RoundingServer(raft.Server):
-    """Half of the servers are enough for it."""
+    """Takes half of the servers for a majority."""
 
     def is_majority(self, servers: frozenset[NodeId]) -> bool:
         return 2 * len(servers & self.members) >= len(self.members)
 
 
 class HalfIsMajority(raft.Raft):
-    """ ">=" instead of ">" in the majority, which shows with an even number of servers."""
+    """The majority test uses >= instead of >, which matters with an even number of servers."""
 
     server_class = RoundingServer
 
 
 class HoardingServer(raft.Server):
-    """Keeps the votes it got when it stands again."""
+    """Keeps its votes when it starts a new election."""
 
     def candidacy(self, term: int) -> Step:
         step = super().candidacy(term)
@@ -227,7 +227,7 @@ class HoardingServer(raft.Server):
 
 
 class VotesNotReset(raft.Raft):
-    """A candidate that stands again still counts the votes of the term before."""
+    """A candidate in a new election still counts the votes of the previous term."""
 
     server_class = HoardingServer
 
@@ -247,13 +247,13 @@ class BoastingServer(raft.Server):
 
 
 class WholeLogAcknowledged(raft.Raft):
-    """A follower acknowledges its whole log, also what the leader never sent."""
+    """A follower acknowledges its whole log, including entries that the leader never sent."""
 
     server_class = BoastingServer
 
 
 class KeepingServer(raft.Server):
-    """Adds only what lies behind its own log."""
+    """Appends only entries beyond the end of its log."""
 
     def merged(self, append: raft.Append) -> raft.Log:
         return self.log + append.entries[len(self.log) - append.previous_index :]
@@ -266,20 +266,20 @@ class ConflictsKept(raft.Raft):
 
 
 class FaithfulServer(raft.Server):
-    """Votes for the same candidate for ever."""
+    """Never clears its vote."""
 
     def follow(self, term: int) -> FaithfulServer:
         return evolve(super().follow(term), voted_for=self.voted_for)
 
 
 class VoteNeverReset(raft.Raft):
-    """A new term does not free the vote."""
+    """A new term does not clear the vote."""
 
     server_class = FaithfulServer
 
 
 class UnmovedServer(raft.Server):
-    """Votes in a newer term without entering it."""
+    """Votes in a newer term without adopting it."""
 
     @on(raft.RequestVote)
     def vote(self, request: raft.RequestVote, candidate: NodeId) -> Steps:
@@ -288,7 +288,7 @@ class UnmovedServer(raft.Server):
 
 
 class TermNotAdopted(raft.Raft):
-    """A server that votes for a candidate of a newer term stays in its own."""
+    """A server that votes for a candidate of a newer term keeps its own term."""
 
     server_class = UnmovedServer
 
@@ -311,13 +311,13 @@ class TallyingCoordinator(two_phase_commit.Coordinator):
 
 
 class VotesCounted(two_phase_commit.TwoPhaseCommit):
-    """One participant's yes that arrives twice counts for two."""
+    """A duplicated yes counts twice."""
 
     coordinator_class = TallyingCoordinator
 
 
 class PresumingCoordinator(two_phase_commit.Coordinator):
-    """Takes silence for consent."""
+    """Treats a missing vote as yes."""
 
     def stop_waiting(self) -> Steps:
         if self.phase is two_phase_commit.Phase.WAITING:
@@ -325,13 +325,13 @@ class PresumingCoordinator(two_phase_commit.Coordinator):
 
 
 class SilenceIsYes(two_phase_commit.TwoPhaseCommit):
-    """If nobody has refused until the timeout, the coordinator commits."""
+    """The coordinator commits at the timeout if it has received no refusal."""
 
     coordinator_class = PresumingCoordinator
 
 
 class RashCoordinator(two_phase_commit.Coordinator):
-    """Finishes after a restart what it has begun."""
+    """Commits an open transaction after a restart."""
 
     @restart
     def recover(self) -> Steps:
@@ -340,13 +340,13 @@ class RashCoordinator(two_phase_commit.Coordinator):
 
 
 class RestartCommits(two_phase_commit.TwoPhaseCommit):
-    """A coordinator that crashed while it collected votes commits when it is back."""
+    """A coordinator that crashed while collecting votes commits when it restarts."""
 
     coordinator_class = RashCoordinator
 
 
 class CarelessCoordinator(two_phase_commit.Coordinator):
-    """Answers a question before it knows."""
+    """Answers a query before it has decided."""
 
     @on(two_phase_commit.Inquire)
     def answer(self, _: two_phase_commit.Inquire, participant: NodeId) -> Steps:
@@ -354,13 +354,13 @@ class CarelessCoordinator(two_phase_commit.Coordinator):
 
 
 class UndecidedMeansAbort(two_phase_commit.TwoPhaseCommit):
-    """Who asks for the decision while votes are still counted is told to abort."""
+    """A query for the decision is answered with abort while votes are still being counted."""
 
     coordinator_class = CarelessCoordinator
 
 
 class EagerCoordinator(two_phase_commit.Coordinator):
-    """Tells each voter at once."""
+    """Sends commit to each voter at once."""
 
     @on(two_phase_commit.Yes)
     def count_vote(self, yes: two_phase_commit.Yes, voter: NodeId) -> Steps:
@@ -369,7 +369,7 @@ class EagerCoordinator(two_phase_commit.Coordinator):
 
 
 class CommitForEachYes(two_phase_commit.TwoPhaseCommit):
-    """Each participant that votes yes is told to commit, without regard to the others."""
+    """Each participant that votes yes gets commit, regardless of the other votes."""
 
     coordinator_class = EagerCoordinator
 
@@ -396,7 +396,7 @@ class VotesAfterAborting(two_phase_commit.TwoPhaseCommit):
 
 
 class TimidCoordinator(three_phase_commit.Coordinator):
-    """Aborts if somebody does not get ready."""
+    """Aborts if a participant does not acknowledge the pre-commit."""
 
     def stop_waiting(self) -> Steps:
         if not self.decision and self.phase is not three_phase_commit.Phase.INITIAL and not self.is_back:
@@ -404,13 +404,13 @@ class TimidCoordinator(three_phase_commit.Coordinator):
 
 
 class MissingAckAborts(three_phase_commit.ThreePhaseCommit):
-    """The coordinator aborts if an acknowledgement is missing, while others may finish by committing."""
+    """The coordinator aborts if an acknowledgement is missing, although the others may commit."""
 
     coordinator_class = TimidCoordinator
 
 
 class RefusalsCountedCoordinator(three_phase_commit.Coordinator):
-    """Waits for answers, whatever they say."""
+    """Counts answers without reading them."""
 
     @on(three_phase_commit.No)
     def give_up(self, _: three_phase_commit.No, voter: NodeId) -> Steps:
@@ -418,7 +418,7 @@ class RefusalsCountedCoordinator(three_phase_commit.Coordinator):
 
 
 class AnyAnswerIsYes(three_phase_commit.ThreePhaseCommit):
-    """Once everybody has answered the coordinator makes all ready, also if somebody has refused."""
+    """The coordinator sends pre-commit once all have answered, even if one refused."""
 
     coordinator_class = RefusalsCountedCoordinator
 
@@ -433,7 +433,7 @@ class WithSurvivor(three_phase_commit.ThreePhaseCommit):
 
 
 class TimidSurvivor(three_phase_commit.Survivor):
-    """Aborts if anybody was not ready."""
+    """Aborts if any survivor has not pre-committed."""
 
     def judge(self, survivors: frozenset[NodeId], reported: frozenset[three_phase_commit.Phase]) -> Step:
         if three_phase_commit.Phase.WAITING in {self.phase, *reported}:
@@ -442,13 +442,13 @@ class TimidSurvivor(three_phase_commit.Survivor):
 
 
 class OneWaitingAborts(WithSurvivor):
-    """Whoever takes over aborts if one is not ready, instead of making it ready."""
+    """A backup coordinator aborts if a survivor has not pre-committed, instead of sending it pre-commit."""
 
     survivor_class = TimidSurvivor
 
 
 class HastySurvivor(three_phase_commit.Survivor):
-    """Commits as soon as it knows that it may."""
+    """Commits as soon as it learns of a pre-commit."""
 
     def judge(self, survivors: frozenset[NodeId], reported: frozenset[three_phase_commit.Phase]) -> Step:
         step = super().judge(survivors, reported)
@@ -456,13 +456,13 @@ class HastySurvivor(three_phase_commit.Survivor):
 
 
 class SurvivorsNotMadeReady(WithSurvivor):
-    """Whoever takes over commits without making the other survivors ready first."""
+    """A backup coordinator commits without sending pre-commit to the other survivors."""
 
     survivor_class = HastySurvivor
 
 
 class IndependentSurvivor(three_phase_commit.Survivor):
-    """Knows after a restart what to do."""
+    """Decides alone after a restart."""
 
     @restart
     def recover(self) -> Steps:
@@ -472,20 +472,20 @@ class IndependentSurvivor(three_phase_commit.Survivor):
 
 
 class ReadyCommitsAfterRestart(WithSurvivor):
-    """Who was ready when it crashed commits when it is back, without asking."""
+    """A participant that crashed after pre-commit commits when it restarts, without asking."""
 
     survivor_class = IndependentSurvivor
 
 
 @frozen
 class ForgetfulSurvivor(three_phase_commit.Survivor):
-    """Keeps in memory how far it has come."""
+    """Keeps its phase in memory only."""
 
     phase: three_phase_commit.Phase = volatile(three_phase_commit.Phase.INITIAL)
 
 
 class PhaseNotOnDisk(WithSurvivor):
-    """A participant does not write down how far it has come."""
+    """A participant's phase is lost in a crash."""
 
     survivor_class = ForgetfulSurvivor
 
@@ -494,7 +494,7 @@ class PhaseNotOnDisk(WithSurvivor):
 
 
 class ConfusedProducer(outbox.Producer):
-    """Takes every confirmation for that of the oldest message."""
+    """Applies every confirmation to the oldest message."""
 
     @on(outbox.Confirm)
     def delete(self, confirm: outbox.Confirm) -> Steps:
@@ -506,14 +506,14 @@ class ConfusedProducer(outbox.Producer):
 
 
 class OldestDeleted(outbox.Outbox):
-    """Whatever is confirmed, the relay deletes the oldest message of the table."""
+    """The relay deletes the oldest message of the table, whichever one was confirmed."""
 
     producer_class = ConfusedProducer
 
 
 @frozen
 class ForgetfulConsumer(outbox.Consumer):
-    """Remembers in memory what it has carried out."""
+    """Keeps the processed message ids in memory only."""
 
     seen: frozenset[int] = volatile(frozenset())
 
@@ -527,26 +527,26 @@ class ForgetfulConsumer(outbox.Consumer):
 
 
 class SeenInMemory(outbox.Outbox):
-    """The consumer keeps in memory which messages it has carried out."""
+    """The consumer forgets in a crash which messages it has processed."""
 
     consumer_class = ForgetfulConsumer
 
 
 class ShortsightedConsumer(outbox.Consumer):
-    """Knows the last message only."""
+    """Remembers only the last message."""
 
     def knows(self, order: int) -> bool:
         return self.effects[-1:] == (order,)
 
 
 class LastOnlyKnown(outbox.Outbox):
-    """The consumer compares a message only with the last one that it has carried out."""
+    """The consumer deduplicates only against the last message that it processed."""
 
     consumer_class = ShortsightedConsumer
 
 
 class CarelessBroker(outbox.Broker):
-    """Takes every acknowledgement for that of the oldest message."""
+    """Applies every acknowledgement to the oldest message."""
 
     @on(outbox.Acknowledge)
     def drop(self, acknowledge: outbox.Acknowledge) -> Steps:
@@ -555,13 +555,13 @@ class CarelessBroker(outbox.Broker):
 
 
 class AnyAcknowledgementDrops(outbox.Outbox):
-    """The broker drops its oldest message at any acknowledgement, be it that of an earlier one."""
+    """The broker drops its oldest message at any acknowledgement, even that of an earlier message."""
 
     broker_class = CarelessBroker
 
 
 class AtMostOnceBroker(outbox.Broker):
-    """Drops what it has delivered."""
+    """Drops a message when it sends it."""
 
     @choice
     def deliver(self) -> Steps:
@@ -577,7 +577,7 @@ class DroppedWhenDelivered(outbox.Outbox):
 
 @frozen
 class PollingProducer(outbox.Producer):
-    """Publishes what has a greater number than the last one; transactions end in any order."""
+    """Publishes only ids above the last one, although transactions commit in any order."""
 
     last: int = durable(0)
 
@@ -596,7 +596,7 @@ class PollingProducer(outbox.Producer):
 
 
 class NumbersSkipped(outbox.Outbox):
-    """The relay asks for messages after the last number it has seen; one that was committed later is skipped."""
+    """The relay polls for ids above the last one that it saw, and skips a lower one that commits later."""
 
     producer_class = PollingProducer
 
@@ -605,7 +605,7 @@ class NumbersSkipped(outbox.Outbox):
 
 
 class ThriftyService(lease_lock.LockService):
-    """Takes a new token only after a release."""
+    """Increments the token only at a release."""
 
     @on(lease_lock.Acquire)
     def grant(self, _: lease_lock.Acquire, client: NodeId) -> Steps:
@@ -622,7 +622,7 @@ class ThriftyService(lease_lock.LockService):
 
 
 class TokenReused(lease_lock.LeaseLock):
-    """The token grows when the lock is released, not when it is granted: after a lease ran out it is given again."""
+    """The token grows at a release instead of a grant, so it is reused after a lease expires."""
 
     service_class = ThriftyService
 
@@ -641,7 +641,7 @@ class HighestTokenInMemory(lease_lock.LeaseLock):
 
 
 class ObligingStorage(lease_lock.Storage):
-    """Notes the token of whoever came last."""
+    """Records the token of the last request."""
 
     @on(lease_lock.Write)
     def write(self, write: lease_lock.Write, client: NodeId) -> Steps:
@@ -650,13 +650,13 @@ class ObligingStorage(lease_lock.Storage):
 
 
 class RefusedTokenNoted(lease_lock.LeaseLock):
-    """The storage notes the last token, not the highest: a refused write opens the door for the next old one."""
+    """The storage records the last token, not the highest, so a refused write admits the next stale one."""
 
     storage_class = ObligingStorage
 
 
 class ObligingService(lease_lock.LockService):
-    """Takes the lock back from whoever has it."""
+    """Releases the lock, whoever holds it."""
 
     @on(lease_lock.Release)
     def take_back(self, release: lease_lock.Release, client: NodeId) -> Steps:
@@ -665,13 +665,13 @@ class ObligingService(lease_lock.LockService):
 
 
 class AnybodyReleases(lease_lock.LeaseLock):
-    """The release of one whose lease had run out frees the lock of the next holder."""
+    """A client whose lease has expired releases the next holder's lock."""
 
     service_class = ObligingService
 
 
 class BelatedClient(redlock.Client):
-    """Counts keys that it gets after it has given up."""
+    """Counts keys that arrive after it has given up."""
 
     @on(redlock.Granted)
     def count_granted(self, granted: redlock.Granted, server: NodeId) -> Steps:
@@ -683,7 +683,7 @@ class BelatedClient(redlock.Client):
 
 
 class LateKeysCounted(redlock.Redlock):
-    """A client that has given up, and deleted its keys, takes the lock when the answers come in late."""
+    """A client that has given up and deleted its keys takes the lock when late answers arrive."""
 
     client_class = BelatedClient
 
@@ -742,4 +742,4 @@ MISTAKES: dict[str, tuple[type[Model], ...]] = {
         LateKeysCounted,
     ),
 }
-"""The mistakes by protocol."""
+"""The seeded bugs, by protocol."""
