@@ -81,7 +81,8 @@ class SearchProgress:
         assert self._live is not None
         status = printable(status.translate(TO_ASCII) if self._ascii_only else status)
         text = Text(status, style="dim")
-        text.truncate(self._live.console.width - 3, overflow="crop")
+        # Leave room for the spinner and for the echo of Ctrl-C, which must not wrap the line.
+        text.truncate(self._live.console.width - 6, overflow="crop")
         self._spinner.update(text=text)
         # A display that is taller than the terminal could not be erased.
         table = self._table[: max(0, self._live.console.height - 3)]

@@ -35,6 +35,8 @@ ASCII_MARKS = {Outcome.HOLDS: "+", Outcome.VIOLATED: "x", Outcome.UNKNOWN: "?"}
 STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN: "yellow"}
 COLUMN = 10
 """The column at which text starts after labels such as "visited" and "notice"."""
+LINES_AFTER_REPORT = 3
+"""Screen lines reserved for the prompt and for messages about saved files."""
 Sections = dict[str, Iterable[str]]
 """The lines of each section, by label."""
 
@@ -59,6 +61,7 @@ def print_report(
         print_json(as_json(report), ascii_only=options.ascii)
         return
     out = console()
+    out.record = out.is_terminal
     ascii_only = options.ascii or not supports_unicode(out)
     say(out, subject(report.system), "bold", ascii_only=ascii_only)
     if isinstance(report.system, System):
@@ -70,6 +73,7 @@ def print_report(
     if report.check.fairness:
         say(out, report.check.fairness, "dim", ascii_only=ascii_only)
     out.print()
+    _take_line_count(out)
     _print_verdicts(report, out, ascii_only)
     _print_caveats(report, out, ascii_only)
     if not options.quiet:
@@ -86,6 +90,15 @@ def print_report(
     print_section(out, lead, [one.text for one in never_happened], "yellow", ascii_only=ascii_only)
     if options.verbose:
         _print_action_counts(report, out, ascii_only)
+    if _take_line_count(out) > out.height - LINES_AFTER_REPORT:  # the verdicts have scrolled off the screen
+        out.print()
+        _print_verdicts(report, out, ascii_only)
+        _print_caveats(report, out, ascii_only, "above")
+
+
+def _take_line_count(out: Console) -> int:
+    """Return how many lines a terminal has received since the last call; 0 if the output is no terminal."""
+    return out.export_text().count("\n") if out.record else 0
 
 
 def print_section(
@@ -97,14 +110,14 @@ def print_section(
         say(console, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
 
 
-def _print_caveats(report: Report, console: Console, ascii_only: bool) -> None:
+def _print_caveats(report: Report, console: Console, ascii_only: bool, notices_at: str = "below") -> None:
     """Print the assumptions of the verdicts, and whether a strict check failed."""
     if report.assumptions or report.fails_on_notices:
         console.print()
     texts = [finding.text for finding in report.assumptions]
     print_section(console, "assumes", texts, "yellow", ascii_only=ascii_only)
     if report.fails_on_notices:
-        text = f"the check fails because of {counted(len(report.notices), 'notice')} below"
+        text = f"the check fails because of {counted(len(report.notices), 'notice')} {notices_at}"
         print_section(console, "strict", [text], "bold red", ascii_only=ascii_only)
 
 

@@ -166,6 +166,15 @@ def test_a_terminal_shows_the_table_while_it_fills_in(transfer):
     assert process.returncode == 1
 
 
+@pytest.mark.parametrize(("lines", "tables"), [(24, 2), (100, 1)])
+def test_a_single_check_repeats_verdicts_that_scrolled_off_the_screen(everyway, monkeypatch, lines, tables):
+    monkeypatch.setenv("TTY_COMPATIBLE", "1")
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    monkeypatch.setenv("LINES", str(lines))
+    result = everyway("check", "job-table", "--variant", "read-then-write")
+    assert result.stdout.count("violated in 6 steps") == tables
+
+
 def test_the_memory_limit_applies_to_the_automatic_search(everyway, transfer):
     result = everyway("check", transfer, "--within", "100s", "--memory", "2M")
     assert result.exit_code == 3
