@@ -169,6 +169,10 @@ class ModelAdapter:
         values: list[Any] = self._model.parts[part].values
         return values
 
+    def cell_keys(self) -> list[Hashable | None]:
+        """Return the key of each cell in its variable, or None for a plain variable."""
+        return [key for _, key in self._tables.layout.cells]
+
     def delays_timeouts(self, part: int) -> bool:
         """Return whether a step that changes a part keeps late timeouts from firing."""
         return bool(self._model.parts[part].matters)

@@ -18,6 +18,8 @@ from .mdd import ANY, PROBE, Entry, Manager, Relation
 
 MAX_VALUES = 200_000
 """A part with more values than this is probably unbounded, and a diagram cannot compress it anyway."""
+WORK_PER_LOOKUP, WORK_PER_EVENT = 150, 100
+"""What learning costs in Python, in the units of ``Manager.work``."""
 
 
 class Assignment(NamedTuple):
@@ -118,6 +120,7 @@ class Events:
         part = self.model.part_of(probe.lookup)
         if value > MAX_VALUES:
             raise UnsupportedError(f"{self.model.name(part)} takes more than {MAX_VALUES:,} values")
+        self.manager.charge(WORK_PER_LOOKUP)
         try:
             self._look_up(probe, part, value)
         except ModelError:
@@ -169,6 +172,7 @@ class Events:
                 effects[update.part] = (*earlier, update)
         event = Event(source, branch, guards, effects, self.chain(effects))
         self.by_origin[source.origin].append(event)
+        self.manager.charge(WORK_PER_EVENT)
         if source.origin in (Origin.ORDINARY, Origin.ENVIRONMENT):
             self.manager.learn_event(event.relation)
 

@@ -29,7 +29,7 @@ Integers = NDArray[np.int64]
 
 ANY, PROBE = 0xFFFFFFFF, 0x80000000
 WORK_PER_POLL = 1 << 15
-"""Units of work, each about one operation on a node, between two checks of time and memory."""
+"""Units of work between two checks of time and memory. A unit is one operation on a node, or about 0.3 µs."""
 MIN_COLLECTED_BYTES = 256 << 20
 """Garbage is not collected below this size unless memory is short, since collecting also discards cached results."""
 MAX_CACHE_BYTES = 1 << 30
@@ -120,6 +120,10 @@ class Manager:
     def nbytes(self) -> int:
         """The memory allocated by the kernel, in bytes."""
         return int(self._header.bytes)
+
+    def charge(self, work: int) -> None:
+        """Count work that was done in Python."""
+        self._header.work += work
 
     @contextmanager
     def work_limit(self, work: float) -> Iterator[None]:

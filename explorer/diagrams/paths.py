@@ -42,7 +42,8 @@ class PathFinder:
         self._search_all(target)
         if self._visited & target:
             return self._replay(self._trace_back(self._layers, target)), True
-        cone = self._transitions.reaching(self._manager.set_of([self._with_fewest_faults(target).first()]))
+        chosen = self._manager.set_of([self._with_fewest_faults(target).first()])
+        cone = self._transitions.reaching(chosen, self._space.reached)
         layers = [self._space.initial & cone]
         while layers[-1] and not layers[-1] & target:
             cone -= layers[-1]

@@ -25,6 +25,8 @@ from .space import StateSpace
 
 MIN_SPLIT_VIEWS, MAX_BATCH_VIEWS = 48, 1 << 13
 """Fewer views than the first number are always evaluated one by one. More than the second are always split first."""
+WORK_PER_EVALUATION = 100
+"""What one evaluation of a predicate costs, in the units of ``Manager.work``."""
 _IRRELEVANT, _SATISFIED, _FOUND, _RAISED = range(4)
 _GOALS = (PropertyKind.POSSIBLE, PropertyKind.RECOVERABLE, PropertyKind.ATOM)
 
@@ -160,6 +162,7 @@ class _Evaluator:
                 results.append(recorder.ask(self._result, worlds, action))
                 if len(results) > MIN_SPLIT_VIEWS and len(recorder.reads) > len(self._reads):
                     break
+        self._manager.charge(WORK_PER_EVALUATION * len(results))
         self._recorder.reads.update(recorder.reads)
         if len(self._recorder.reads) > len(self._reads):
             raise _NewReadError
@@ -201,6 +204,9 @@ class StepEvaluator(_Evaluator):
             try:
                 judgement = self._classify(steps)
             except _NewReadError:
+                # What is read before a step is mostly read after it too, and each refinement is expensive.
+                before = [read for read in self._recorder.reads if read.part != "action"]
+                self._recorder.reads.update(dict.fromkeys(read._replace(world=1) for read in before))
                 continue
             entries = [
                 (level, ANY, self._manager.operation(partial(self._before, level)))

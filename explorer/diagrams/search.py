@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections import Counter
 from collections.abc import Callable, Sequence
@@ -29,12 +30,15 @@ from .order import choose_order
 from .space import StateSpace
 from .verdicts import Decider
 
-FIRST_STAGE_WORK, STAGE_FACTOR = 8_000_000, 4
+WORK_PER_SECOND = 3_000_000
+FIRST_STAGE_WORK, STAGE_FACTOR = 4_000_000, 4
 """Saturation pauses after this much work, and then after this many times as much, to look for violations."""
 MIN_PATH_WORK, PATH_WORK_SHARE = 2_000_000, 0.25
 """The search for shortest paths may take this much work, plus this share of the work of saturation."""
 ESTIMATE_TIME_FACTOR = 30
 """Between two estimates of the number of states, this many times the duration of one passes."""
+MIN_FREED_SHARE = 0.1
+"""At the memory limit, the search goes on only if this share of the diagrams' size can be freed."""
 
 
 class _StoppedError(Exception):
@@ -50,6 +54,7 @@ class DiagramSearch(BoundedSearch):
         limits: the limits on time and memory.
         on_progress: called several times a second.
         stop_when_decided: whether to stop between two stages if every property is decided.
+        max_work: a limit on ``work``. It stops the search like a time limit, but at the same point in every run.
 
     ``run`` raises ``UnsupportedError`` if the check needs the table engine.
     """
@@ -62,13 +67,22 @@ class DiagramSearch(BoundedSearch):
         limits: Limits | None = None,
         on_progress: ProgressCallback | None = None,
         stop_when_decided: bool = False,
+        max_work: float = math.inf,
     ) -> None:
         super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
-        self.system = system
+        self.system, self.statistics.engine = system, "diagrams"
         self.space: StateSpace | None = None
+        self._decider: Decider | None = None
         self._decided: dict[Property, Verdict] = {}
-        self._is_counted = False
-        self._next_estimate = 0.0 if on_progress else float("inf")
+        self._is_counted = self._is_finished = False
+        self._next_estimate = 0.0 if on_progress else math.inf
+        self._max_work, self._abandoned_work = max_work, 0
+        self._starts: list[Any] = []
+
+    @property
+    def work(self) -> int:
+        """The work done so far; ``WORK_PER_SECOND`` of it take about a second."""
+        return self._abandoned_work + (0 if self.space is None else self.space.manager.work)
 
     def _search(self) -> None:
         if boundary_of(self.system) is not None:
@@ -87,19 +101,19 @@ class DiagramSearch(BoundedSearch):
     def _search_with_current_parts(self, model: ModelAdapter) -> bool:
         """Search and decide. Return False if a step needs a part that has no level, such as a new channel."""
         try:
-            self.space = None  # frees the previous diagrams
+            self._abandoned_work, self.space, self._decider = self.work, None, None
             starts = [model.numbers_of(world) or {} for world in self._starts]
-            order = choose_order(model)
+            order = choose_order(model, starts)
             manager = Manager(len(order) + 1, self._poll, max(self.memory.left, 0))
             self.space = space = StateSpace(model, order, manager, starts)
-            decider = Decider(space, self._starts, self.statistics.premises, self._poll)
+            self._decider = decider = Decider(space, self._starts, self.statistics.premises, self._poll)
             self._explore(space, decider)
         except PartsChangedError:
             return False
         if space.has_timeouts and space.timeouts.is_due_in_livelock():
             raise UnsupportedError("late timeouts are armed in a livelock")
         path_work = MIN_PATH_WORK + PATH_WORK_SHARE * manager.work
-        self._count(space, decider, self._poll)
+        self._count(space, decider)
         decider.begin(path_work, is_complete=True)
         for prop in sorted(self.properties, key=lambda prop: prop.kind is PropertyKind.RECOVERABLE):
             self._note(decider.decide(prop))
@@ -130,7 +144,7 @@ class DiagramSearch(BoundedSearch):
     def _note(self, verdict: Verdict) -> None:
         if verdict.outcome is not Outcome.UNKNOWN:
             self._decided[verdict.property] = verdict
-        if verdict.path is not None and not self._is_counted:
+        if verdict.path is not None:
             self.found[verdict.property] = verdict
 
     def _with_schedule(self, error: ModelError, space: StateSpace, decider: Decider) -> Exception:
@@ -146,28 +160,50 @@ class DiagramSearch(BoundedSearch):
 
     def _poll(self) -> None:
         """Report progress, and raise ``_StoppedError`` at a limit."""
+        if self._is_finished:  # ``distances`` has its own time limit
+            self.memory.claim(0)
+            return
         space, begun = self.space, time.monotonic()
         if space is not None and not self._is_counted and begun > self._next_estimate:
             self.statistics.states = max(self.statistics.states, space.manager.estimate())
             self._next_estimate = begun + ESTIMATE_TIME_FACTOR * (time.monotonic() - begun)
-        if self._must_stop(0):
+            self.statistics.memory = space.manager.nbytes
+        if self._must_stop(0) and space is not None and self.stopped_by == StopReason.MAX_MEMORY:
+            self._free_memory(space.manager)
+        if self.work > self._max_work:
+            self.stopped_by = self.stopped_by or StopReason.MAX_SECONDS
+        if self.stopped_by:
             raise _StoppedError
 
+    def _free_memory(self, manager: Manager) -> None:
+        """Go on in spite of the memory limit if collecting garbage frees enough."""
+        manager.collect_garbage()
+        release_freed_memory()
+        if self.memory.left > MIN_FREED_SHARE * manager.nbytes:
+            self.stopped_by = ""
+
+    @property
+    def limit_description(self) -> str:
+        """Why the search was incomplete, as text; empty if it was complete."""
+        if self.stopped_by == StopReason.MAX_SECONDS and self.work > self._max_work:
+            return f"stopped at the limit on work, at {self.statistics.states:,} states"
+        return super().limit_description
+
     def _is_decided(self) -> bool:
-        return not self._is_counted and super()._is_decided()
+        return not self._is_counted and super()._is_decided()  # once all states are known, all is judged
 
     # Results.
 
-    def _count(self, space: StateSpace, decider: Decider, poll: Callable[[], object]) -> None:
-        """Fill in the statistics of the states that were reached."""
+    def _count(self, space: StateSpace, decider: Decider) -> None:
+        """Fill in the statistics of the complete space."""
         statistics, taken = self.statistics, Counter[Any]()
-        census = Census(space.reached, space.events, poll)
+        census = Census(space.reached, space.events, self._poll)
         statistics.states = census.states
         for states, events in space.groups():
-            counted = census if states is space.reached else Census(states, space.events, poll)
+            counted = census if states is space.reached else Census(states, space.events, self._poll)
             for event in events:
                 taken[event.action] += counted.steps(event.guards)
-        model = space.model
+        statistics.ends, model = count(decider.ends()), space.model
         pieces = {piece for some in model.pieces.values() for piece in some}
         statistics.values = {
             model.name(part): len(census.by_value(part)) for part in sorted({*space.order} - pieces)
@@ -177,8 +213,6 @@ class DiagramSearch(BoundedSearch):
             for value, states_with_it in census.by_value(model.budgets).items():
                 left = model.faults_left(value)
                 statistics.spent.update({kind: states_with_it for kind in left if initial[kind] and not left[kind]})
-        if not self.stopped_by:
-            statistics.ends = count(decider.ends())
         _count_actions(statistics, +taken)
         self._is_counted = True
 
@@ -187,10 +221,10 @@ class DiagramSearch(BoundedSearch):
         if space is None:
             return
         self.statistics.memory = space.manager.nbytes
-        space.manager.poll = self.time_limit.check
+        self._is_finished = True
         if self._is_counted:
             return
-        self.statistics.spent.clear()
+        self.statistics.states = max(self.statistics.states, self.statistics.starts)
         with suppress(MemoryError):
             self.statistics.states = count(space.reached)
         # Counting may take long. Every event that saturation has learned was enabled at least once.
@@ -202,6 +236,15 @@ class DiagramSearch(BoundedSearch):
             self._decided.get(prop) or Verdict(prop, Outcome.UNKNOWN, why=self.limit_description)
             for prop in self.properties
         )
+
+    def distances(self, prop: Property, worlds: Sequence[Any]) -> list[int | None] | None:
+        """Return the number of steps from each world to a violation of a property, or None if there is no path.
+
+        The result is None if that is unknown, as the search is incomplete or has not reached one of the worlds.
+        """
+        if not self.is_complete or self._decider is None:
+            return None
+        return self._decider.distances(prop, worlds)
 
     def growth(self) -> Growth | None:
         """Return None: a part that keeps growing makes the check fall back to the table engine, which reports it."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterable
 from typing import Any
@@ -54,7 +55,7 @@ def _is_temporal(prop: Property) -> bool:
     return prop.kind is PropertyKind.TEMPORAL
 
 
-def _saturate(check: Check, on_progress: ProgressCallback | None) -> DiagramSearch:
+def _saturate(check: Check, on_progress: ProgressCallback | None, max_work: float = math.inf) -> DiagramSearch:
     """Decide all properties except liveness. Raises ``UnsupportedError`` if the diagrams cannot."""
     if not isinstance(check.system, (System, Shared)):
         raise UnsupportedError("the states of a plain transition system have no parts")
@@ -69,6 +70,7 @@ def _saturate(check: Check, on_progress: ProgressCallback | None) -> DiagramSear
         limits=check.limits,
         on_progress=on_progress,
         stop_when_decided=check.stop_when_decided,
+        max_work=max_work,
     ).run()
 
 

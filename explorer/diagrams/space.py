@@ -41,12 +41,12 @@ class Transitions:
     def _timed_predecessors(self, target: StateSet) -> StateSet:
         return self._manager.union(allowed.preimage(target, relation) for allowed, relation in self.guarded)
 
-    def reaching(self, target: StateSet) -> StateSet:
-        """Return the reached states from which a path leads to ``target``."""
-        reached, found = self.all[0][0], self._manager.empty
+    def reaching(self, target: StateSet, within: StateSet) -> StateSet:
+        """Return the states from which a path leads to ``target`` without leaving ``within``."""
+        found = self._manager.empty
         while target:
-            found = reached.reaching(found | target, self._free)
-            target = self._timed_predecessors(found) - found
+            found = within.reaching(found | target, self._free)
+            target = (self._timed_predecessors(found) & within) - found
         return found
 
 

@@ -18,7 +18,7 @@ from .counting import count
 from .mdd import Change, StateSet
 from .paths import PathFinder
 from .predicates import Judgement, StateEvaluator, StepEvaluator
-from .space import StateSpace
+from .space import StateSpace, Transitions
 
 
 class Worlds(Set[Hashable]):
@@ -61,6 +61,10 @@ class Decider:
         self._system, self._time_limit = space.model.system, space.model.time_limit
         self._evaluators: dict[Property, Any] = {}
         self._ends: StateSet | None = None
+        self._all_steps: Transitions | None = None
+        self._violations: dict[Property, StateSet] = {}
+        self._within_steps: dict[Property, tuple[StateSet, list[StateSet]]] = {}
+        """For each property the states that can reach a violation, and those that can within 0, 1, ... steps."""
         self.begin(0, is_complete=False)
 
     def begin(self, path_work: float, *, is_complete: bool) -> None:
@@ -97,6 +101,7 @@ class Decider:
         judgement = self._judge(prop, self.ends() if prop.kind is PropertyKind.NO_DEADLOCK else self._space.reached)
         if prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER):
             self._premises[prop.name] = count(judgement.premise)
+        self._violations[prop] = judgement.found
         if not judgement.found:
             return self._not_found(prop)
         path, is_shortest = self.path_to(judgement.found)
@@ -136,6 +141,7 @@ class Decider:
             with self._time_limit:
                 if (broken := prop.judge_start(start)) is not None:
                     return Verdict(prop, Outcome.VIOLATED, (Visit(None, start),), broken)
+        self._violations[prop] = judgement.found
         if not judgement.found:
             return self._not_found(prop)
         path, is_shortest = self.path_to(judgement.found)
@@ -156,11 +162,14 @@ class Decider:
         allowed = space.transitions(
             lambda event: not event.action.is_fault and (prop.repairs or not event.action.is_repair)
         )
-        trapped = space.reached - allowed.reaching(self._judge(prop, space.reached).found)
+        # Most states lead to an end that is a goal, and then the predicate need not be evaluated on them.
+        trapped = space.reached - allowed.reaching(self._judge(prop, self.ends()).found, space.reached)
+        trapped -= allowed.reaching(self._judge(prop, trapped).found, trapped)
         for premise in premises_of(prop):
             concerned = self._judge(premise, space.reached).found
             self._premises[prop.name] = count(concerned)
             trapped &= concerned
+        self._violations[prop] = trapped
         if not trapped:
             return Verdict(prop, Outcome.HOLDS)
         path, is_shortest = self.path_to(trapped)
@@ -170,6 +179,25 @@ class Decider:
             raise _disagreement(prop)
         why = f"{worlds.size:,} of {count(space.reached):,} states are trapped"
         return Verdict(prop, Outcome.VIOLATED, path, broken, is_shortest, why=why, trapped=worlds)
+
+    def distances(self, prop: Property, worlds: Sequence[Any]) -> list[int | None] | None:
+        """Return the number of steps from each world to a violation; see ``DiagramSearch.distances``."""
+        space, singletons = self._space, [self._space.singleton(world) for world in worlds]
+        if prop not in self._violations or not all(state & space.reached for state in singletons):
+            return None
+        self._all_steps = steps = self._all_steps or space.transitions()
+        if prop not in self._within_steps:
+            violations = self._violations[prop]
+            self._within_steps[prop] = steps.reaching(violations, space.reached), [violations]
+        unsafe, within = self._within_steps[prop]
+        asked = space.manager.union(singletons) & unsafe
+        while asked - within[-1]:
+            within.append(within[-1] | steps.predecessors(unsafe, within[-1]))
+        first = 1 if prop.kind is PropertyKind.EVERY_STEP else 0
+        return [
+            next((distance for distance, near in enumerate(within, first) if state & near), None)
+            for state in singletons
+        ]
 
 
 def _disagreement(prop: Property) -> UnsupportedError:
