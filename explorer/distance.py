@@ -69,6 +69,8 @@ class ViolationDistances:
         """Return each state's number of steps to a violation of the verdict's property, or ``NEVER`` or ``UNKNOWN``."""
         if verdict.outcome is Outcome.HOLDS and verdict.property.kind is not PropertyKind.POSSIBLE:
             return [NEVER] * len(states)
+        if hasattr(self.search, "distances"):
+            return self._on_diagrams(verdict.property, states)
         try:
             if verdict.property not in self._found:
                 deadline = time.monotonic() + max(self._seconds_left, 0) + ABORT_AFTER_SECONDS
@@ -88,6 +90,16 @@ class ViolationDistances:
             self._found[verdict.property] = None
             return [UNKNOWN] * len(states)
         return [UNKNOWN if number < 0 else int(found[number]) for number in numbers]
+
+    def _on_diagrams(self, prop: Property, states: Sequence[Any]) -> list[int]:
+        found, deadline = None, time.monotonic() + self._seconds_left
+        if self._seconds_left > 0 and prop.kind is not PropertyKind.POSSIBLE:
+            try:
+                found = run_until(deadline, partial(self.search.distances, prop, states))
+                self._seconds_left = deadline - time.monotonic()
+            except (AbortedError, MemoryError):
+                self._seconds_left = 0
+        return [UNKNOWN] * len(states) if found is None else [NEVER if one is None else one for one in found]
 
     def _numbers_of(self, states: Sequence[Any]) -> list[int]:
         assert self._search is not None

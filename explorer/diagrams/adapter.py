@@ -11,7 +11,7 @@ import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from enum import Enum
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 import numpy as np
 from attrs import evolve, frozen
@@ -131,10 +131,10 @@ class ModelAdapter:
         self.budgets: int | None = tables.left if isinstance(system, System) else None
         """The part for the remaining faults."""
         self.pieces: dict[int, list[int]] = {
-            part: [self._model.part(f"{self.name(part)} of {name}", frozenset(), matters=False) for name in tables.names]
+            part: [self._add_piece(part, name) for name in tables.names]
             for part in self.observers
             if type(self.values(part)[0]) is EverSeen
-        }  # fmt: skip
+        }
         """For each ``EverSeen`` observer that is split, the parts for what each node's steps have added to it."""
         self._owners: dict[tuple[int, Hashable], int] = {}
         """The node that added each value to a split observer."""
@@ -143,6 +143,9 @@ class ModelAdapter:
         self._operations: dict[Hashable, Operation] = {}
         self._move_branches: dict[tuple[int, int], list[tuple[Branch, int | None]]] = {}
         self._budget_values = self._enumerate_budgets()
+
+    def _add_piece(self, observer: int, node: str) -> int:
+        return int(self._model.part(f"{self.name(observer)} of {node}", frozenset(), matters=False))
 
     def _enumerate_budgets(self) -> list[int]:
         if self.budgets is None:
@@ -252,28 +255,43 @@ class ModelAdapter:
         updates = [self._update(lookup) for lookup in move.puts]
         if self.observers and not move.then:
             updates += self._observations(move)
-        branch = Branch(move.then, tuple(changes), tuple(updates), move.action, move.awaits, move.is_cut, is_common)
+        branch = Branch(
+            move.then, tuple(changes), tuple(updates), move.action, move.awaits, move.is_cut, is_common
+        )
         return branch, after
 
     def _update(self, lookup: int) -> Operation:
         if lookup not in self._operations:
             evaluate = self._model._evaluators[lookup]
-            self._operations[lookup] = Operation(self.part_of(lookup), lambda value: (evaluate(value),))
+            self._operations[lookup] = self._speculative(
+                self.part_of(lookup), lambda value: (evaluate(value),)
+            )
         return self._operations[lookup]
 
     def condition(self, lookup: int, branch: Branch) -> Operation:
         """Return the operation that is defined on the values for which a lookup takes a common branch."""
-        part = self.part_of(lookup)
+        part, key = self.part_of(lookup), cast(Hashable, (lookup, branch))
+        operation = self._speculative(part, lambda value: self.branches(lookup, value).get(branch, ()))
         if part == self.budgets and self._budget_values:
-            # Equal conditions become one operation, so that the events that end with them share cached results.
-            table = tuple([tuple(self.branches(lookup, left).get(branch, ())) for left in self._budget_values])
-            key: Hashable = ("budgets", table)
-            if key not in self._operations:
-                self._operations[key] = Operation(part, dict(zip(self._budget_values, table, strict=True)).__getitem__)
-            return self._operations[key]
-        if (key := (lookup, branch)) not in self._operations:
-            self._operations[key] = Operation(part, lambda value: self.branches(lookup, value).get(branch, ()))
-        return self._operations[key]
+            # Equal conditions become one operation, so that the events with them share cached results.
+            key = "budgets", *[tuple(operation.apply(left)) for left in self._budget_values]
+        return self._operations.setdefault(key, operation)
+
+    def _speculative(self, part: int, function: Callable[[int], Sequence[int]]) -> Operation:
+        """Return an operation that is applied before the conditions at lower levels are tested.
+
+        If it fails, the step may not exist, so only the table engine can tell whether the model is wrong.
+        """
+
+        def apply(value: int) -> Sequence[int]:
+            try:
+                return function(value)
+            except (PartsChangedError, UnsupportedError, MemoryError):
+                raise
+            except Exception as error:
+                raise UnsupportedError(f"a step that may be disabled fails on {self.name(part)}") from error
+
+        return Operation(part, apply)
 
     # Observers.
 
@@ -289,7 +307,10 @@ class ModelAdapter:
                 if (key := ("observe", part, event)) not in self._operations:
                     self._operations[key] = Operation(part, partial(self._observe, position, event))
                 yield self._operations[key]
-            elif added := self._observed(position, self.values(part)[0], event).values - self.values(part)[0].values:
+            elif (
+                added := self._observed(position, self.values(part)[0], event).values
+                - self.values(part)[0].values
+            ):
                 yield self._addition(part, actor, added)
 
     def _observed(self, position: int, observer: Any, event: Event) -> Any:
@@ -358,7 +379,9 @@ class ModelAdapter:
             if None in owners.values():
                 return None
             for actor, piece in enumerate(pieces):
-                numbers[piece] = self._model.number(piece, frozenset(one for one in added if owners[one] == actor))
+                numbers[piece] = self._model.number(
+                    piece, frozenset(one for one in added if owners[one] == actor)
+                )
         return numbers
 
     def _rows(self, parts: Sequence[int], numbers: NDArray[np.int64]) -> NDArray[np.int64]:

@@ -110,7 +110,9 @@ class Census:
         """Return for each value at a level the number of states with that value that satisfy some guards below."""
         if (level, guards) not in self._value_counts:
             edges = self._diagram[level]
-            weights = self._above[level][edges.parents] * self._count_by_node(level + 1, guards)[edges.children]
+            weights = (
+                self._above[level][edges.parents] * self._count_by_node(level + 1, guards)[edges.children]
+            )
             self._value_counts[level, guards] = _sums(edges.values, weights, self._values[level][-1] + 1)
         return self._value_counts[level, guards]
 

@@ -104,8 +104,16 @@ class Events:
         if isinstance(effect, Assignment):
             return self.level[part], *effect
         if effect not in self._operations:
-            self._operations[effect] = self.manager.operation(partial(apply, effect))
+            self._operations[effect] = self.manager.operation(partial(self._apply, part, effect))
         return self.level[part], ANY, self._operations[effect]
+
+    def _apply(self, part: int, effect: Effect, value: int) -> Sequence[int]:
+        self._require_bounded(part, value)
+        return apply(effect, value)
+
+    def _require_bounded(self, part: int, value: int) -> None:
+        if value > MAX_VALUES:
+            raise UnsupportedError(f"{self.model.name(part)} takes more than {MAX_VALUES:,} values")
 
     def where(self, conditions: Mapping[int, Callable[[int], bool]]) -> Relation:
         """Return the relation that keeps the states in which some parts satisfy conditions."""
@@ -118,8 +126,7 @@ class Events:
     def _expand(self, number: int, value: int) -> None:
         probe = self._probes[number]
         part = self.model.part_of(probe.lookup)
-        if value > MAX_VALUES:
-            raise UnsupportedError(f"{self.model.name(part)} takes more than {MAX_VALUES:,} values")
+        self._require_bounded(part, value)
         self.manager.charge(WORK_PER_LOOKUP)
         try:
             self._look_up(probe, part, value)

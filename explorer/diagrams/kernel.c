@@ -472,11 +472,41 @@ static u32 arcs_of(Manager *m, u32 relation, u32 level, u32 value) {
     body                                                                                             \
   }
 
-/* Learning. The learned relations are indexed by their top level and the value there, so that adding one is cheap. */
+/* Learning.
 
-static inline u32 learned(const Manager *m, enum Learned kind, u32 level, u32 value) {
-  u32 relation = get(&m->learned, 2 * level + kind, value);
-  return relation == MISSING ? EMPTY : relation;
+   Adding a chain to a relation copies the nodes on its path, which may have thousands of entries. So the learned
+   relations are indexed by their top level and the value there, and each is kept in tiers like a log-structured merge
+   tree: tier t is merged into the next one after every 2^(TIER_BITS * (t + 1)) chains. */
+
+#define TIER_BITS 6
+#define COUNT_TIER 7 /* The key of the number of chains. */
+
+static inline u32 tier_key(enum Learned kind, u32 level, u32 tier) { return (2 * level + kind) << 3 | tier; }
+
+static inline u32 learned(const Manager *m, enum Learned kind, u32 level, u32 value, u32 tier) {
+  u32 found = get(&m->learned, tier_key(kind, level, tier), value);
+  return found == MISSING ? 0 : found;
+}
+
+/* Run `body` for each learned `relation` that may apply to a value. Chains that are learned meanwhile only move others
+   to higher tiers, so none is missed. */
+#define FOR_LEARNED(kind, level, value, body)                                                                      \
+  for (u32 is_any = 0, from = value; is_any < 2; is_any++, from = ANY)                                             \
+    for (u32 tier = 0; (u64)learned(m, kind, level, from, COUNT_TIER) >> TIER_BITS * tier; tier++) {               \
+      u32 relation = learned(m, kind, level, from, tier);                                                          \
+      body                                                                                                         \
+    }
+
+static u32 learn(Manager *m, enum Learned kind, u32 relation) {
+  u32 level = top_of(m, relation), value = entry_at(m, relation, 0)[0];
+  u32 count = learned(m, kind, level, value, COUNT_TIER) + 1;
+  put(m, &m->learned, tier_key(kind, level, COUNT_TIER), value, count);
+  for (u32 tier = 0; relation; tier++, count >>= TIER_BITS) {
+    u32 merged = merge(m, learned(m, kind, level, value, tier), relation);
+    relation = count % (1 << TIER_BITS) ? EMPTY : merged;
+    put(m, &m->learned, tier_key(kind, level, tier), value, relation ? EMPTY : merged);
+  }
+  return 0;
 }
 
 static u32 is_satisfiable(Manager *m, u32 node, u32 level, u32 relation) {
@@ -525,11 +555,9 @@ static u32 finish_saturated(Manager *m, u32 at) {
     slot_for(level, value)->is_queued = 0;
     for (u64 answered = -1; answered != m->answered.count;) {
       answered = m->answered.count;
-      probe_edge(m, at, value, child, learned(m, PROBES, at, ANY));
-      probe_edge(m, at, value, child, learned(m, PROBES, at, value));
+      FOR_LEARNED(PROBES, at, value, probe_edge(m, at, value, child, relation);)
     }
-    FOR_ARCS(learned(m, EVENTS, at, value), at, value, add(m, at, to, image(m, FIRE, child, at + 1, next));)
-    FOR_ARCS(learned(m, EVENTS, at, ANY), at, value, add(m, at, to, image(m, FIRE, child, at + 1, next));)
+    FOR_LEARNED(EVENTS, at, value, FOR_ARCS(relation, at, value, add(m, at, to, image(m, FIRE, child, at + 1, next));))
   }
   return finish(m, at);
 }
@@ -758,11 +786,6 @@ static u32 chain(Manager *m, const u32 *entries, u64 count) {
   return relation;
 }
 
-static u32 learn(Manager *m, enum Learned kind, u32 relation) {
-  u32 level = top_of(m, relation), value = entry_at(m, relation, 0)[0];
-  return put(m, &m->learned, 2 * level + kind, value, merge(m, learned(m, kind, level, value), relation));
-}
-
 static u32 begin_saturate_back(Manager *m, u32 within, u32 target, u32 relation) {
   if (relation != m->backward) /* The keys of these results do not include the relation. */
     for (Cached *entry = m->cache; entry < m->cache + m->cache_size; entry++)
@@ -810,9 +833,9 @@ int64_t everyway_enabled(Manager *m, int64_t node, int64_t relation, const uint8
 
 int64_t everyway_collect(Manager *m, const u32 *roots, int64_t count) { GUARDED(collect(m, roots, count)); }
 
-/* Return about how many states the largest node under construction has, for progress reports. */
-int64_t everyway_estimate(const Manager *m) {
-  double *counts = calloc(m->nodes.count, sizeof(double)), most = 0;
+/* Return the number of states in a set, or in the largest node under construction if that is greater. */
+int64_t everyway_estimate(const Manager *m, int64_t node) {
+  double *counts = calloc(m->nodes.count, sizeof(double)), most = counts ? count_paths(m, node, counts) : 0;
   for (const Level *level = m->levels; counts && level < m->levels + m->depth; level++) {
     double sum = 0;
     for (u32 i = 0; i < slot_count(level); i++) sum += count_paths(m, slot_at(level, i)->child, counts);

@@ -54,7 +54,10 @@ class _Header(ctypes.Structure):
     """The first fields of the kernel's ``Manager``, followed by those of its store of nodes."""
 
     _fields_ = (
-        *((name, ctypes.c_int64) for name in ("reply", "is_stopped", "is_exhausted", "work", "work_per_poll")),
+        *(
+            (name, ctypes.c_int64)
+            for name in ("reply", "is_stopped", "is_exhausted", "work", "work_per_poll")
+        ),
         *((name, ctypes.c_int64) for name in ("bytes", "max_cache_bytes")),
         ("words", ctypes.POINTER(ctypes.c_uint32)),
         *((name, ctypes.c_int64) for name in ("word_count", "word_capacity")),
@@ -67,7 +70,7 @@ _Callback = ctypes.CFUNCTYPE(None, ctypes.c_int64, ctypes.c_int64, ctypes.c_int6
 _library = load_library(Path(__file__).parent)
 _ARGUMENT_COUNTS = {
     "new": 2, "free": 1, "results": 3, "chain": 3, "add": 3, "merge": 3, "from_rows": 3, "combine": 4, "saturate": 2,
-    "image": 3, "preimage": 4, "saturate_back": 4, "enabled": 5, "collect": 3, "estimate": 1,
+    "image": 3, "preimage": 4, "saturate_back": 4, "enabled": 5, "collect": 3, "estimate": 2,
 }  # fmt: skip
 _kernel: dict[str, Any] = {name: getattr(_library, f"everyway_{name}") for name in _ARGUMENT_COUNTS}
 for _name, _function in _kernel.items():
@@ -220,7 +223,7 @@ class Manager:
     # Relations.
 
     def operation(self, function: Callable[[int], Sequence[int]]) -> int:
-        """Return the number of a new operation. The function maps a value to its successors, and is called once each."""
+        """Return the number of a new operation, which maps a value to its successors. Results are cached."""
         self._operations.append(function)
         return len(self._operations) - 1
 
@@ -246,9 +249,12 @@ class Manager:
         """Return the states that the learned events reach; or those found so far and the exception that stopped it."""
         return self._set(self._call("saturate", states.node)), self._take_error()
 
-    def estimate(self) -> int:
-        """Return a lower bound of the size of the set that the running operation is building."""
-        return self._call("estimate")
+    def estimate(self, states: StateSet) -> int:
+        """Return the size of a set, or of what the running operation has built if that is larger.
+
+        It needs little memory, but is exact only up to 2**53.
+        """
+        return self._call("estimate", states.node)
 
 
 class Edges(NamedTuple):
@@ -329,8 +335,11 @@ class StateSet:
 
 def _view(pointer: Any, count: int) -> NDArray[np.uint32]:
     """Return an array over the kernel's memory. It is valid until the next operation."""
-    address = ctypes.addressof(pointer.contents)
-    return np.frombuffer((ctypes.c_uint32 * (1 << count.bit_length())).from_address(address), np.uint32, count)
+    # ctypes keeps every array type for ever, so the length is rounded up.
+    memory: Any = (ctypes.c_uint32 * (1 << count.bit_length())).from_address(
+        ctypes.addressof(pointer.contents)
+    )
+    return np.frombuffer(memory, np.uint32, count)
 
 
 def rows_of(diagram: Sequence[Edges]) -> Integers:

@@ -87,7 +87,9 @@ def _successors(model: ModelAdapter, branch: Branch, state: State, touched: set[
     touched.add(part := model.part_of(branch.then))
     for further, afters in model.branches(branch.then, state[part]).items():
         for after in afters:
-            yield from _successors(model, further, state if after == state[part] else state | {part: after}, touched)
+            yield from _successors(
+                model, further, state if after == state[part] else state | {part: after}, touched
+            )
 
 
 def _order_cells(supports: Supports, keys: Sequence[Hashable | None]) -> list[int]:
@@ -124,11 +126,13 @@ def _minimize_spans(supports: Supports) -> list[int]:
 
 
 def _neighbourhood_order(supports: Supports) -> list[int]:
-    """Return the cells in the order in which a breadth-first search over the actions meets them, small actions first."""
+    """Return a greedy order: next come the cells of the connected action that adds the fewest."""
     remaining = sorted((np.flatnonzero(support).tolist() for support in supports), key=len)
     order: dict[int, None] = {}
     while remaining:
-        best = min(remaining, key=lambda cells: (order.keys().isdisjoint(cells), len(set(cells) - order.keys())))
+        best = min(
+            remaining, key=lambda cells: (order.keys().isdisjoint(cells), len(set(cells) - order.keys()))
+        )
         order |= dict.fromkeys(best)
         remaining = [cells for cells in remaining if not order.keys() >= set(cells)]
     return list(order)

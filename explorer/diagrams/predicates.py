@@ -152,7 +152,9 @@ class _Evaluator:
             if read.part == "action":
                 levels[self._manager.depth - 1] = None
             else:
-                levels |= dict.fromkeys(self._space.events.level[part] for part, _ in self._model.parts_read(read))
+                # A channel without a level is always empty.
+                level = self._space.events.level
+                levels |= {level[part]: None for part, _ in self._model.parts_read(read) if part in level}
         return result, list(levels)
 
     def _evaluate(self, recorder: Any, rows: Integers) -> list[int]:
@@ -222,7 +224,7 @@ class StepEvaluator(_Evaluator):
         self._entries: dict[tuple[int, Effect], Entry] = {}
         self._action_fields = [read.field for read in self._reads if read.part == "action"]
         self._actions: list[Any] = []
-        self._labels: dict[Hashable, int] = {}
+        self._labels: dict[tuple[Any, ...], int] = {}
 
     def _pair(self, level: int, code: int) -> tuple[int, int]:
         first = self._first_code[level]
@@ -256,7 +258,7 @@ class StepEvaluator(_Evaluator):
 
     def _label(self, action: Any) -> Entry:
         seen = [getattr(action, name) if name else action for name in self._action_fields]
-        label = self._labels.setdefault(tuple([(type(one), one) for one in seen]), len(self._actions))
+        label = self._labels.setdefault((*map(type, seen), *seen), len(self._actions))
         if label == len(self._actions):
             self._actions.append(action)
         return self._manager.depth - 1, 0, label

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -15,7 +15,7 @@ from everyway.explorer.memory import release_freed_memory
 from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.stop_reason import StopReason
-from everyway.explorer.time_limit import ProgressCallback, SearchAborted
+from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.boundary import boundary_of
@@ -95,29 +95,32 @@ class DiagramSearch(BoundedSearch):
             raise UnsupportedError("the model has no initial state")
         model = ModelAdapter(self.system, self.time_limit)
         with suppress(_StoppedError):
-            while not self._search_with_current_parts(model):
-                model.add_similar_channels()
+            while True:
+                try:
+                    self._search_with_current_parts(model)
+                    return
+                except PartsChangedError:
+                    model.add_similar_channels()
+                except RecursionError:
+                    raise UnsupportedError("a step reads too many parts of the state") from None
 
-    def _search_with_current_parts(self, model: ModelAdapter) -> bool:
-        """Search and decide. Return False if a step needs a part that has no level, such as a new channel."""
-        try:
-            self._abandoned_work, self.space, self._decider = self.work, None, None
-            starts = [model.numbers_of(world) or {} for world in self._starts]
-            order = choose_order(model, starts)
-            manager = Manager(len(order) + 1, self._poll, max(self.memory.left, 0))
-            self.space = space = StateSpace(model, order, manager, starts)
-            self._decider = decider = Decider(space, self._starts, self.statistics.premises, self._poll)
-            self._explore(space, decider)
-        except PartsChangedError:
-            return False
+    def _search_with_current_parts(self, model: ModelAdapter) -> None:
+        """Search and decide. Raises ``PartsChangedError`` if a step needs a new part, such as a channel."""
+        self._abandoned_work, self.space, self._decider = self.work, None, None
+        starts = [model.numbers_of(world) or {} for world in self._starts]
+        order = choose_order(model, starts)
+        manager = Manager(len(order) + 1, self._poll, max(self.memory.left, 0))
+        self.space = space = StateSpace(model, order, manager, starts)
+        self._decider = decider = Decider(space, self._starts, self.statistics.premises, self._poll)
+        self._explore(space, decider)
         if space.has_timeouts and space.timeouts.is_due_in_livelock():
             raise UnsupportedError("late timeouts are armed in a livelock")
         path_work = MIN_PATH_WORK + PATH_WORK_SHARE * manager.work
-        self._count(space, decider)
+        if not self._is_counted:
+            self._count(space, decider)
         decider.begin(path_work, is_complete=True)
         for prop in sorted(self.properties, key=lambda prop: prop.kind is PropertyKind.RECOVERABLE):
             self._note(decider.decide(prop))
-        return True
 
     def _explore(self, space: StateSpace, decider: Decider) -> None:
         work = FIRST_STAGE_WORK
@@ -165,7 +168,7 @@ class DiagramSearch(BoundedSearch):
             return
         space, begun = self.space, time.monotonic()
         if space is not None and not self._is_counted and begun > self._next_estimate:
-            self.statistics.states = max(self.statistics.states, space.manager.estimate())
+            self.statistics.states = max(self.statistics.states, space.manager.estimate(space.reached))
             self._next_estimate = begun + ESTIMATE_TIME_FACTOR * (time.monotonic() - begun)
             self.statistics.memory = space.manager.nbytes
         if self._must_stop(0) and space is not None and self.stopped_by == StopReason.MAX_MEMORY:
@@ -212,7 +215,9 @@ class DiagramSearch(BoundedSearch):
             initial = model.faults_left(0)
             for value, states_with_it in census.by_value(model.budgets).items():
                 left = model.faults_left(value)
-                statistics.spent.update({kind: states_with_it for kind in left if initial[kind] and not left[kind]})
+                statistics.spent.update(
+                    {kind: states_with_it for kind in left if initial[kind] and not left[kind]}
+                )
         _count_actions(statistics, +taken)
         self._is_counted = True
 
@@ -224,11 +229,12 @@ class DiagramSearch(BoundedSearch):
         self._is_finished = True
         if self._is_counted:
             return
-        self.statistics.states = max(self.statistics.states, self.statistics.starts)
         with suppress(MemoryError):
-            self.statistics.states = count(space.reached)
+            self.statistics.states = max(self.statistics.states, space.manager.estimate(space.reached))
         # Counting may take long. Every event that saturation has learned was enabled at least once.
-        _count_actions(self.statistics, Counter(event.action for _, events in space.groups() for event in events))
+        _count_actions(
+            self.statistics, Counter(event.action for _, events in space.groups() for event in events)
+        )
 
     def verdicts(self) -> tuple[Verdict, ...]:
         """Return what is known about each property."""
@@ -255,4 +261,6 @@ def _count_actions(statistics: Statistics, taken: Counter[Any]) -> None:
     for action, times in taken.items():
         statistics.count(action, times)
     statistics.transitions = taken.total()
-    statistics.action_counts = Counter(dict(sorted(statistics.action_counts.items(), key=lambda item: str(item[0]))))
+    statistics.action_counts = Counter(
+        dict(sorted(statistics.action_counts.items(), key=lambda item: str(item[0])))
+    )

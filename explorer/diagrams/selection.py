@@ -55,7 +55,9 @@ def _is_temporal(prop: Property) -> bool:
     return prop.kind is PropertyKind.TEMPORAL
 
 
-def _saturate(check: Check, on_progress: ProgressCallback | None, max_work: float = math.inf) -> DiagramSearch:
+def _saturate(
+    check: Check, on_progress: ProgressCallback | None, max_work: float = math.inf
+) -> DiagramSearch:
     """Decide all properties except liveness. Raises ``UnsupportedError`` if the diagrams cannot."""
     if not isinstance(check.system, (System, Shared)):
         raise UnsupportedError("the states of a plain transition system have no parts")
@@ -74,7 +76,9 @@ def _saturate(check: Check, on_progress: ProgressCallback | None, max_work: floa
     ).run()
 
 
-def search_on_diagrams(check: Check, on_progress: ProgressCallback | None, enumerate_states: Enumerate) -> Any:
+def search_on_diagrams(
+    check: Check, on_progress: ProgressCallback | None, enumerate_states: Enumerate
+) -> Any:
     """Run a check with ``engine="diagrams"``. What these cannot decide is enumerated, and ``engine_note`` says so."""
     begun = time.monotonic()
     try:
@@ -113,13 +117,17 @@ def is_worth_an_attempt(check: Check, tables: Any) -> bool:
     return (
         tables.stopped_by == StopReason.MAX_STATES
         and check.limits.max_states == DEFAULT_MAX_STATES
-        and any(one.outcome is Outcome.UNKNOWN and not _is_temporal(one.property) for one in tables.verdicts())
+        and any(
+            one.outcome is Outcome.UNKNOWN and not _is_temporal(one.property) for one in tables.verdicts()
+        )
     )
 
 
 def attempt_on_diagrams(check: Check, tables: Any, on_progress: ProgressCallback | None) -> Any:
     """Give the diagrams a bounded time for a check that the table engine could not finish."""
-    seconds = min(max(tables.statistics.seconds, MIN_ATTEMPT_SECONDS), MAX_ATTEMPT_SECONDS, tables.time_limit.left)
+    seconds = min(
+        max(tables.statistics.seconds, MIN_ATTEMPT_SECONDS), MAX_ATTEMPT_SECONDS, tables.time_limit.left
+    )
     if seconds <= 0:
         return tables
     try:
@@ -127,7 +135,10 @@ def attempt_on_diagrams(check: Check, tables: Any, on_progress: ProgressCallback
     except UnsupportedError as error:
         tables.statistics.engine_note = f"decision diagrams could not go further: {error}"
         return tables
-    verdicts = [*tables.verdicts(), *(one for one in diagrams.verdicts() if one.outcome is not Outcome.UNKNOWN)]
+    verdicts = [
+        *tables.verdicts(),
+        *(one for one in diagrams.verdicts() if one.outcome is not Outcome.UNKNOWN),
+    ]
     # The table engine's paths are the shortest, but its count of trapped states is partial.
     verdicts += [one for one in tables.verdicts() if one.path is not None and not one.trapped]
     if diagrams.is_complete:

@@ -47,7 +47,9 @@ class LateTimeouts:
         armed = self.busy.enabling(self._events.relation(self._events.by_origin[Origin.LATE]))
         if not armed:
             return False
-        draining = (self.quiet | self.busy).reaching(self.quiet, self._events.relation(self.uninterrupted_steps()))
+        draining = (self.quiet | self.busy).reaching(
+            self.quiet, self._events.relation(self.uninterrupted_steps())
+        )
         return bool(armed - draining)
 
     def _changes(self, doomed: Set[int] = frozenset(), *, in_doomed: bool = False) -> list[Change]:
@@ -69,7 +71,10 @@ class LateTimeouts:
                 timers[event.source.actor, event.branch.awaits].append(event)
         relations = {timer: self._events.relation(events) for timer, events in timers.items()}
         # A futile timeout only sends messages that will be dropped; see ``System._who_expires``.
-        lasting, futile = dict.fromkeys(timers, self._manager.empty), dict.fromkeys(timers, self._manager.empty)
+        lasting, futile = (
+            dict.fromkeys(timers, self._manager.empty),
+            dict.fromkeys(timers, self._manager.empty),
+        )
         for states, doomed in self._by_doomed_channels(quiet):
             for timer, relation in relations.items():
                 lasting[timer] |= states.enabling(relation, self._changes(doomed))
@@ -91,7 +96,8 @@ class LateTimeouts:
         for (node, _), states in acting.items():
             by_node[node] |= states
         return {
-            timer: self._manager.union(by_node[node] for node in self._model.awaited(timer[1])) for timer in timers
+            timer: self._manager.union(by_node[node] for node in self._model.awaited(timer[1]))
+            for timer in timers
         }
 
     def _by_doomed_channels(self, states: StateSet) -> Iterator[tuple[StateSet, frozenset[int]]]:
@@ -99,7 +105,9 @@ class LateTimeouts:
         model, channels = self._model, self._model.droppable_channels()
         may_restart = self._manager.empty
         if channels and model.budgets is not None:
-            has_restart = self._events.where({model.budgets: lambda left: model.faults_left(left)["restarts"] > 0})
+            has_restart = self._events.where(
+                {model.budgets: lambda left: model.faults_left(left)["restarts"] > 0}
+            )
             may_restart = states.image(has_restart)
         classes = [(may_restart, frozenset[int]())]
         for node, doomed in channels.items():

@@ -98,7 +98,9 @@ class Decider:
             return self._decide_recoverable(prop)
         if prop.kind is PropertyKind.EVERY_STEP:
             return self._decide_steps(prop)
-        judgement = self._judge(prop, self.ends() if prop.kind is PropertyKind.NO_DEADLOCK else self._space.reached)
+        judgement = self._judge(
+            prop, self.ends() if prop.kind is PropertyKind.NO_DEADLOCK else self._space.reached
+        )
         if prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER):
             self._premises[prop.name] = count(judgement.premise)
         self._violations[prop] = judgement.found
@@ -125,7 +127,10 @@ class Decider:
         if judgement.raised:
             world = self._space.world(judgement.raised.first())
             with self._time_limit:  # raises the error again, from the user's own code
-                _ = prop.kind is not PropertyKind.RECOVERABLE and prop.is_premise_met(world), prop.judge(world)
+                _ = (
+                    prop.kind is not PropertyKind.RECOVERABLE and prop.is_premise_met(world),
+                    prop.judge(world),
+                )
             raise _disagreement(prop)
         return judgement
 
@@ -135,7 +140,9 @@ class Decider:
         judgement: Judgement = self._evaluators[prop].judge()
         self._premises[prop.name] = count(judgement.premise)
         if judgement.raised:
-            list(self._violating_steps(prop, self._space.world(judgement.raised.first())))  # raises the error again
+            list(
+                self._violating_steps(prop, self._space.world(judgement.raised.first()))
+            )  # raises the error again
             raise _disagreement(prop)
         for start in self._starts if prop.refines is not None else ():
             with self._time_limit:
