@@ -2,6 +2,7 @@
 
 ``climb.py`` chooses the next check among the ``configurations.py`` that the ``axes.py`` span, from the ``evidence.py``
 so far and within the budget of ``work.py``. ``tasks.py`` runs one check in any process, on the transition tables that
-``cached_checker.py`` reuses between checks. ``frontier.py`` builds the result, with the help of ``extent.py``,
-``budgets.py`` and ``coverage.py``. ``journal.py`` stores results, so that a search can be resumed.
+``cached_checker.py`` reuses between checks. ``diagram_checks.py`` tries large ones with decision diagrams.
+``frontier.py`` builds the result, with the help of ``extent.py``, ``budgets.py`` and ``coverage.py``.
+``journal.py`` stores results, so that a search can be resumed.
 """

@@ -31,6 +31,7 @@ from everyway.language import EverywayError, Faults, Model
 from .axes import Axis
 from .cached_checker import Result
 from .configurations import Configuration
+from .diagram_checks import DIAGRAM_WIDTH, DiagramPolicy
 from .evidence import Evidence
 from .journal import Journal
 from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Failure, Task, run
@@ -88,6 +89,8 @@ class _Planned(NamedTuple):
     width: int
     work: float
     """An estimate."""
+    postponed_work: float | None = None
+    """If the check uses diagrams: the estimated work of the beam search that follows if they fail."""
 
 
 class _Running(NamedTuple):
@@ -163,6 +166,7 @@ class Climb(Evidence):
         """The configurations that were checked again for the implicit promises alone."""
         self._warm_parameters: set[Configuration] = set()
         """The parameters for which responses of the model have been cached."""
+        self._diagrams = DiagramPolicy(self.space.default)
         self._seen: set[Configuration] = set()
         self._heap: list[_Planned] = []
         self._running: deque[_Running] = deque()
@@ -252,6 +256,8 @@ class Climb(Evidence):
             planned = heapq.heappop(self._heap)
             if (task := self._task(planned)) is None:
                 continue
+            if planned.postponed_work is not None:
+                task = evolve(task, width=DIAGRAM_WIDTH, diagram_work=planned.work)
             if (known := self._recall(planned.config, task)) is not None:
                 self._running.append(_Running(planned, Job.done(task, known), is_recalled=True))
             elif self._fits_budget(planned):
@@ -287,7 +293,9 @@ class Climb(Evidence):
         """Return the result of a task from the journal; None if it must run."""
         known = None if self.journal is None else self.journal.recall(_key(config, task))
         if known is not None and known.coverage is None and self.space.raises(config) <= 1:
-            return None  # an old journal has no coverage; these checks are cheap and show which faults can occur
+            return (
+                None  # an old journal has no coverage; these checks are cheap and show which faults can occur
+            )
         return known
 
     # Taking results.
@@ -303,6 +311,8 @@ class Climb(Evidence):
             job.future.cancel()
             result = Result.aborted(StopReason.MAX_SECONDS)
         self._running.popleft()
+        if planned.postponed_work is not None:  # it is dropped later if the diagrams have decided everything
+            self._push(config, planned.width, planned.postponed_work)
         if isinstance(result, Failure):
             self.add_failure(config, result)
             return
@@ -318,7 +328,10 @@ class Climb(Evidence):
         work = self._charge(config, result, is_recalled=is_recalled)
         if self.add_result(config, result):
             self._minimise(config)
-        self._plan_after(planned, result, work)
+        if planned.postponed_work is None:
+            self._plan_after(planned, result, work)
+        else:
+            self._diagrams.record(result)
 
     def _charge(self, config: Configuration, result: Result, *, is_recalled: bool) -> float:
         """Count the work of a check, and return it."""
@@ -344,7 +357,7 @@ class Climb(Evidence):
         config, width = planned.config, planned.width
         if result.is_cut:
             if width < MAX_WIDTH and result.stopped_by not in (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY):
-                self._push(config, width * WIDTH_FACTOR, work * WIDER_CHECK_WORK_FACTOR)
+                self._widen(config, width * WIDTH_FACTOR, work * WIDER_CHECK_WORK_FACTOR, result.states)
         elif result.stopped_by == StopReason.DECIDED and self._lacks_implicit(config, result):
             self._repeated.add(config)
             self._push(config, width, work)
@@ -355,6 +368,16 @@ class Climb(Evidence):
                 self._enqueue(successor)
         elif self.unused_faults(config):
             self._enqueue_larger_parameters(config)
+
+    def _widen(self, config: Configuration, width: int, work: float, states: int) -> None:
+        """Plan a wider beam search. If the last one visited many ``states``, try decision diagrams first."""
+        if diagram_work := self._diagrams.plan(config, states, self.budget.left):
+            priority = self._priority(config, width)
+            heapq.heappush(
+                self._heap, _Planned(priority, next(self._order), config, width, diagram_work, work)
+            )
+        else:
+            self._push(config, width, work)
 
     def _lacks_implicit(self, config: Configuration, result: Result) -> bool:
         """Return whether a check ended before it had decided the implicit promises."""

@@ -36,6 +36,7 @@ from everyway.language import EverywayError, Faults, System, UsageError
 
 from .axes import Axis, axes_of
 from .cached_checker import CachedChecker, Result
+from .diagram_checks import DIAGRAM_WIDTH
 
 FORMAT = "everyway-climb/3"
 READABLE = (FORMAT, "everyway-climb/2", "everyway-climb/1")
@@ -235,10 +236,13 @@ class Journal:
         self._provenance.add_inputs(inputs)
 
     def _smallest(self, states: int) -> Iterator[str]:
-        """Yield the smallest checks with the default parameters: at least one, and more within a budget of states."""
+        """Yield the smallest beam searches with the default parameters: one, and more within a budget of states."""
         for key in sorted(self._results, key=lambda key: self._results[key].states):
-            at = zip(self._axes, _parse(key)[0], strict=True)
-            if states > 0 and all(axis.is_fault or level == axis.usual for axis, level in at):
+            levels, width, _ = _parse(key)
+            is_default = all(
+                axis.is_fault or level == axis.usual for axis, level in zip(self._axes, levels, strict=True)
+            )
+            if states > 0 and is_default and width != DIAGRAM_WIDTH:
                 yield key
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too
 

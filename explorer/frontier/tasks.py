@@ -7,11 +7,16 @@ import time
 from collections import OrderedDict
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.deadline import AbortedError, run_until
-from everyway.explorer.executors.cancellation import abort_condition, is_cancelled, raise_if_cancelled, seconds_left
+from everyway.explorer.executors.cancellation import (
+    abort_condition,
+    is_cancelled,
+    raise_if_cancelled,
+    seconds_left,
+)
 from everyway.explorer.inputs import recording_inputs
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import release_freed_memory
@@ -21,6 +26,7 @@ from everyway.language import EverywayError, Faults
 from everyway.language.errors import UndeclaredFieldError, forbid_exit
 
 from .cached_checker import CachedChecker, Result
+from .diagram_checks import check_with_diagrams
 
 MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""
@@ -64,6 +70,8 @@ class Task:
     width: int
     """The maximum number of states expanded at each depth; see ``Beam``."""
     limits: Limits
+    diagram_work: float = field(default=0.0, kw_only=True)
+    """If positive, the check uses decision diagrams instead of a beam search, with this work limit."""
     deadline: float = math.inf
     """When the whole search ends, by ``time.monotonic()``; infinite on another machine, which has its own clock."""
     records_inputs: bool = False
@@ -113,10 +121,22 @@ def _run(task: Task, on_progress: ProgressCallback) -> Result | Failure:
     try:
         with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
             checker = _checker(task)
-            result = checker.run(task.faults or Faults(), task.skipped, task.width, task.limits, on_progress)
+            if task.diagram_work:
+                result = _run_diagrams(task, on_progress)
+            else:
+                result = checker.run(
+                    task.faults or Faults(), task.skipped, task.width, task.limits, on_progress
+                )
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
         return Failure(error, isinstance(error, UndeclaredFieldError), checker is not None)
+
+
+def _run_diagrams(task: Task, on_progress: ProgressCallback) -> Result:
+    check, tests_purity = task.template.check(task.model, task.faults), task.template.tests_purity
+    return check_with_diagrams(
+        check, task.skipped, task.diagram_work, task.limits, on_progress, tests_purity=tests_purity
+    )
 
 
 def _checker(task: Task) -> CachedChecker:

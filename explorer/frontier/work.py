@@ -45,6 +45,8 @@ class Effort:
     moves: int = 0
     """The number of distinct moves that were taken; each is one cached response of the model."""
     liveness_properties: int = 0
+    diagram_work: float = 0.0
+    """The work of a check with decision diagrams, as counted by that engine."""
 
 
 @define
@@ -70,6 +72,7 @@ class WorkBudget:
             + PER_LEVEL * effort.levels
             + PER_STATE * effort.states
             + (PER_TRANSITION + PER_LIVENESS_TRANSITION * effort.liveness_properties) * effort.transitions
+            + effort.diagram_work
             + PER_MOVE * effort.moves
             + PER_NEW_MOVE * max(0, effort.moves - self._moves.get(parameters, 0))
         )
