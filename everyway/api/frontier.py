@@ -56,6 +56,7 @@ def climb(
     strict: bool = False,
     max_work: float | None = None,
     stop_at_bug: bool = False,
+    seed: int = 0,
     **options: Unpack[ClimbOptions],
 ) -> Frontier:
     """Find the faults and sizes under which each promise holds, and the smallest ones that break it.
@@ -72,6 +73,7 @@ def climb(
         max_work: a budget in units of about one CPU second, counted from the states and steps searched. With
             ``within=math.inf`` it gives the same result on every machine.
         stop_at_bug: whether to end soon after a bug has been found and minimised.
+        seed: the seed of the novelty search, which looks for deep bugs beside the checks.
         workers: where the checks run: a number of processes, by default one for each core; any executor; or a
             cluster, such as ``"dask://host:8786"`` or ``"mpi"``. The order of the checks does not depend on it.
         on_progress: called several times a second; it may stop the search by raising ``KeyboardInterrupt``.
@@ -92,11 +94,13 @@ def climb(
     from everyway.explorer.frontier.journal import Journal
 
     started, budget = time.monotonic(), math.inf if max_work is None else validate_work(max_work, "max_work")
+    if not isinstance(seed, int) or isinstance(seed, bool) or seed < 0:
+        raise UsageError(f"seed must be a whole number, 0 or more, not {seed!r}.")
     with _prepared(subject, properties, options, within, workers, on_progress, max_memory) as (
         arguments,
         settings,
     ):
-        search = Climb(*arguments, work=budget, stop_at_bug=stop_at_bug, **settings)
+        search = Climb(*arguments, work=budget, stop_at_bug=stop_at_bug, novelty_seed=seed, **settings)
         if checkpoints is not None:
             search.journal = Journal(Path(checkpoints), search.check, resumes, request or {})
         search.run()

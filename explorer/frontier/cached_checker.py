@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from attrs import evolve, field, frozen
@@ -16,7 +17,13 @@ from attrs import evolve, field, frozen
 from everyway.explorer.check import Check
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import reduced_gc
+from everyway.explorer.novelty.schedule import Attempt
+from everyway.explorer.novelty.search import NoveltySearch, Sample
+from everyway.explorer.novelty.strategy import Strategy
 from everyway.explorer.purity import Purity
+from everyway.explorer.reduction.applicability import reducible_networks
+from everyway.explorer.reduction.search import ReducedSearch
+from everyway.explorer.statistics import Statistics
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
@@ -42,6 +49,7 @@ class Violation:
     loop: int | None = None
     """For a liveness property: the position in the path at which the loop starts."""
     is_shortest: bool = True
+    is_shrunk: bool = False
 
     @property
     def length(self) -> int:
@@ -81,11 +89,24 @@ class Result:
     effort: Effort = field(factory=Effort, converter=_load_effort, eq=False)
     """The counts from which its work is computed; all 0 if it comes from a journal that does not record them."""
     cpu_seconds: float = field(default=0.0, eq=False)
+    is_reduced: bool = field(default=False, eq=False)
+    """Whether the search was a ``ReducedSearch``, which counts fewer states."""
 
     @classmethod
     def aborted(cls, stopped_by: str) -> Result:
         """Return the result of a check that a limit ended before it had any results."""
         return cls(0, False, True, stopped_by, {}, frozenset())
+
+
+@frozen
+class AttemptResult(Result):
+    """The result of an attempt of the novelty search. It decides no promise, and is not stored in a journal."""
+
+    work: float = 0.0
+    sample: Sample | None = None
+    """The violation that it found, which has not been replayed yet."""
+    exhausted: Strategy | None = None
+    """If it ran out of states, the restrictions that had an effect."""
 
 
 class _Search(TableSearch):
@@ -100,6 +121,10 @@ class _Search(TableSearch):
     def _initial(self) -> Iterator[Any]:
         for state in super()._initial():
             yield state if self._budget is None else evolve(state, left=self._budget)
+
+
+class _ReducedSearch(_Search, ReducedSearch):
+    """The same without dead messages."""
 
 
 class CachedChecker:
@@ -126,6 +151,8 @@ class CachedChecker:
         width: int = UNLIMITED_WIDTH,
         limits: Limits | None = None,
         on_progress: ProgressCallback | None = None,
+        *,
+        reduces: bool = False,
     ) -> Result:
         """Search until every promise that is not skipped is decided.
 
@@ -137,13 +164,16 @@ class CachedChecker:
             width: the maximum number of states expanded at each depth; see ``Beam``.
             limits: the limits of the search.
             on_progress: called several times a second.
+            reduces: whether to remove dead messages, where that is exact.
 
         Raises ``ModelError`` if the model raises an exception or is impure.
         """
         properties = [prop for prop in self.properties if prop.name not in skipped]
         system = with_budgets(self._system, faults)
         purity = Purity(system, properties) if self._tests_purity else None
-        search = _Search(
+        is_reduced = reduces and bool(reducible_networks(self._system, properties, faults)[0])
+        kind = partial(_ReducedSearch, faults=faults) if is_reduced else _Search
+        search = kind(
             budget_of(faults) if isinstance(self._system, System) else None,
             self._system,
             properties,
@@ -161,6 +191,8 @@ class CachedChecker:
             for prop in properties:
                 found = _decide(search, prop)
                 if isinstance(found, Violation):
+                    if isinstance(search, ReducedSearch) and not search.has_exact_lengths:
+                        found = evolve(found, is_shortest=False)
                     broken[prop.name] = found
                 elif found is Outcome.HOLDS:
                     held.add(prop.name)
@@ -170,6 +202,7 @@ class CachedChecker:
         if not is_pure or (search.is_complete and not needed <= {*held, *broken}):
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
+        discarded = search.discarded if isinstance(search, ReducedSearch) else Statistics()
         return Result(
             search.statistics.states,
             search.is_complete and not stopped_by,
@@ -182,12 +215,39 @@ class CachedChecker:
             ),
             stuck_call=search.time_limit.stuck_call,
             effort=Effort(
-                search.statistics.states,
-                search.statistics.transitions,
-                search.statistics.depth + 1,
+                search.statistics.states + discarded.states,
+                search.statistics.transitions + discarded.transitions,
+                search.statistics.depth + discarded.depth + 1,
                 len(actions),
                 sum(prop.kind is PropertyKind.TEMPORAL for prop in properties),
             ),
+            is_reduced=is_reduced,
+        )
+
+    @reduced_gc()
+    def run_attempt(
+        self, attempt: Attempt, faults: Faults, limits: Limits, on_progress: ProgressCallback | None = None
+    ) -> AttemptResult:
+        """Run an attempt of the novelty search on the same tables. Raises ``ModelError`` as ``run`` does."""
+        starts = list(self._system.initial())
+        search = NoveltySearch(
+            self._system,
+            [prop for prop in self.properties if prop.name in attempt.bounds.properties],
+            attempt.strategy,
+            attempt.seed,
+            starts=[evolve(one, left=budget_of(faults)) for one in starts]
+            if isinstance(self._system, System)
+            else None,
+            known=self._worker,
+            limits=limits,
+            on_progress=on_progress,
+        )
+        self._worker = search.advance(attempt.work).worker
+        return AttemptResult(
+            *(search.statistics.states, False, True, search.stopped_by, {}, frozenset()),
+            work=search.work,
+            sample=search.sample,
+            exhausted=search.effective_strategy if search.is_exhausted else None,
         )
 
     def _confirm_purity(self, purity: Purity, search: _Search) -> None:

@@ -34,6 +34,8 @@ from .configurations import Configuration
 from .diagram_checks import DIAGRAM_WIDTH, DiagramPolicy
 from .evidence import Evidence
 from .journal import Journal
+from .novelty_tasks import NoveltyTasks
+from .shrunk_violations import shrink_violations
 from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Failure, Task, run
 from .work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 
@@ -115,6 +117,7 @@ class Climb(Evidence):
         within: the wall-clock limit in seconds. If it is infinite, a finite ``work`` implies ``SafetyLimits``.
         work: the work budget; see ``work.py``.
         stop_at_bug: whether to end soon after a bug has been found and minimised.
+        novelty_seed: the seed of the novelty search that runs beside the checks; by default there is none.
         max_memory: the memory limit of each process, in bytes.
         executor: runs the checks; by default they run in this process.
         on_progress: called several times a second, possibly from another thread. It may stop the search by raising
@@ -137,6 +140,7 @@ class Climb(Evidence):
         within: float = 60.0,
         work: float = math.inf,
         stop_at_bug: bool = False,
+        novelty_seed: int | None = None,
         max_memory: int | None = None,
         executor: Executor | None = None,
         on_progress: Callable[[Climb], None] | None = None,
@@ -157,6 +161,7 @@ class Climb(Evidence):
         self._max_memory, self._on_progress = max_memory, on_progress
         self._safety = SafetyLimits.for_budget(work) if within == math.inf else SafetyLimits()
         self._workers: Workers[Task, Result | Failure] = Workers(run, executor, self._report)
+        self._novelty = NoveltyTasks(self, self.budget, self._workers, self._make_task, novelty_seed)
         self._started, self._ended, self._deadline = time.monotonic(), math.inf, math.inf
         self._is_finishing = False
         """Whether a bug has reduced the budget to ``WORK_AFTER_BUG``."""
@@ -184,11 +189,18 @@ class Climb(Evidence):
         self._enqueue(self.space.default)
         self._enqueue(self.space.smallest)
         try:
-            while self._submit_checks():
-                self._take_result()
+            while self._submit_checks() | self._submit_attempts():
+                if self._running and not self._novelty.is_due:
+                    self._take_result()
+                elif (config := self._novelty.take_result(self._deadline, self.journal)) is not None:
+                    self._minimise(config)
                 if self._stop_at_bug and not self._is_finishing and self.has_confirmed_bug:
                     self._finish_soon()
+            if time.monotonic() >= self._deadline:
+                self._novelty.take_ready_results(self._deadline)
             self.ended_by = self._ending()
+            self._cancel_running()
+            shrink_violations(self, self._deadline)
         except KeyboardInterrupt:
             self.ended_by = Ending.INTERRUPT
         finally:
@@ -217,21 +229,25 @@ class Climb(Evidence):
     def _fits_budget(self, planned: _Planned) -> bool:
         if planned.priority == URGENT:
             return True
-        reserved = sum(one.planned.work for one in self._running if not one.is_recalled)
-        is_first = not (self.budget.used or reserved)
-        return planned.work <= self.budget.left - reserved or (is_first and self.budget.total > 0)
+        left = self.budget.left - self._reserved_work - self._novelty.reserved_work
+        is_first = not (self.budget.used or self._reserved_work)
+        return planned.work <= left or (is_first and self.budget.total > 0)
+
+    @property
+    def _reserved_work(self) -> float:
+        return sum(one.planned.work for one in self._running if not one.is_recalled)
 
     def _finish_soon(self) -> None:
         """Reduce the budget after a bug, and cancel the running checks if they would delay its minimisation."""
         self._is_finishing = True
         self.budget.total = min(self.budget.total, self.budget.used + WORK_AFTER_BUG)
-        if sum(one.planned.work for one in self._running) > WORK_AFTER_BUG:
+        if self._novelty.is_running or sum(one.planned.work for one in self._running) > WORK_AFTER_BUG:
             for one in self._running:
                 heapq.heappush(self._heap, one.planned)
             self._cancel_running()
 
     def _cancel_running(self) -> None:
-        self._workers.cancel([one.job for one in self._running])
+        self._workers.cancel([*(one.job for one in self._running), *self._novelty.drop_running()])
         self._running.clear()
 
     def _ending(self) -> Ending:
@@ -266,6 +282,17 @@ class Climb(Evidence):
                 self._has_skipped_checks = True
         return bool(self._running)
 
+    def _submit_attempts(self) -> bool:
+        """Start attempts of the novelty search; return whether there is a result to wait for."""
+        if (
+            self._is_too_slow
+            or time.monotonic() >= self._deadline
+            or not (self._running or self._has_skipped_checks)
+        ):
+            return False
+        self._novelty.submit(self._reserved_work, are_checks_over=not self._running)
+        return self._novelty.is_running
+
     def _task(self, planned: _Planned) -> Task | None:
         """Return the task of a planned check; None if earlier results decide it, or the model rejects it."""
         config, width = planned.config, planned.width
@@ -277,6 +304,12 @@ class Climb(Evidence):
             if width == FIRST_WIDTH:
                 self._enqueue_larger_parameters(config)
             return None
+        return self._make_task(config, planned.work, skipped, width)
+
+    def _make_task(
+        self, config: Configuration, work: float, skipped: frozenset[str] = frozenset(), width: int = 0
+    ) -> Task | None:
+        """Return a task with an estimated amount of work; None if the model rejects its configuration."""
         parameters, faults = self.space.subject(config)
         if self.undeclared is not None and faults is not None and faults.crashes:
             return None
@@ -284,10 +317,11 @@ class Climb(Evidence):
             model = evolve(self.model, **parameters)
         except EverywayError:
             return None
-        seconds = min(self._safety.check_seconds(planned.work), max(0, self._deadline - time.monotonic()))
+        seconds = min(self._safety.check_seconds(work), max(0, self._deadline - time.monotonic()))
         limits = Limits(None, width * MAX_DEPTH, seconds, self._max_memory)
         deadline, records_inputs = self._workers.worker_deadline(self._deadline), self.journal is not None
-        return Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs)
+        reduces = width > FIRST_WIDTH  # in a small check, the guesses would cost more than they save
+        return Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs, reduces)
 
     def _recall(self, config: Configuration, task: Task) -> Result | None:
         """Return the result of a task from the journal; None if it must run."""
@@ -341,6 +375,8 @@ class Climb(Evidence):
         self.budget.cpu_seconds += result.cpu_seconds
         if is_recalled:  # a resumed search has its whole budget for new checks
             self.budget.total += work
+        else:
+            self._novelty.work_of_checks += work
         return work
 
     def _minimise(self, config: Configuration) -> None:

@@ -218,7 +218,9 @@ class Journal:
                 states = stored.states + 1 if stored.is_complete else RERUN_STATES
                 limits = Limits(max_states=states, max_seconds=RERUN_SECONDS)
                 try:
-                    result = checker.run(self._faults_at(levels), skipped, width, limits)
+                    result = checker.run(
+                        self._faults_at(levels), skipped, width, limits, reduces=stored.is_reduced
+                    )
                 except EverywayError:
                     result = None
                 if result is not None and result.stopped_by in NOT_REPRODUCIBLE:
@@ -252,22 +254,26 @@ class Journal:
 
     def record(self, key: str, result: Result) -> None:
         """Store the result of a check. Its inputs are always stored, since later checks reuse its cached responses."""
-        lines: list[Any] = []
-        if inputs := self._provenance.add_inputs(result.inputs):
-            lines.append({"inputs": inputs})
+        self.record_inputs(result.inputs)
         if (
             self._results.get(key) is not result
             and not result.broken
             and result.stopped_by not in NOT_REPRODUCIBLE
         ):
             self._results[key] = result
-            lines.append([key, _stored(result)])
-        if lines:
-            try:
-                with open(self.folder / NAME, "a", encoding="utf-8") as file:
-                    file.write("".join(map(_line, lines)))
-            except OSError as error:
-                self.problem = f"not all results could be written to {self.folder}: {error.strerror}"
+            self._append([key, _stored(result)])
+
+    def record_inputs(self, inputs: Mapping[str, str]) -> None:
+        """Store the digests of the files and environment variables that the model has read."""
+        if new := self._provenance.add_inputs(inputs):
+            self._append({"inputs": new})
+
+    def _append(self, line: Any) -> None:
+        try:
+            with open(self.folder / NAME, "a", encoding="utf-8") as file:
+                file.write(_line(line))
+        except OSError as error:
+            self.problem = f"not all results could be written to {self.folder}: {error.strerror}"
 
     def close(self) -> None:
         """Unlock the folder."""

@@ -20,6 +20,7 @@ from everyway.explorer.executors.cancellation import (
 from everyway.explorer.inputs import recording_inputs
 from everyway.explorer.limits import Limits
 from everyway.explorer.memory import release_freed_memory
+from everyway.explorer.novelty.schedule import Attempt
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.language import EverywayError, Faults
@@ -76,6 +77,10 @@ class Task:
     """When the whole search ends, by ``time.monotonic()``; infinite on another machine, which has its own clock."""
     records_inputs: bool = False
     """Whether the result lists the files and environment variables that the model read."""
+    reduces: bool = False
+    """Whether dead messages are removed."""
+    attempt: Attempt | None = None
+    """If there is one, the task is this attempt of the novelty search instead of a beam search."""
 
 
 @frozen
@@ -121,11 +126,14 @@ def _run(task: Task, on_progress: ProgressCallback) -> Result | Failure:
     try:
         with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
             checker = _checker(task)
-            if task.diagram_work:
+            faults = task.faults or Faults()
+            if task.attempt is not None:
+                result: Result = checker.run_attempt(task.attempt, faults, task.limits, on_progress)
+            elif task.diagram_work:
                 result = _run_diagrams(task, on_progress)
             else:
                 result = checker.run(
-                    task.faults or Faults(), task.skipped, task.width, task.limits, on_progress
+                    faults, task.skipped, task.width, task.limits, on_progress, reduces=task.reduces
                 )
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:

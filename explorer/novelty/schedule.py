@@ -14,7 +14,7 @@ from attrs import define, field, frozen
 from .bounds import Bounds
 from .strategy import Strategy
 
-FIRST_WORK, WORK_GROWTH, MAX_WORK = 3e6, 1.3, 15e6
+FIRST_WORK, WORK_GROWTH, MAX_WORK = 3.2, 1.3, 15.0
 """The work of a configuration's first attempt, the factor for each further one, and the limit."""
 
 STRATEGIES = (
@@ -63,20 +63,28 @@ class Schedule:
         self._accounts = {bounds: _Account(share) for bounds, share in shares.items()}
         self._next_seed = seed << 32
 
-    def next(self, is_decided: Callable[[Bounds], bool] = lambda _: False) -> Attempt | None:
-        """Return the next attempt; None if every configuration is finished.
+    @property
+    def is_finished(self) -> bool:
+        """Whether no configuration is left."""
+        return not self._accounts
+
+    def next(
+        self, max_work: float = MAX_WORK, is_decided: Callable[[Bounds], bool] = lambda _: False
+    ) -> Attempt | None:
+        """Return the next attempt; None if every configuration is finished, or too little work is left.
 
         Args:
+            max_work: the most work that it may do.
             is_decided: whether the properties of a configuration have been decided by another search.
         """
-        while self._accounts:
+        while self._accounts and max_work >= FIRST_WORK:
             bounds, account = min(
                 self._accounts.items(), key=lambda item: (item[1].work + FIRST_WORK / 2) / item[1].share
             )
             if not account.strategies or is_decided(bounds):
                 self.discard(bounds)
                 continue
-            work = min(FIRST_WORK * WORK_GROWTH**account.attempts, MAX_WORK)
+            work = min(FIRST_WORK * WORK_GROWTH**account.attempts, MAX_WORK, max_work)
             attempt = Attempt(bounds, account.strategies[0], self._next_seed, work)
             account.strategies.rotate(-1)
             account.attempts, account.work = account.attempts + 1, account.work + work
@@ -84,10 +92,10 @@ class Schedule:
             return attempt
         return None
 
-    def record_exhausted(self, attempt: Attempt) -> None:
+    def record_exhausted(self, bounds: Bounds, strategy: Strategy) -> None:
         """Record that an attempt ran out of states, so that no strategy is tried there that skips as much."""
-        if (account := self._accounts.get(attempt.bounds)) is not None:
-            account.strategies = deque(one for one in account.strategies if not attempt.strategy.covers(one))
+        if (account := self._accounts.get(bounds)) is not None:
+            account.strategies = deque(one for one in account.strategies if not strategy.covers(one))
 
     def discard(self, bounds: Bounds) -> None:
         """Make no further attempt for a configuration."""

@@ -9,14 +9,15 @@ from __future__ import annotations
 import heapq
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from contextlib import nullcontext
 from typing import Any, Self
 
 import numpy as np
 from attrs import frozen
 
 from everyway.explorer.limits import Limits
-from everyway.explorer.searching import BoundedSearch
-from everyway.explorer.shrinking.violations import SAFETY
+from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
+from everyway.explorer.shrinking.violations import SAFETY, explain_violation
 from everyway.explorer.tables import kernel
 from everyway.explorer.tables.arrays import NONE, GrowingArray
 from everyway.explorer.tables.kernel import Mask, Numbers
@@ -25,7 +26,9 @@ from everyway.explorer.tables.properties import FOUND
 from everyway.explorer.tables.steps import Steps
 from everyway.explorer.tables.worker import Worker
 from everyway.explorer.time_limit import ProgressCallback
+from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.errors import ModelError
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
@@ -39,12 +42,12 @@ MIN_BATCH, MAX_BATCH, BATCH_DIVISOR = 32, 1024, 50
 TIE_BREAKERS = 8
 """States of one rank are divided at random among this many queues."""
 
-# Work is an estimate of CPU microseconds with empty tables. It depends neither on the clock nor on what is cached.
-WORK_PER_BATCH = 1_500
-WORK_PER_STATE = 2
-WORK_PER_STEP = 0.3
-WORK_PER_PAIR = 0.004
-WORK_PER_MOVE = 400
+# Work is an estimate of the CPU seconds with empty tables. It depends neither on the clock nor on what is cached.
+WORK_PER_BATCH = 1.5e-3
+WORK_PER_STATE = 2e-6
+WORK_PER_STEP = 3e-7
+WORK_PER_PAIR = 4e-9
+WORK_PER_MOVE = 4e-4
 """For each distinct move, which stands for the calls of handlers and predicates."""
 
 
@@ -52,10 +55,31 @@ WORK_PER_MOVE = 400
 class Sample:
     """A run that violates a property, according to the tables."""
 
-    property: Property
+    property_name: str
     start: int
     """The position of its first state among the initial states."""
     actions: tuple[Any, ...]
+
+    def replay(self, system: Any, prop: Property) -> Path:
+        """Return the run in the reference semantics. Raises ``ModelError`` unless it violates the property there."""
+        path = _follow(system, list(system.initial())[self.start], self.actions)
+        if len(path) <= len(self.actions) or explain_violation(prop, path) is None:
+            raise ModelError(
+                f"a run that violated '{prop.name}' ends differently when it is replayed.\n"
+                f"Either the model is not a function of its state, or this is a bug in everyway: please report it."
+            )
+        return path
+
+
+def _follow(system: Any, start: Any, actions: Iterable[Any]) -> Path:
+    """Return the run with these actions, up to the first one that is not enabled."""
+    path = [Visit(None, start)]
+    for action in actions:
+        step = next((step for step in system.steps(path[-1].state) if step[0] == action), None)
+        if step is None:
+            break
+        path.append(Visit(*step))
+    return tuple(path)
 
 
 class _BucketQueue:
@@ -132,8 +156,8 @@ class NoveltySearch(BoundedSearch):
         self._was_offered = GrowingArray(np.bool_)
         """For each move, whether this search has seen it."""
         self._budget = 0.0
-        states: Iterable[Any] = system.initial() if starts is None else starts
-        numbers = [self._tables.numbers_of(state) for state in states]
+        self._starts: list[Any] = list(system.initial() if starts is None else starts)
+        numbers = [self._tables.numbers_of(state) for state in self._starts]
         self._model.change_layout(self._model.wider())
         self._seen, self._queue = self._model.row_set(), _BucketQueue()
         _, first = self._seen.add(self._model.layout.packed(numbers))
@@ -159,7 +183,10 @@ class NoveltySearch(BoundedSearch):
         """
         self._budget += work
         self._tables.time_limit, self._model.memory = self.time_limit, self.memory
-        return self.run()
+        system = self._tables.system
+        # Repeating handler calls to test their purity would double the time. A violation is replayed instead.
+        with system._behaviour.postponed_confirmation() if isinstance(system, System) else nullcontext():
+            return self.run()
 
     def _search(self) -> None:
         while self.sample is None and self.work < self._budget and not self.is_exhausted:
@@ -178,6 +205,9 @@ class NoveltySearch(BoundedSearch):
                 break
             except RowOverflowError:
                 self._model.change_layout(self._model.wider())
+            except ModelError as error:
+                self._add_schedule(error, batch)
+                raise
         steps.at = batch.take(steps.at)
         is_allowed, first_uses = self._filter.allowed(steps, self.expanded), self._first_uses(steps.moves)
         self.expanded += len(batch)
@@ -187,6 +217,17 @@ class NoveltySearch(BoundedSearch):
         sample = self._evaluate_steps(steps.only(first_uses))
         self._queue_successors(steps, is_allowed)
         return sample
+
+    def _add_schedule(self, error: ModelError, batch: Numbers) -> None:
+        """Add to an error of the model the steps that lead to it."""
+        system = self._tables.system
+        for number in batch.tolist():
+            if add_schedule_to_error(
+                error, system, (Visit(None, self._tables.world(self._seen.rows[number])),)
+            ):
+                start, actions = self._trace_back(number)
+                add_schedule_to_error(error, system, _follow(system, self._starts[start], actions))
+                return
 
     def _first_uses(self, moves: Numbers) -> Numbers:
         """Return the position of the first occurrence of each move that this search has not seen before."""
@@ -213,7 +254,7 @@ class NoveltySearch(BoundedSearch):
         for prop in self.properties:
             if prop.kind is not PropertyKind.EVERY_STEP:
                 for number in batch[self.worker.property_tables.of_states(prop, rows) & FOUND > 0][:1]:
-                    return self._trace_back(prop, number)
+                    return Sample(prop.name, *self._trace_back(number))
         parents, moves = self._origins.read(batch).T
         return self._evaluate_steps(Steps(parents, rows, moves, moves).only(np.flatnonzero(parents != NONE)))
 
@@ -224,13 +265,16 @@ class NoveltySearch(BoundedSearch):
                 for at in np.flatnonzero(
                     self.worker.property_tables.of_steps(prop, self._seen.rows, steps) & FOUND
                 )[:1]:
-                    return self._trace_back(prop, steps.at[at], self._model.actions[steps.moves[at]])
+                    return Sample(
+                        prop.name, *self._trace_back(steps.at[at], self._model.actions[steps.moves[at]])
+                    )
         return None
 
-    def _trace_back(self, prop: Property, number: int, *last: Any) -> Sample:
+    def _trace_back(self, number: int, *last: Any) -> tuple[int, tuple[Any, ...]]:
+        """Return the initial state and the actions that first led to a state, followed by ``last``."""
         actions = list(last)
         parent, move = self._origins.items[number].tolist()
         while parent != NONE:
             actions.append(self._model.actions[move])
             parent, move = self._origins.items[parent].tolist()
-        return Sample(prop, move, tuple(reversed(actions)))
+        return move, tuple(reversed(actions))

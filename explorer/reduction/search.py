@@ -10,6 +10,7 @@ import numpy as np
 from attrs import evolve
 
 from everyway.explorer.shrinking.violations import explain_violation
+from everyway.explorer.statistics import Statistics
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.tables.kernel import Mask, Numbers, Rows
 from everyway.explorer.tables.search import TableSearch
@@ -95,8 +96,9 @@ class ReducedSearch(TableSearch):
         self._validator = Validator(self._dead, finds_deadlocks=finds_deadlocks)
         self._next_validation = FIRST_VALIDATION_STATES
         self._is_valid = False
-        self.discarded_states = 0
-        """The states of the searches that had to be repeated."""
+        self._has_lengthened_path = False
+        self.discarded = Statistics()
+        """The sums of the states, transitions and depths of the searches that had to be repeated."""
 
     def _search(self) -> None:
         while True:
@@ -112,7 +114,9 @@ class ReducedSearch(TableSearch):
             except EverywayError:  # a property may have failed on a state that lacks a message
                 if self._validate(evaluates_goals=False):
                     raise
-            self.discarded_states += self.store.count
+            self.discarded.states += self.store.count
+            self.discarded.transitions += self.tally.transitions
+            self.discarded.depth += self.order.depth
             self.stopped_by = ""
             self._dead.start_over()
             self._reset()
@@ -186,13 +190,17 @@ class ReducedSearch(TableSearch):
     # Paths.
 
     @property
+    def has_exact_lengths(self) -> bool:
+        """Whether the paths returned so far are as long as in the reduced graph, so that no real one is shorter.
+
+        In a bag, dead messages must be consumed before a late timeout or a deadlock.
+        """
+        return self._is_valid and not self._has_lengthened_path
+
+    @property
     def finds_shortest(self) -> bool:
-        """Whether paths are shortest. In a bag, dead messages must be consumed before a late timeout or a deadlock."""
-        must_consume = self.tables.late or any(
-            prop.kind is PropertyKind.NO_DEADLOCK for prop in self.properties
-        )
-        is_exact = not must_consume or all(map(self.system.is_kept, self._dead.removed_at))
-        return self._is_valid and is_exact and super().finds_shortest
+        """Whether the paths returned so far are shortest."""
+        return self.has_exact_lengths and super().finds_shortest
 
     def path_to(self, number: int, prop: Property | None = None) -> Path:
         """Return a run of the full system to a state. With ``prop``, append a step that violates it."""
@@ -237,6 +245,7 @@ class ReducedSearch(TableSearch):
             is_consumed = action.kind in (Kind.DELIVERY, Kind.DROP) and not action.handler and after != before
             if is_consumed and self._reduces_to(after, wanted, number):
                 path.append(Visit(action, after))
+                self._has_lengthened_path = True
                 return True
         return False
 

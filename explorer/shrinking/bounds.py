@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from functools import partial
 from itertools import combinations, islice, product
 from typing import Any
 
 from attrs import evolve, frozen
 
 from everyway.explorer.check import Check
-from everyway.explorer.renaming import renamed
+from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property
 from everyway.language.errors import EverywayError
@@ -50,7 +49,7 @@ def transfer(found: Counterexample, check: Check) -> Counterexample | None:
         return None
     replayer, starts = Replayer(check.system, prop), list(islice(check.system.initial(), MAX_STARTS))
     for names in islice(_renamings(found, check.system), MAX_RENAMINGS):
-        steps = [Visit(renamed(visit.action, names), None) for visit in found.path[1:]]
+        steps = [Visit(rename_nodes(visit.action, names), None) for visit in found.path[1:]]
         for start in starts:
             if path := replayer.replay([Visit(None, start)], steps, len(found.path)):
                 return Counterexample(check.system, prop, path)
@@ -84,24 +83,25 @@ def lower_bounds(
 ) -> Counterexample:
     """Return a shrunk counterexample in which no parameter and no fault budget can be lowered.
 
-    For a property of whole runs, the number of nodes and of restarts stays: with fewer, a protocol may be stuck for
+    For a property of whole runs, the parameters and the restarts stay: with less of them, a protocol may be stuck for
     another reason. Parameters that are declared with ``more="helps"`` or ``more="narrows"`` stay too.
 
     Args:
         found: a counterexample whose steps have been shrunk.
         make_check: returns the check for other bounds.
-        lowest: the lowest values of some parameters and fault budgets, by name.
+        lowest: the parameters and fault budgets that may be lowered, with their lowest values; by default all.
         should_stop: if it returns true, the smallest counterexample so far is returned.
     """
     while True:
-        for model, faults in _lower(found, lowest or {}):
+        model, _ = model_and_faults(found.system)
+        for parameters, faults in _lower(found, _lowest_values(found.system) if lowest is None else lowest):
             if should_stop():
                 return found
             try:
-                smaller = transfer(found, make_check(model(), faults))
-            except Exception as error:
-                if not isinstance(error, (EverywayError, ValueError, LookupError, ArithmeticError)):
-                    raise
+                smaller = transfer(
+                    found, make_check(evolve(model, **parameters) if parameters else model, faults)
+                )
+            except (EverywayError, ValueError, LookupError, ArithmeticError, AssertionError):
                 continue  # the model is not made for these parameters
             if smaller is not None:
                 found = evolve(
@@ -112,23 +112,27 @@ def lower_bounds(
             return found
 
 
+def _lowest_values(system: Any) -> dict[str, Any]:
+    model, faults = model_and_faults(system)
+    parameters = type(model).parameters() if isinstance(model, Model) else ()
+    numbers = {
+        one.name: int(one.bounds[0] or 0) for one in parameters if type(getattr(model, one.name)) is int
+    }
+    return numbers | {kind: 0 for kind, _ in faults or () if kind != "heals"}
+
+
 def _lower(
     found: Counterexample, lowest: Mapping[str, Any]
-) -> Iterator[tuple[Callable[[], Any], Faults | None]]:
-    """Yield what creates the model, and the faults, with one bound lower; the lowest values come first."""
+) -> Iterator[tuple[dict[str, Any], Faults | None]]:
+    """Yield the changed parameters and the faults with one bound lower; the lowest values come first."""
     model, faults = model_and_faults(found.system)
     is_safety = found.property.kind in SAFETY
     for kind, budget in faults or ():
-        if faults is not None and kind != "heals" and (is_safety or kind != "restarts"):
-            for count in range(lowest.get(kind, 0), budget.count):
-                yield (lambda: model), evolve(faults, **{kind: evolve(budget, count=count)})
+        if faults is not None and (is_safety or kind != "restarts"):
+            for count in range(lowest.get(kind, budget.count), budget.count):
+                yield {}, evolve(faults, **{kind: evolve(budget, count=count)})
     for parameter in type(model).parameters() if is_safety and isinstance(model, Model) else ():
         name, value = parameter.name, getattr(model, parameter.name)
-        if parameter.more in ("helps", "narrows") or not isinstance(value, int):
-            continue
-        if isinstance(value, bool):
-            values: Any = [lowest[name]] if lowest.get(name, value) != value else []
-        else:
-            values = range(lowest.get(name, int(parameter.bounds[0] or 0)), value)
-        for lower in values:
-            yield partial(evolve, model, **{name: lower}), faults
+        if parameter.more not in ("helps", "narrows") and lowest.get(name, value) != value:
+            for lower in [lowest[name]] if isinstance(value, bool) else range(lowest[name], value):
+                yield {name: lower}, faults

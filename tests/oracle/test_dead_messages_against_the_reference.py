@@ -53,7 +53,7 @@ def test_the_reduced_search_has_the_same_verdicts_and_node_states(case, goal, ex
     if not reference.is_complete:
         return
     reduced = ReducedSearch(case.system(), asked).run()
-    event(f"reduced: {reduced.store.count < len(reference.states)}, repeated: {reduced.discarded_states > 0}")
+    event(f"reduced: {reduced.store.count < len(reference.states)}, repeated: {reduced.discarded.states > 0}")
     assert reduced.is_complete
     assert without_network(map(reduced.world, range(reduced.store.count))) == without_network(
         reference.states

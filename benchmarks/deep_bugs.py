@@ -1,0 +1,71 @@
+"""Does `everyway check` find four famous bugs without bounds? And how fast is correct Raft covered with 4 terms?
+
+    python benchmarks/deep_bugs.py [--seeds 5] [--only figure] [--workers 1]
+
+The exit code is 1 if a bug is missed within the default work budget. Work does not depend on the machine.
+"""
+
+from __future__ import annotations
+
+import argparse
+import math
+import os
+import sys
+
+from famous_bugs import BUGS
+
+from everyway import Outcome, check, climb
+from everyway.explorer.frontier.work import DEFAULT_WORK
+from everyway.models.raft import Raft
+
+RAFT = "correct Raft, 4 terms"
+
+
+def cpu_seconds() -> float:
+    """Return the CPU time of this process and of its finished workers."""
+    return sum(os.times()[:4])
+
+
+def find_bug(name: str, seed: int, workers: int) -> bool:
+    """Run the automatic search as `everyway check` does, print the result, and return whether it found the bug."""
+    started = cpu_seconds()
+    found = climb(
+        BUGS[name], within=math.inf, max_work=DEFAULT_WORK, stop_at_bug=True, seed=seed, workers=workers
+    )
+    bugs = [f"{one.verdict.property.name}: {one.combination}, {one.length} steps" for one in found.mistakes]
+    cost = f"work {found.work:4.1f}, {cpu_seconds() - started:4.1f} s"
+    print(f"{name:18} seed {seed}  {cost}  {bugs[0] if bugs else 'MISSED'}", flush=True)
+    return bool(bugs)
+
+
+def cover_raft(*, reduce: bool) -> bool:
+    """Check correct Raft with 4 terms, print the size and the time, and return whether every promise holds."""
+    started = cpu_seconds()
+    report = check(Raft(terms=4), reduce=reduce)
+    cost = f"{report.statistics.states:,} states, {cpu_seconds() - started:.1f} s"
+    print(f"{RAFT}, {'--reduce' if reduce else 'symmetry'}: {report.outcome.value}, {cost}", flush=True)
+    return report.is_complete and report.outcome is Outcome.HOLDS
+
+
+def main() -> int:
+    """Run the benchmarks whose names contain the given word."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--seeds", type=int, default=5, help="how many seeds to try for each bug")
+    parser.add_argument("--only", default="", help="run only the benchmarks whose names contain this word")
+    parser.add_argument("--workers", type=int, default=1, help="the number of processes")
+    given = parser.parse_args()
+    names = [name for name in BUGS if given.only in name]
+    if not names and given.only not in RAFT:
+        parser.error(f"no benchmark is called '{given.only}'. Known: {'; '.join([*BUGS, RAFT])}.")
+    results = [find_bug(name, seed, given.workers) for name in names for seed in range(given.seeds)]
+    if results:
+        print(f"{sum(results)} of {len(results)} found")
+    if given.only in RAFT:
+        results += [cover_raft(reduce=True), cover_raft(reduce=False)]
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

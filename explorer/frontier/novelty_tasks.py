@@ -1,0 +1,161 @@
+"""Runs the attempts of the novelty search beside the checks of the automatic search.
+
+Attempts get as much work as checks. The result of an attempt is taken when the checks have caught up with it, so the
+order of all results is the same on every machine, and no worker waits while another runs an attempt.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Callable
+from typing import NamedTuple
+
+from attrs import evolve
+
+from everyway.explorer.deadline import AbortedError
+from everyway.explorer.executors.pool import Job, Workers
+from everyway.explorer.novelty.bounds import Bounds, choose_bounds
+from everyway.explorer.novelty.schedule import Attempt, Schedule
+from everyway.explorer.shrinking.violations import SAFETY
+from everyway.explorer.stop_reason import StopReason
+
+from .cached_checker import AttemptResult, Result
+from .configurations import Configuration
+from .evidence import Evidence
+from .journal import Journal
+from .shrunk_violations import add_sample
+from .tasks import ABORT_AFTER_SECONDS, Failure, Task
+from .work import WorkBudget
+
+HEAD_START = 1.5
+"""The work that the checks do before the first attempt. Most bugs are found by then."""
+BUDGET_SHARE = 0.5
+"""The share of a work budget that is reserved for attempts."""
+MAX_RUNNING = 3
+"""How many attempts may run at once while they are behind the checks."""
+
+
+class _Running(NamedTuple):
+    attempt: Attempt
+    job: Job[Task, Result | Failure]
+
+
+class NoveltyTasks:
+    """The attempts of one automatic search.
+
+    Args:
+        evidence: supplies the model, and gets the violations.
+        budget: the work budget, which is shared with the checks.
+        workers: where the attempts run.
+        make_task: returns the task for a configuration and an amount of work; None if it cannot be searched.
+        seed: determines the attempts; with None there are none.
+    """
+
+    def __init__(
+        self,
+        evidence: Evidence,
+        budget: WorkBudget,
+        workers: Workers[Task, Result | Failure],
+        make_task: Callable[[Configuration, float], Task | None],
+        seed: int | None,
+    ) -> None:
+        self._evidence, self._budget, self._workers, self._make_task = evidence, budget, workers, make_task
+        self._seed = seed or 0
+        self._names = [name for name, prop in evidence.properties.items() if prop.kind in SAFETY]
+        self._is_finished = seed is None or not self._names
+        self._schedule: Schedule | None = None
+        self._running: deque[_Running] = deque()
+        self._share = BUDGET_SHARE * budget.total
+        self._used = 0.0
+        self.work_of_checks = 0.0
+        """The work of the checks so far, without those that a journal has supplied."""
+
+    @property
+    def reserved_work(self) -> float:
+        """The part of the remaining budget that checks must not use."""
+        if self._is_finished or self._share == float("inf"):
+            return self._running_work
+        return max(self._running_work, self._share - self._used)
+
+    @property
+    def _running_work(self) -> float:
+        return sum(one.attempt.work for one in self._running)
+
+    @property
+    def is_running(self) -> bool:
+        """Whether there is a result to wait for."""
+        return bool(self._running)
+
+    @property
+    def is_due(self) -> bool:
+        """Whether the checks have caught up with the oldest running attempt."""
+        return (
+            self.is_running and HEAD_START + self._used + self._running[0].attempt.work <= self.work_of_checks
+        )
+
+    def submit(self, reserved_by_checks: float, *, are_checks_over: bool) -> None:
+        """Start attempts until they are ahead of the checks, or the budget is used up."""
+        self._is_finished = self._is_finished or self._evidence.has_found_bug
+        while not self._is_finished and len(self._running) < MAX_RUNNING:
+            if HEAD_START + self._used + self._running_work > self.work_of_checks and not are_checks_over:
+                return
+            if self._schedule is None:
+                # A resumed search has more results by now, and so does not repeat the attempts of the earlier one.
+                evidence = self._evidence
+                bounds = choose_bounds(evidence.check.system, evidence.axes, self._names)
+                self._schedule = Schedule(bounds, self._seed + (evidence.checks << 32))
+            left = self._budget.left - reserved_by_checks - self._running_work
+            if (attempt := self._schedule.next(left, self._is_decided)) is None:
+                self._is_finished = self._schedule.is_finished
+                return
+            if (task := self._make_task(attempt.bounds.levels, attempt.work)) is None:
+                self._schedule.discard(attempt.bounds)
+            else:
+                self._running.append(_Running(attempt, self._workers.submit(evolve(task, attempt=attempt))))
+
+    def _is_decided(self, bounds: Bounds) -> bool:
+        return all(self._evidence.is_implied(name, bounds.levels) for name in bounds.properties)
+
+    def take_result(self, deadline: float, journal: Journal | None) -> Configuration | None:
+        """Wait for the oldest attempt. If it has found a violation, record that and return its configuration."""
+        (attempt, job), schedule = self._running[0], self._schedule
+        assert schedule is not None
+        try:
+            limit = min(deadline, time.monotonic() + (job.task.limits.max_seconds or 0))
+            result = self._workers.result(job, limit + ABORT_AFTER_SECONDS)
+        except AbortedError:
+            job.future.cancel()
+            result = Result.aborted(StopReason.MAX_SECONDS)
+        self._running.popleft()
+        if isinstance(result, Failure):
+            self._evidence.add_failure(attempt.bounds.levels, result)
+        elif result.stopped_by == StopReason.INTERRUPT:
+            raise KeyboardInterrupt
+        if not isinstance(result, AttemptResult):
+            schedule.discard(attempt.bounds)
+            return None
+        if journal is not None:
+            journal.record_inputs(result.inputs)
+        self._used += result.work
+        self._budget.used += result.work
+        self._budget.cpu_seconds += result.cpu_seconds
+        self._evidence.states += result.states
+        if result.exhausted is not None:
+            schedule.record_exhausted(attempt.bounds, result.exhausted)
+        if result.stopped_by or result.sample is not None:
+            schedule.discard(attempt.bounds)
+        if result.sample is None:
+            return None
+        return add_sample(self._evidence, attempt.bounds.levels, result.sample, deadline)
+
+    def take_ready_results(self, deadline: float) -> None:
+        """Take the results that need no waiting, when the time is up."""
+        while self._running and self._running[0].job.result_if_ready() is not None:
+            self.take_result(deadline, None)
+
+    def drop_running(self) -> list[Job[Task, Result | Failure]]:
+        """Make no further attempts; return the running jobs, which the caller must cancel."""
+        jobs, self._is_finished = [one.job for one in self._running], True
+        self._running.clear()
+        return jobs

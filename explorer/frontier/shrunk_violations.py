@@ -1,0 +1,88 @@
+"""Shrinks the violations that the automatic search has found by sampling, in their steps and in their bounds."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+
+from everyway.explorer.deadline import try_until
+from everyway.explorer.novelty.search import Sample
+from everyway.explorer.shrinking.bounds import Counterexample, lower_bounds, model_and_faults, transfer
+from everyway.explorer.shrinking.steps import shrink_path
+from everyway.explorer.shrinking.violations import ViolationTest
+from everyway.invariants.property import PropertyKind
+
+from .cached_checker import Violation, normalize_path
+from .configurations import Configuration, is_below
+from .evidence import Evidence
+
+OVERTIME_SECONDS = 0.3
+"""Shrinking may exceed the time limit of the search by this much. It is aborted after twice as much."""
+
+
+def add_sample(
+    evidence: Evidence, config: Configuration, sample: Sample, deadline: float
+) -> Configuration | None:
+    """Replay, shrink and record a violation of the novelty search. Return its configuration, if it was recorded.
+
+    It is dropped if it needs a parameter below its default, such as fewer retries.
+    Raises ``ModelError`` if it cannot be replayed.
+    """
+    check = evidence.check_at(config)
+    prop = next(one for one in check.properties if one.name == sample.property_name)
+    found: Counterexample | None = Counterexample(check.system, prop, sample.replay(check.system, prop))
+    if found is not None and evidence.space.is_lowered(config):
+        found = transfer(found, evidence.check_at(evidence.space.restored(config)))
+    return None if found is None else _add_shrunk(evidence, found, deadline)
+
+
+def shrink_violations(evidence: Evidence, deadline: float) -> None:
+    """Shrink the minimal violations that beam searches have found."""
+    for name, violations in evidence.violations.items():
+        for config, violation in list(violations.items()):
+            is_minimal = not any(
+                other != config and is_below(other, config) and not evidence.space.is_lowered(other)
+                for other in violations
+            )
+            if is_minimal and violation.path and not (violation.is_shortest or violation.is_shrunk):
+                check = evidence.check_at(config)
+                prop = next(one for one in check.properties if one.name == name)
+                found = Counterexample(check.system, prop, normalize_path(check.system, violation.path))
+                _add_shrunk(evidence, found, deadline, violation.loop)
+
+
+def _add_shrunk(
+    evidence: Evidence, found: Counterexample, deadline: float, loop: int | None = None
+) -> Configuration | None:
+    def should_stop() -> bool:
+        return time.monotonic() > deadline + OVERTIME_SECONDS
+
+    shrunk = (
+        try_until(deadline + 2 * OVERTIME_SECONDS, lambda: _shrink(evidence, found, should_stop)) or found
+    )
+    if shrunk.property.kind is PropertyKind.TEMPORAL and shrunk.path is not found.path:
+        loop = ViolationTest(shrunk.system, shrunk.property).find_loop(shrunk.path)
+    config, violation = (
+        _configuration_of(evidence, shrunk),
+        Violation(shrunk.path, loop, False, is_shrunk=True),
+    )
+    violations = evidence.violations[shrunk.property.name]
+    if config in violations and violation.length <= violations[config].length:
+        violations[config] = violations[config] if violations[config].is_shortest else violation
+        return config
+    return config if evidence.add_violation(shrunk.property.name, config, violation) else None
+
+
+def _shrink(evidence: Evidence, found: Counterexample, should_stop: Callable[[], bool]) -> Counterexample:
+    path = shrink_path(found.system, found.property, found.path, should_stop)
+    defaults = {axis.name: axis.value(axis.usual) for axis in evidence.axes}
+    return lower_bounds(
+        Counterexample(found.system, found.property, path), evidence.template.check, defaults, should_stop
+    )
+
+
+def _configuration_of(evidence: Evidence, found: Counterexample) -> Configuration:
+    model, faults = model_and_faults(found.system)
+    return tuple(
+        axis.values.index(getattr(faults if axis.is_fault else model, axis.name)) for axis in evidence.axes
+    )
