@@ -18,7 +18,7 @@ from .mdd import ANY, PROBE, Entry, Manager, Relation
 
 MAX_VALUES = 200_000
 """A part with more values than this is probably unbounded, and a diagram cannot compress it anyway."""
-WORK_PER_LOOKUP, WORK_PER_EVENT = 150, 100
+WORK_PER_LOOKUP, WORK_PER_EVENT = 300, 100
 """What learning costs in Python, in the units of ``Manager.work``."""
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ctypes
 import math
+import time
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -102,7 +103,7 @@ class Manager:
         self._modes: dict[bytes, int] = {}
         self._sets: weakref.WeakValueDictionary[int, StateSet] = weakref.WeakValueDictionary()
         self._error: BaseException | None = None
-        self._max_work = math.inf
+        self._max_work = self._deadline = math.inf
         self._memory, self._collect_at = memory, min(memory // 4, MIN_COLLECTED_BYTES)
         serve = weakref.WeakMethod(self._serve)
         self._callback = _Callback(lambda *request: serve()(*request))  # type: ignore[misc]
@@ -129,13 +130,13 @@ class Manager:
         self._header.work += work
 
     @contextmanager
-    def work_limit(self, work: float) -> Iterator[None]:
-        """Make operations raise ``WorkLimitError`` after about this much more work."""
-        outer, self._max_work = self._max_work, self.work + work
+    def work_limit(self, work: float, deadline: float = math.inf) -> Iterator[None]:
+        """Make operations raise ``WorkLimitError`` after about this much more work, or at a ``time.monotonic()``."""
+        self._max_work, self._deadline = self.work + work, deadline
         try:
             yield
         finally:
-            self._max_work = outer
+            self._max_work = self._deadline = math.inf
 
     # Calls in both directions.
 
@@ -185,7 +186,7 @@ class Manager:
         if self._node_bytes > self._collect_at:
             self.collect_garbage()
         self.poll()
-        if self.work > self._max_work:
+        if self.work > self._max_work or time.monotonic() > self._deadline:
             raise WorkLimitError
 
     @property

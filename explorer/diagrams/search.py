@@ -31,8 +31,10 @@ from .space import StateSpace
 from .verdicts import Decider
 
 WORK_PER_SECOND = 3_000_000
-FIRST_STAGE_WORK, STAGE_FACTOR = 4_000_000, 4
+FIRST_STAGE_WORK, STAGE_FACTOR = 8_000_000, 4
 """Saturation pauses after this much work, and then after this many times as much, to look for violations."""
+LAST_STAGE_SHARE = 0.4
+"""Saturation also pauses when only this share of a time limit is left."""
 MIN_PATH_WORK, PATH_WORK_SHARE = 2_000_000, 0.25
 """The search for shortest paths may take this much work, plus this share of the work of saturation."""
 ESTIMATE_TIME_FACTOR = 30
@@ -72,6 +74,8 @@ class DiagramSearch(BoundedSearch):
         super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
         self.system, self.statistics.engine = system, "diagrams"
         self.space: StateSpace | None = None
+        self.actions: list[Any] = []
+        """The distinct actions that are enabled in some state; empty until all states are known."""
         self._decider: Decider | None = None
         self._decided: dict[Property, Verdict] = {}
         self._is_counted = self._is_finished = False
@@ -123,10 +127,13 @@ class DiagramSearch(BoundedSearch):
             self._note(decider.decide(prop))
 
     def _explore(self, space: StateSpace, decider: Decider) -> None:
-        work = FIRST_STAGE_WORK
+        work, pause = FIRST_STAGE_WORK, LAST_STAGE_SHARE * (self.limits.max_seconds or 0)
         while True:
+            deadline = (
+                time.monotonic() + self.time_limit.left - pause if self.time_limit.left > pause else math.inf
+            )
             try:
-                with space.manager.work_limit(work):
+                with space.manager.work_limit(work, deadline if pause else math.inf):
                     space.explore()
                 return
             except WorkLimitError:
@@ -219,6 +226,7 @@ class DiagramSearch(BoundedSearch):
                     {kind: states_with_it for kind in left if initial[kind] and not left[kind]}
                 )
         _count_actions(statistics, +taken)
+        self.actions = list(+taken)
         self._is_counted = True
 
     def _finish(self) -> None:
