@@ -1,23 +1,23 @@
-"""Unit tests for an implementation of your own, from a model: ``@conforms.to(...)`` on a class of tests.
+"""Conformance tests: ``@conforms.to(...)`` generates unit tests of your implementation from a model.
 
-The model says what a node does with each input in each of its states; each such pair is one test. The class says how
-inputs reach the implementation. It has a method for each kind that the model has, named like the decorator of its
-handler, and returns what the implementation sends, as pairs of a receiver and a message of the model:
+There is one test for each state of the model's node and each input in that state. The decorated class adapts your
+implementation: it has one method for each kind of input that the model uses. Each input method returns the messages
+that the implementation sends, as ``(receiver, message)`` pairs with the model's message classes.
 
-- ``start(node)``: make an implementation that does the same as this node of the model, which is in its first state.
-- ``receive(message, sender)``.
-- ``timeout(name, node)``, where ``name`` is the handler, and ``node`` the one that does not answer a call.
-- ``choice(name)``: do something of its own accord.
-- ``restart()``: crash, and start again from what is on disk.
-- ``suspect(node)``: a failure detector says that another node is down.
+- ``start(node)``: create the implementation. ``node`` is the model's node in its initial state.
+- ``receive(message, sender)``: deliver a message.
+- ``timeout(name, node)``: fire the timeout whose handler is ``name``. For a call, ``node`` did not answer.
+- ``choice(name)``: take the spontaneous step whose handler is ``name``.
+- ``restart()``: crash, and restart from durable storage.
+- ``suspect(node)``: a failure detector reports that ``node`` is down.
 
-Two more are optional:
+Two methods are optional:
 
-- ``state()`` returns fields of the model's node, as a mapping; they are compared after each input.
-- ``decide(reaction)`` is called before an input that the model may react to in several ways, with the one that is
-  wanted. Without it each of them is right, and tests to which another one leads are skipped.
+- ``state()`` returns a mapping of fields, which are compared with the model's node after each input.
+- ``decide(reaction)`` is called before an input that has several allowed reactions, with the one to take. Without this
+  method any of them is accepted, and a test that needs a different one is skipped.
 
-A method takes as many of its arguments as it has parameters, and may be ``async``.
+A method may omit trailing parameters, and may be ``async``.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ import attrs
 
 from everyway.explorer.check import SystemOptions
 from everyway.explorer.implementations.conformance import (
-    MOST_STATES,
+    DEFAULT_MAX_STATES,
     NOT_COVERED,
     Case,
     Input,
@@ -64,19 +64,19 @@ def to(
     protocol: Protocol | type[Protocol],
     role: str,
     *,
-    max_states: Count = MOST_STATES,
+    max_states: Count = DEFAULT_MAX_STATES,
     **options: Unpack[SystemOptions],
 ) -> Callable[[type[T]], type[T]]:
-    """Give a test class all tests that an implementation of one role of a protocol must pass.
+    """Return a class decorator that adds the conformance tests for one role of a protocol.
 
     Args:
         protocol: the protocol.
         role: a role, or the name of a node.
-        max_states: the most states to visit for them.
+        max_states: the state limit of the search that generates the tests.
         options: the faults, timeouts and network, as for ``everyway.check``: ``crashes=1, restarts=1``. Timeouts are
-            early ones by default.
+            early by default.
 
-    pytest makes the tests when it collects them. What is wrong with the model or the arguments, it reports there.
+    The tests are generated when pytest collects the class. Errors in the model or the arguments are collection errors.
     """
 
     def decorated(kind: type[T]) -> type[T]:
@@ -85,7 +85,7 @@ def to(
                 try:
                     suite = suite_of(protocol, role, max_states=max_states, **options)
                 except EverywayError as error:
-                    import pytest  # which has called this
+                    import pytest  # already loaded, because pytest calls this hook
 
                     raise pytest.Collector.CollectError(str(error)) from None
                 cases = [(suite, case) for case in suite.cases]
@@ -98,61 +98,69 @@ def to(
             except NotConforming as error:
                 import pytest
 
-                __tracebackhide__ = False  # or pytest remarks on it; the traceback is not shown anyway
+                __tracebackhide__ = False  # pytest prints a warning if every frame is hidden
                 raise pytest.fail.Exception(str(error), pytrace=False) from None
 
-        made: Any = kind
-        made.pytest_generate_tests, made.test_conforms = generate, test_conforms
+        test_class: Any = kind
+        test_class.pytest_generate_tests, test_class.test_conforms = generate, test_conforms
         return kind
 
     return decorated
 
 
 class NotConforming(AssertionError):
-    """An implementation does what the model may not do; the message tells all that happened."""
+    """An implementation reacted in a way that the model does not allow. The message lists the inputs and reactions."""
 
 
 def play(suite: Suite, case: Case, implementation: Any) -> None:
-    """Run one test against an implementation, as the module's docstring describes it.
+    """Run one test against an object with the methods that the module's docstring lists.
 
     Raises:
-        NotConforming: if it does what the model may not do.
-        UsageError: if it lacks a method, or returns something else than it should.
-        unittest.SkipTest: if it takes another way than the test, which the model may go as well.
+        NotConforming: if the model does not allow one of its reactions.
+        UsageError: if it lacks a method, or a method returns a value of the wrong form.
+        unittest.SkipTest: if it takes an allowed reaction other than the one that the test needs.
     """
     __tracebackhide__ = True
     with ExitStack() as stack:
-        told = _Implementation(implementation, stack)
-        told.ask("start", case.start)
-        story = []
+        adapter = _Adapter(implementation, stack)
+        adapter.call("start", case.start)
+        transcript = []
         for number, stage in enumerate(case.stages, 1):
             wanted = stage.reactions[0]
-            is_told = len(stage.reactions) > 1 and told.has("decide")
-            if is_told:
-                told.ask("decide", wanted)
-            sent = told.sent(stage.input)
-            fields = told.fields(wanted)
-            story.append(f"{number:>3}  {stage.input}: {_sends(sent)}{_shows(fields)}")
-            allowed = stage.reactions[:1] if is_told else stage.reactions
-            fitting = [one for one in allowed if _does(suite, case, one, sent, fields)]
-            if not fitting:
+            is_directed = len(stage.reactions) > 1 and adapter.has("decide")
+            if is_directed:
+                adapter.call("decide", wanted)
+            sent = adapter.sent(stage.input)
+            fields = adapter.fields(wanted)
+            transcript.append(
+                f"{number:>3}  {stage.input}: {_describe_sends(sent)}{_describe_fields(fields)}"
+            )
+            allowed = stage.reactions[:1] if is_directed else stage.reactions
+            matching = [one for one in allowed if _matches(suite, case, one, sent, fields)]
+            if not matching:
                 expected = " or ".join(
-                    dict.fromkeys(f"{one}{_shows(_fields(one, fields))}" for one in allowed)
+                    dict.fromkeys(f"{one}{_describe_fields(_fields(one, fields))}" for one in allowed)
                 )
-                story.append(f"     but the model {expected}")
-                raise NotConforming(printable_lines("\n".join([f"{case.node} does something else:", *story])))
-            if wanted not in fitting:
+                transcript.append(f"     but the model {expected}")
+                raise NotConforming(
+                    printable_lines("\n".join([f"{case.node} differs from the model:", *transcript]))
+                )
+            if wanted not in matching:
                 if number > case.about:
                     return
 
-                story.append(
-                    f"     and this test is about what comes if it {wanted}: define decide(reaction)"
+                transcript.append(
+                    f"     but this test needs the reaction that {wanted}: define decide(reaction)"
                 )
-                raise SkipTest(printable_lines("\n".join([f"{case.node} takes another way:", *story])))
+                raise SkipTest(
+                    printable_lines(
+                        "\n".join([f"{case.node} chose a different allowed reaction:", *transcript])
+                    )
+                )
 
 
-class _Implementation:
-    """The methods of a test class; ``stack`` closes the event loop in which those that are ``async`` run."""
+class _Adapter:
+    """Calls the methods of a test class. ``stack`` closes the event loop that runs the ``async`` ones."""
 
     def __init__(self, methods: Any, stack: ExitStack) -> None:
         self._methods, self._stack = methods, stack
@@ -161,12 +169,12 @@ class _Implementation:
     def has(self, name: str) -> bool:
         return callable(getattr(self._methods, name, None))
 
-    def ask(self, name: str, *arguments: Any) -> Any:
+    def call(self, name: str, *arguments: Any) -> Any:
         """Call a method with as many of the arguments as it takes."""
         __tracebackhide__ = True
         if not self.has(name):
             raise UsageError(
-                f"{type(self._methods).__name__} needs a method {name}(self, ...), as the model has such inputs; "
+                f"{type(self._methods).__name__} needs a method {name}(self, ...), because the model has such inputs; "
                 f"`python -m pydoc everyway.conforms` describes it."
             )
         method = getattr(self._methods, name)
@@ -181,26 +189,26 @@ class _Implementation:
         return self._runner.run(answer)
 
     def sent(self, given: Input) -> list[tuple[str, Any]]:
-        """Return what the implementation sends when it is given an input."""
+        """Pass an input to the implementation, and return the messages that it sends."""
         __tracebackhide__ = True
         name = _METHODS[given.kind]
         arguments: tuple[Any, ...] = (given.name, given.about) if given.name else (given.about,)
         if given.envelope:
             arguments = (given.envelope.message, given.envelope.sender)
-        answer = self.ask(name, *arguments)
+        answer = self.call(name, *arguments)
         sent = [] if answer is None else answer
         try:
             return [(to, message) for to, message in sent]
         except (TypeError, ValueError):
             raise UsageError(
-                f"{type(self._methods).__name__}.{name} returned {answer!r}, but it returns what was sent, as pairs of "
-                f"a receiver and a message, such as [('C', Yes())], or None."
+                f"{type(self._methods).__name__}.{name} returned {answer!r}, but it must return None or the messages "
+                f"sent, as (receiver, message) pairs such as [('C', Yes())]."
             ) from None
 
     def fields(self, reaction: Reaction) -> Mapping[str, Any]:
-        """Return the fields of the model's node that the implementation shows."""
+        """Return the result of ``state()``; raise ``UsageError`` for a field that the model's node lacks."""
         __tracebackhide__ = True
-        fields: Mapping[str, Any] = self.ask("state") if self.has("state") else {}
+        fields: Mapping[str, Any] = self.call("state") if self.has("state") else {}
         known = [declared.name for declared in attrs.fields(type(reaction.state))]
         for name in fields:
             if name not in known:
@@ -212,10 +220,10 @@ class _Implementation:
         return fields
 
 
-def _does(
+def _matches(
     suite: Suite, case: Case, reaction: Reaction, sent: list[tuple[str, Any]], fields: Mapping[str, Any]
 ) -> bool:
-    """Return whether an implementation did what the model may do; messages and values may also be plain ones."""
+    """Return whether the messages and fields match a reaction. They may be model values or their JSON form."""
     left = list(reaction.sent)
     for to, message in sent:
         same = [at for at, (receiver, _) in enumerate(left) if receiver == to]
@@ -233,11 +241,11 @@ def _fields(reaction: Reaction, names: Mapping[str, Any]) -> dict[str, Any]:
     return {name: getattr(reaction.state, name) for name in names}
 
 
-def _sends(sent: list[tuple[str, Any]]) -> str:
+def _describe_sends(sent: list[tuple[str, Any]]) -> str:
     return f"sends {enumerated([f'{message} to {to}' for to, message in sent]) or 'nothing'}"
 
 
-def _shows(fields: Mapping[str, Any]) -> str:
+def _describe_fields(fields: Mapping[str, Any]) -> str:
     return "".join(f", {name} {shown(value)}" for name, value in fields.items())
 
 
@@ -245,7 +253,7 @@ def _shows(fields: Mapping[str, Any]) -> str:
 
 
 def as_json(suite: Suite) -> dict[str, Any]:
-    """Return a suite as values that ``json.dumps`` takes; ``docs/check-your-code.md`` describes them."""
+    """Return a suite as JSON data, in the schema that ``docs/json.md`` describes."""
     return {
         "schema": SCHEMA,
         "model": str(suite.system),

@@ -1,4 +1,4 @@
-"""The unit tests that a model gives: another implementation passes them, and each of its mistakes fails some."""
+"""Conformance tests: a correct implementation passes them, and each seeded bug fails at least one."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from everyway.models.two_phase_commit import Abort, Commit, Inquire, No, Prepare
 
 NAMES = {Prepare: "can you commit?", Commit: "commit", Abort: "abort"}
 ANSWERS = {"yes": Yes(), "no": No(), "what was decided?": Inquire()}
-MISTAKES = (
+BUGS = (
     "votes twice",
     "says yes and aborts",
     "forgets its vote in a crash",
@@ -30,68 +30,64 @@ MISTAKES = (
 
 
 class Shop:
-    """Takes part in transactions: mutable, with words for messages, and a dict for a disk."""
+    """An independent participant: mutable, with strings as messages and a dict as its disk."""
 
-    def __init__(self, disk: dict[str, str], mistake: str = "") -> None:
-        self.disk, self.mistake, self.is_able = disk, mistake, True
+    def __init__(self, disk: dict[str, str], bug: str = "") -> None:
+        self.disk, self.bug, self.is_able = disk, bug, True
 
     def handle(self, word: str) -> list[str]:
         state = self.disk.get("state", "")
         if word == "can you commit?":
-            if state and not (self.mistake == "votes although it gave up" and state == "gave up"):
-                return ["yes"] if self.mistake == "votes twice" else []
-            self.disk["state"] = (
-                "ready" if self.is_able and self.mistake != "says yes and aborts" else "aborted"
-            )
+            if state and not (self.bug == "votes although it gave up" and state == "gave up"):
+                return ["yes"] if self.bug == "votes twice" else []
+            self.disk["state"] = "ready" if self.is_able and self.bug != "says yes and aborts" else "aborted"
             return ["yes" if self.is_able else "no"]
         is_over = state in ("committed", "aborted", "gave up")
-        if word == "abort" and self.mistake == "ignores aborts":
+        if word == "abort" and self.bug == "ignores aborts":
             return []
         if not is_over:
             self.disk["state"] = {"commit": "committed", "abort": "aborted"}[word]
         return []
 
     def wake(self) -> list[str]:
-        is_over = (
-            self.disk.get("state") != "ready" and self.mistake != "asks after a crash although all is over"
-        )
-        return [] if is_over or self.mistake == "does not ask after a crash" else ["what was decided?"]
+        is_over = self.disk.get("state") != "ready" and self.bug != "asks after a crash although all is over"
+        return [] if is_over or self.bug == "does not ask after a crash" else ["what was decided?"]
 
     def alarm(self) -> list[str]:
         if "state" not in self.disk:
-            if self.mistake != "waits for ever before it voted":
+            if self.bug != "waits for ever before it voted":
                 self.disk["state"] = "gave up"
             return []
-        if self.mistake == "aborts alone when it waits too long":
+        if self.bug == "aborts alone when it waits too long":
             self.disk["state"] = "aborted"
-        return ["what was decided?"] if self.mistake != "does not ask when it waits too long" else []
+        return ["what was decided?"] if self.bug != "does not ask when it waits too long" else []
 
 
 class Participant:
-    """How inputs reach a ``Shop``."""
+    """Adapts a ``Shop`` to the conformance tests."""
 
-    mistake = ""
+    bug = ""
 
     def start(self, node):
         self.disk, self.coordinator = {}, node.coordinator
-        self.shop = Shop(self.disk, self.mistake)
+        self.shop = Shop(self.disk, self.bug)
 
     def decide(self, reaction):
         self.shop.is_able = reaction.name == "vote yes"
 
     def receive(self, message):
-        return self.told(self.shop.handle(NAMES[type(message)]))
+        return self.to_messages(self.shop.handle(NAMES[type(message)]))
 
     async def timeout(self):
-        return self.told(self.shop.alarm())
+        return self.to_messages(self.shop.alarm())
 
     def restart(self):
-        if self.mistake == "forgets its vote in a crash":
+        if self.bug == "forgets its vote in a crash":
             self.disk.clear()
-        self.shop = Shop(self.disk, self.mistake)
-        return self.told(self.shop.wake())
+        self.shop = Shop(self.disk, self.bug)
+        return self.to_messages(self.shop.wake())
 
-    def told(self, words):
+    def to_messages(self, words):
         return [(self.coordinator, ANSWERS[word]) for word in words]
 
     def state(self):
@@ -114,26 +110,26 @@ def failures(suite, implementation):
     return found
 
 
-def test_few_tests_stand_for_all_steps_of_a_node():
+def test_a_few_tests_cover_all_steps_of_a_node():
     suite = suite_of(TwoPhaseCommit(), "participant", crashes=1, restarts=1)
     assert str(suite) == (
-        "18 tests stand for 4,240 steps of P1 in 4,440 states of 2pc, 2 participants "
+        "18 tests cover 4,240 steps of P1 in 4,440 states of 2pc, 2 participants "
         "(crashes ≤ 1, restarts ≤ 1, early timeouts, bag network)"
     )
 
 
-def test_another_implementation_passes(suite):
+def test_a_correct_implementation_passes(suite):
     assert failures(suite, Participant) == {}
 
 
-@pytest.mark.parametrize("mistake", MISTAKES)
-def test_each_mistake_fails_a_test(suite, mistake):
-    assert failures(suite, type("Wrong", (Participant,), {"mistake": mistake}))
+@pytest.mark.parametrize("bug", BUGS)
+def test_each_bug_fails_a_test(suite, bug):
+    assert failures(suite, type("Wrong", (Participant,), {"bug": bug}))
 
 
-@pytest.mark.parametrize("mistake", [one for one in MISTAKES if "commit" not in one and "ignores" not in one])
-def test_messages_alone_tell_of_most_mistakes(suite, mistake):
-    assert failures(suite, type("Wrong", (Participant,), {"mistake": mistake, "state": None}))
+@pytest.mark.parametrize("bug", [one for one in BUGS if "commit" not in one and "ignores" not in one])
+def test_most_bugs_are_found_without_comparing_state(suite, bug):
+    assert failures(suite, type("Wrong", (Participant,), {"bug": bug, "state": None}))
 
 
 class Ask(Message): ...
@@ -184,7 +180,7 @@ class Service(Protocol):
 
 
 class Handler:
-    """An API as a coroutine function, which gets what it awaits from the test."""
+    """An API handler as a coroutine, whose awaited values come from the test."""
 
     def start(self):
         self.asked = None
@@ -200,20 +196,20 @@ class Handler:
         return [(self.asked, Sorry())]
 
 
-def test_calls_are_inputs_and_what_is_sent():
+def test_calls_appear_as_inputs_and_as_sent_messages():
     suite = suite_of(Service(), "api")
     assert [case.name for case in suite.cases] == ["ask-from-client", "give-up-db", "found-from-db"]
     assert failures(suite, Handler) == {}
     silent = type("Silent", (Handler,), {"timeout": lambda self: None})
     assert failures(suite, silent)["give-up-db"] == (
-        "api does something else:\n"
+        "api differs from the model:\n"
         "  1  receives ask from client: sends read to db\n"
         "  2  times out (give up), as db does not answer: sends nothing\n"
         "     but the model sends sorry to client"
     )
 
 
-def test_whoever_decides_alone_skips_what_comes_after_another_choice(suite):
+def test_without_decide_tests_that_need_another_reaction_are_skipped(suite):
     always_yes = type("Willing", (Participant,), {"decide": None})
     skipped = []
     for case in suite.cases:
@@ -223,25 +219,25 @@ def test_whoever_decides_alone_skips_what_comes_after_another_choice(suite):
             skipped.append(str(reason))
     assert len(skipped) == 3
     assert all(
-        "this test is about what comes if it sends no to C: define decide(reaction)" in one for one in skipped
+        "this test needs the reaction that sends no to C: define decide(reaction)" in one for one in skipped
     )
 
 
 @pytest.mark.parametrize(
-    ("methods", "complaint"),
+    ("methods", "message"),
     [
         ({"restart": None}, "Wrong needs a method restart"),
         (
-            {"told": lambda self, words: words},
-            "Wrong.receive returned ['yes'], but it returns what was sent, as pairs",
+            {"to_messages": lambda self, words: words},
+            "Wrong.receive returned ['yes'], but it must return None or the messages sent",
         ),
         ({"state": lambda self: {"phrase": 1}}, "Participant has no such field. Did you mean 'phase'?"),
     ],
 )
-def test_a_mistake_in_the_test_class_is_explained(suite, methods, complaint):
+def test_an_invalid_test_class_gets_a_clear_error(suite, methods, message):
     with pytest.raises(UsageError) as raised:
         failures(suite, type("Wrong", (Participant,), methods))
-    assert complaint in str(raised.value)
+    assert message in str(raised.value)
 
 
 def test_nodes_that_share_variables_are_refused():
@@ -257,13 +253,13 @@ def test_nodes_that_share_variables_are_refused():
         def nodes(self):
             return {"W": Worker()}
 
-    with pytest.raises(UsageError, match=r"Worker\.work uses variables that nodes share"):
+    with pytest.raises(UsageError, match=r"Worker\.work uses shared variables"):
         suite_of(Jobs(), "worker")
 
 
-def test_the_tests_as_json(suite):
-    told = json.loads(json.dumps(as_json(suite)))
-    (test,) = [test for test in told["tests"] if test["name"] == "PREPARED-restart"]
+def test_a_suite_converts_to_json(suite):
+    to_messages = json.loads(json.dumps(as_json(suite)))
+    (test,) = [test for test in to_messages["tests"] if test["name"] == "PREPARED-restart"]
     prepare, restart, _ = test["stages"]
     assert (prepare["event"], prepare["message"], prepare["from"]) == ("receive", {"type": "Prepare"}, "C")
     assert [reaction["name"] for reaction in prepare["reactions"]] == ["vote yes", "vote no"]

@@ -10,7 +10,7 @@ from attrs import evolve, frozen
 from everyway.language.naming import shown
 
 from . import just_in_time
-from .depth_first import Found, depth_first
+from .depth_first import SearchResult, depth_first
 from .history import History, Operation
 from .just_in_time import JustInTime
 from .objects import OVERWRITTEN, SequentialObject
@@ -54,18 +54,18 @@ def linearizable(history: History, kind: SequentialObject) -> Judgement:
         parts.setdefault(part(one.call), []).append(one)
     order: list[Operation] = []
     for operations in parts.values():
-        search, found = _linearized(operations, kind)
+        search, found = _search_linearization(operations, kind)
         if not found.is_done:
             completed = [end.pending[0].operation for end in search.ends]
             return _first_unexplained(operations, kind, completed, found.last[0])
-        order += [operations[k] for k in found.way]
-    # With several parts, each has an order of its own, and none of the whole history was computed.
+        order += [operations[k] for k in found.order]
+    # Independent parts are searched separately, so there is no single order of the whole history.
     return Judgement(True, tuple(order) if len(parts) <= 1 else ())
 
 
-def _linearized(
+def _search_linearization(
     operations: Sequence[Operation], kind: SequentialObject
-) -> tuple[JustInTime, Found[just_in_time.Configuration]]:
+) -> tuple[JustInTime, SearchResult[just_in_time.Configuration]]:
     search = JustInTime(StateSets(kind, operations))
     return search, depth_first(search.begin(), search.successors, search.progress, len(search.ends))
 
@@ -84,22 +84,22 @@ def _first_unexplained(
     first, last, step = passed, len(completed) - 1, 1
     while first < last:
         middle = min(first + step, last) - 1
-        if _linearized(_until(operations, completed, middle + 1), kind)[1].is_done:
+        if _search_linearization(_prefix(operations, completed, middle + 1), kind)[1].is_done:
             first, step = middle + 1, 2 * step
         else:
             last, step = middle, 1
     # Treat that operation as incomplete: others may depend on its effect.
     stuck = operations[completed[first]]
-    rest = _until(operations, completed, first, also=stuck.returned)
+    rest = _prefix(operations, completed, first, also=stuck.returned)
     place = sum(one.invoked <= stuck.returned for one in operations[: completed[first]])  # type: ignore[operator]
-    possible, found = _linearized(rest, kind)
-    is_taken = place in found.way
+    possible, found = _search_linearization(rest, kind)
+    is_taken = place in found.order
     answers = () if is_taken else possible.state_sets.answers(found.last[2], place)
     text = {shown(one) for one in answers if one is not OVERWRITTEN and one != stuck.result}
-    return _unexplained(tuple(rest[k] for k in found.way), [stuck], text)
+    return _unexplained(tuple(rest[k] for k in found.order), [stuck], text)
 
 
-def _until(
+def _prefix(
     operations: Sequence[Operation], completed: Sequence[int], ends: int, also: float | None = None
 ) -> list[Operation]:
     """Return the history up to a number of returns, or up to time ``also``; later returns are removed."""
@@ -124,7 +124,7 @@ def sequentially_consistent(history: History, kind: SequentialObject) -> Judgeme
         own.setdefault(one.call.client, []).append(k)
     search = ProgramOrder(StateSets(kind, operations), own.values())
     found = depth_first(search.begin(), search.successors, search.progress, search.end)
-    order = tuple(operations[k] for k in found.way)
+    order = tuple(operations[k] for k in found.order)
     if found.is_done:
         return Judgement(True, order)
     left = [operations[k] for _, k in search.next_operations(found.last)]

@@ -9,59 +9,59 @@ from attrs import frozen
 
 Configuration = TypeVar("Configuration", bound=Hashable)
 Taken = tuple[int, ...]
-"""Operations taking effect in this order."""
+"""The indices of the operations that take effect in one step, in order."""
 
 
 @frozen
-class Found(Generic[Configuration]):
+class SearchResult(Generic[Configuration]):
     """The result of a search."""
 
     is_done: bool
-    way: tuple[int, ...]
+    order: tuple[int, ...]
     """The order of operations that made the most progress."""
     last: Configuration
-    """The configuration it leads to."""
+    """The configuration after that order."""
 
 
 def depth_first(
-    begin: Configuration,
+    initial: Configuration,
     successors: Callable[[Configuration], Sequence[tuple[Taken, Configuration]]],
     progress: Callable[[Configuration], int],
     end: int,
-) -> Found[Configuration]:
+) -> SearchResult[Configuration]:
     """Search for a configuration whose progress is ``end``.
 
     Args:
-        begin: the initial configuration.
+        initial: the initial configuration.
         successors: returns the successors of a configuration, most promising first.
         progress: measures the progress of a configuration.
         end: the progress to reach.
     """
-    tried = {begin}
-    way: list[Taken] = []
-    best, best_way, last = progress(begin), list(way), begin
+    visited = {initial}
+    order: list[Taken] = []
+    best, best_order, last = progress(initial), list(order), initial
     if best >= end:
-        return Found(True, (), begin)
-    stack = [iter(successors(begin))]
+        return SearchResult(True, (), initial)
+    stack = [iter(successors(initial))]
     while stack:
         for taken, after in stack[-1]:
-            if after in tried:
+            if after in visited:
                 continue
-            tried.add(after)
-            way.append(taken)
+            visited.add(after)
+            order.append(taken)
             now = progress(after)
             if now >= end:
-                return Found(True, _joined(way), after)
+                return SearchResult(True, _flatten(order), after)
             if now > best:
-                best, best_way, last = now, list(way), after
+                best, best_order, last = now, list(order), after
             stack.append(iter(successors(after)))
             break
         else:
             stack.pop()
-            if way:
-                way.pop()
-    return Found(False, _joined(best_way), last)
+            if order:
+                order.pop()
+    return SearchResult(False, _flatten(best_order), last)
 
 
-def _joined(way: Sequence[Taken]) -> Taken:
-    return tuple(one for some in way for one in some)
+def _flatten(order: Sequence[Taken]) -> Taken:
+    return tuple(one for some in order for one in some)

@@ -22,7 +22,7 @@ class Call:
 
     @property
     def operation(self) -> str:
-        """What is called, without the client: "write(1)"."""
+        """The call as text, without the client, e.g. "write(1)"."""
         arguments = [shown(part) for part in (self.key, self.argument) if part is not None]
         return f"{self.name}({', '.join(arguments)})"
 
@@ -95,12 +95,12 @@ class History:
         last: dict[str, Operation] = {}
         for one in operations:
             if one.returned is not None and one.returned < one.invoked:
-                raise UsageError(f"{one} ended at {one.returned}, before it began at {one.invoked}.")
+                raise UsageError(f"{one} returned at {one.returned}, before it was invoked at {one.invoked}.")
             before = last.get(one.call.client)
             if before is not None and (before.returned is None or before.returned > one.invoked):
                 raise UsageError(
                     f"two operations of client {one.call.client} overlap: {before} and {one}. "
-                    f"A client has one operation at a time; after one without a result it needs another name."
+                    f"A client runs one operation at a time; after an incomplete one, give it a new name."
                 )
             last[one.call.client] = one
 
@@ -117,7 +117,7 @@ class History:
                 case Invoked(call):
                     if call.client in pending:
                         raise UsageError(
-                            f"client {call.client} begins {call} before {pending[call.client].call} has ended."
+                            f"client {call.client} invokes {call} before {pending[call.client].call} has returned."
                         )
                     pending[call.client] = Operation(call, invoked=time)
                 case Returned(client, result):

@@ -19,7 +19,7 @@ from attrs import frozen
 
 from .depth_first import Taken
 from .history import Operation
-from .state_sets import NOTHING, StateSets
+from .state_sets import IMPOSSIBLE, StateSets
 
 Configuration = tuple[int, int, int]
 """The number of returns processed, a bit mask of the pending operations that have taken effect, and the number of the
@@ -50,7 +50,7 @@ class End:
 
 
 class JustInTime:
-    """The configurations of a history.
+    """The search space for the linearizability of a history.
 
     Args:
         state_sets: the operations, ordered by invocation, and their effects on the object.
@@ -83,36 +83,36 @@ class JustInTime:
         return configuration[0]
 
     def successors(self, configuration: Configuration) -> list[tuple[Taken, Configuration]]:
-        """Return the successors: all idle operations at once if there are any, else one pending operation each."""
+        """Return one step with all enabled reads, or else one step for each pending operation."""
         place, done, number = configuration
-        after, is_idle, changes_nothing = (
+        after, is_enabled_read, changes_nothing = (
             self.state_sets.after,
-            self.state_sets.is_idle,
+            self.state_sets.is_enabled_read,
             self.state_sets.changes_nothing,
         )
         candidates = [one for one in self.ends[place].pending if not done & one.bit and not one.after & ~done]
-        idle = [one for one in candidates if is_idle(number, one.operation)]
-        if idle:
-            for one in idle:
+        reads = [one for one in candidates if is_enabled_read(number, one.operation)]
+        if reads:
+            for one in reads:
                 done |= one.bit
-            return [(tuple(one.operation for one in idle), self._skip_returns(place, done, number))]
+            return [(tuple(one.operation for one in reads), self._skip_returns(place, done, number))]
         found: list[tuple[Taken, Configuration]] = []
-        met: set[int] = set()
+        tried_classes: set[int] = set()
         for one in candidates:
-            if one.class_number in met:
+            if one.class_number in tried_classes:
                 continue
             if one.class_number >= 0:
-                met.add(one.class_number)
+                tried_classes.add(one.class_number)
             then = after(number, one.operation)
-            if then == NOTHING or changes_nothing(number, one.operation):
+            if then == IMPOSSIBLE or changes_nothing(number, one.operation):
                 continue
             then = self._foreseen(place, done | one.bit, then)
-            if then != NOTHING:
+            if then != IMPOSSIBLE:
                 found.append(((one.operation,), self._skip_returns(place, done | one.bit, then)))
         return found
 
     def _foreseen(self, place: int, done: int, number: int) -> int:
-        """Return a state set that is equivalent until the next read returns; ``NOTHING`` if nothing explains that read.
+        """Return a state set that is equivalent until the next read returns; ``IMPOSSIBLE`` if that read must fail.
 
         A wrong order often shows only at the next read. Without this lookahead the search would try all orders of the
         pending operations before it.
@@ -160,15 +160,15 @@ def _ends(operations: Sequence[Operation], classes: Sequence[int]) -> list[End]:
     bits: dict[int, int] = {}
     """Bits of the pending operations."""
     free: list[int] = []
-    made = 0
+    bit_count = 0
     ends = []
     for _, is_end, k in sorted([*begins, *returns]):
         if not is_end:
             if free:
                 bits[k] = heappop(free)
             else:
-                bits[k] = 1 << made
-                made += 1
+                bits[k] = 1 << bit_count
+                bit_count += 1
             continue
         pending = sorted(bits, key=lambda one: (order.get(one, len(order)), one))
         ends.append(

@@ -37,7 +37,7 @@ Configuration = tuple[Hashable, frozenset[tuple[str, Any]]]
 class Linearizability(Observer):
     """Tracks all possible linearizations of the operations so far; at least one must remain.
 
-    It keeps no history, only the configurations it may have led to, so it stays small. Operations take effect only when
+    It stores the possible configurations instead of the history, so it stays small. Operations take effect only when
     a result requires it, which is complete (Lowe 2017, section 4).
     """
 
@@ -71,7 +71,7 @@ class Linearizability(Observer):
             case Invoked(call):
                 if any(one.client == call.client for one in self.pending):
                     raise ModelError(
-                        f"client {call.client} begins {call} before its last operation has ended."
+                        f"client {call.client} invokes {call} before its previous operation has returned."
                     )
                 return evolve(self, pending=self.pending | {call})
             case Returned(client, result):
@@ -126,7 +126,7 @@ class Linearizability(Observer):
         return evolve(self, possible=possible, pending=pending)._without_settled_clients()
 
     def _without_settled_clients(self) -> Linearizability:
-        """Forget the operations of gone clients that have taken effect in every configuration."""
+        """Forget the abandoned operations that have taken effect in every configuration."""
         settled = frozenset.intersection(*(frozenset(who for who, _ in taken) for _, taken in self.possible))
         settled &= {one.client for one in self.pending if ", gone" in one.client}
         if not settled:
@@ -146,7 +146,7 @@ class Linearizability(Observer):
     def _until(self, client: str) -> Iterator[Configuration]:
         """Yield the reachable configurations in which a client's operation has taken effect."""
         waiting = list(self.possible)
-        met = set(waiting)
+        visited = set(waiting)
         while waiting:
             state, taken = configuration = waiting.pop()
             done = {who for who, _ in taken}
@@ -158,8 +158,8 @@ class Linearizability(Observer):
                     continue
                 for answer, after in self.kind.apply(state, call):
                     ahead = (after, taken | {(call.client, answer)})
-                    if ahead not in met:
-                        met.add(ahead)
+                    if ahead not in visited:
+                        visited.add(ahead)
                         waiting.append(ahead)
 
 
@@ -205,10 +205,10 @@ class EverSeen(Observer):
 
 
 def is_linearizable(observer: str = "history", *, name: str = "linearizable") -> Property:
-    """Claim that the operations tracked by a ``Linearizability`` observer are linearizable in every run."""
+    """Return the property that the operations in a ``Linearizability`` observer are always linearizable."""
 
     def linearizable(world: World) -> bool | str:
-        """Every operation seems to take effect at one moment between its begin and its end."""
+        """Every operation appears to take effect at one moment between its invocation and its return."""
         return world.observer(observer).broken or True
 
     made: Property = always(linearizable, name=name)
@@ -218,20 +218,20 @@ def is_linearizable(observer: str = "history", *, name: str = "linearizable") ->
 def is_sequentially_consistent(
     kind: SequentialObject, observer: str = "history", *, name: str = "sequentially consistent"
 ) -> Property:
-    """Claim that the history kept by a ``Recording`` observer is sequentially consistent in every run.
+    """Return the property that the history in a ``Recording`` observer is always sequentially consistent.
 
     This needs each client's whole history, as a new operation may explain an old one. So bound the number of
     operations, and create the observer with ``keeps_time=False``.
     """
 
     @lru_cache(maxsize=100_000)
-    def judged(own: frozenset[tuple[Operation, ...]]) -> str:
+    def explain_violation(own: frozenset[tuple[Operation, ...]]) -> str:
         history = History([one for operations in own for one in operations])
         judgement = sequentially_consistent(history, kind)
         return "" if judgement else judgement.explanation
 
     def sequential(world: World) -> bool | str:
-        """There is one order of all operations that keeps each client's own."""
+        """Some total order of all operations respects each client's program order."""
         history: History = world.observer(observer).history
         # Only program order matters, so normalising the times makes the cache effective.
         own = frozenset(
@@ -241,7 +241,7 @@ def is_sequentially_consistent(
             )
             for operations in history.by_client().values()
         )
-        return judged(own) or True
+        return explain_violation(own) or True
 
     made: Property = always(sequential, name=name)
     return made
@@ -250,14 +250,14 @@ def is_sequentially_consistent(
 def keeps_guarantee(
     guarantee: Callable[[History], Judgement], observer: str = "history", *, name: str = ""
 ) -> Property:
-    """Claim that the history kept by a ``Recording`` observer satisfies a session guarantee in every run.
+    """Return the property that the history in a ``Recording`` observer always satisfies a session guarantee.
 
     For example ``keeps_guarantee(monotonic_reads)``; if writes may overlap, give their order:
     ``keeps_guarantee(partial(monotonic_reads, order={"x": [1, 2]}), name="monotonic reads")``.
     """
 
     def kept(world: World) -> bool | str:
-        """No session sees what its guarantee rules out."""
+        """Every session satisfies the guarantee."""
         return guarantee(world.observer(observer).history).explanation or True
 
     made: Property = always(kept, name=name or guarantee.__name__.replace("_", " "))

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from .depth_first import Taken
-from .state_sets import NOTHING, StateSets
+from .state_sets import IMPOSSIBLE, StateSets
 
 Configuration = tuple[int, tuple[int, ...], int]
 """The number of completed operations that have taken effect, the count per client, and the object's state set."""
 
 
 class ProgramOrder:
-    """The configurations of a history.
+    """The search space for the sequential consistency of a history.
 
     Args:
         state_sets: the operations and their effects on the object.
@@ -39,15 +39,15 @@ class ProgramOrder:
         return [(c, some[places[c]]) for c, some in enumerate(self._own) if places[c] < len(some)]
 
     def successors(self, configuration: Configuration) -> list[tuple[Taken, Configuration]]:
-        """Return the successors, one per client; only one if its operation can take effect without loss."""
+        """Return the successors, one per client; only one if some client has an enabled read."""
         found: list[tuple[Taken, Configuration]] = []
         _, _, number = configuration
         for client, operation in self.next_operations(configuration):
             then = self.state_sets.after(number, operation)
-            if then == NOTHING or self.state_sets.changes_nothing(number, operation):
+            if then == IMPOSSIBLE or self.state_sets.changes_nothing(number, operation):
                 continue
             step = ((operation,), self._after(configuration, client, operation, then))
-            if self.state_sets.is_idle(number, operation):
+            if self.state_sets.is_enabled_read(number, operation):
                 return [step]
             found.append(step)
         return found

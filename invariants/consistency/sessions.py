@@ -34,7 +34,7 @@ class _Versions:
             if one.call.name in _WRITES:
                 writes.setdefault(one.call.key, []).append(one)
             elif one.call.name not in _READS:
-                raise UsageError(f"guarantees of sessions are about reads and writes, not {one}.")
+                raise UsageError(f"session guarantees apply only to reads and writes, not {one}.")
         for key, own in writes.items():
             values = self._ordered(key, own) if order is None else list(order.get(key, ()))
             for age, value in enumerate(values, 1):
@@ -56,7 +56,7 @@ class _Versions:
             touch = one.returned == later.invoked and one.call.client != later.call.client
             if one.returned is None or one.returned > later.invoked or touch:
                 raise UsageError(
-                    f"{one} and {later} overlap: say which is the later one, by order={{key: [values]}}."
+                    f"{one} and {later} overlap: give the order of the writes with order={{key: [values]}}."
                 )
         return values
 

@@ -13,12 +13,12 @@ from .history import Operation
 from .objects import HOPELESS, SequentialObject
 
 States = frozenset[Hashable]
-NOTHING = -1
+IMPOSSIBLE = -1
 """The number that stands for an impossible result."""
 
 
 class StateSets:
-    """The state sets of an object under some operations.
+    """Numbers the sets of an object's possible states, and computes the effect of operations on them.
 
     Args:
         kind: the object.
@@ -55,7 +55,7 @@ class StateSets:
         return number
 
     def after(self, number: int, operation: int) -> int:
-        """Return the state set after an operation with its result; ``NOTHING`` if that result is impossible."""
+        """Return the state set after an operation with its result; ``IMPOSSIBLE`` if that result is impossible."""
         key = (number, self.classes[operation])
         found = self._after.get(key)
         if found is None:
@@ -69,12 +69,12 @@ class StateSets:
             for answer, after in self._kind.apply(state, operation.call)
             if not operation.is_complete or answer == operation.result
         )
-        return self._number(reached) if reached else NOTHING
+        return self._number(reached) if reached else IMPOSSIBLE
 
-    def is_idle(self, number: int, operation: int) -> bool:
-        """Return whether an operation can take effect now without loss of generality.
+    def is_enabled_read(self, number: int, operation: int) -> bool:
+        """Return whether an operation is a read whose result matches every state in the set.
 
-        That is so for a read whose result fits every state in the set.
+        Such a read can take effect at once, because delaying it enables no other order.
         """
         return self.reads[operation] and self.after(number, operation) == number
 
@@ -83,7 +83,7 @@ class StateSets:
         return not self.operations[operation].is_complete and self.after(number, operation) == number
 
     def foreseen(self, number: int, operation: int, others: Sequence[int]) -> int:
-        """Return a state set that is equivalent until an operation returns; ``NOTHING`` if its result is impossible.
+        """Return a state set that is equivalent until an operation returns; ``IMPOSSIBLE`` if its result is impossible.
 
         Args:
             number: the current state set.
@@ -95,7 +95,7 @@ class StateSets:
         one, more = self.operations[operation], [self.operations[k] for k in others]
         left = (self._foreseen(state, one, more) for state in self._sets[number])
         good = frozenset(state for state in left if state is not HOPELESS)
-        return self._number(good) if good else NOTHING
+        return self._number(good) if good else IMPOSSIBLE
 
     def answers(self, number: int, operation: int) -> list[object]:
         """Return the possible results of an operation."""

@@ -6,14 +6,14 @@ import json
 
 
 def test_the_unit_tests_of_a_role_as_json(everyway):
-    told = json.loads(
+    suite = json.loads(
         everyway("conform", "2pc", "--role", "participant", "--crashes", "1", "--restarts", "1").stdout
     )
-    assert (told["schema"], len(told["tests"])) == ("everyway-tests/1", 18)
-    assert told["covers"] == {"steps": 4240, "states": 4440, "is_complete": True}
+    assert (suite["schema"], len(suite["tests"])) == ("everyway-tests/1", 18)
+    assert suite["covers"] == {"steps": 4240, "states": 4440, "is_complete": True}
 
 
 def test_a_model_without_nodes_is_refused(everyway):
-    assert "unit tests are for the nodes of a protocol" in everyway.complaint(
+    assert "conformance tests need a Protocol with nodes" in everyway.complaint(
         "conform", "job-table", "--role", "w"
     )

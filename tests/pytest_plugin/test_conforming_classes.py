@@ -1,4 +1,4 @@
-"""What a user of pytest sees of a class with ``conforms.to``."""
+"""pytest's output for a class decorated with ``conforms.to``."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def example() -> str:
 def test_the_example_of_the_documentation_passes(session):
     result = session(example())
     result.assert_outcomes(passed=18)
-    result.stdout.fnmatch_lines(["TestShop: 18 tests stand for 4,240 steps of P1 in 4,440 states of 2pc, *"])
+    result.stdout.fnmatch_lines(["TestShop: 18 tests cover 4,240 steps of P1 in 4,440 states of 2pc, *"])
 
 
 def test_a_failure_lists_the_steps_that_led_to_it(session):
@@ -24,7 +24,7 @@ def test_a_failure_lists_the_steps_that_led_to_it(session):
     result.stdout.fnmatch_lines(
         [
             "*TestShop.test_conforms?PREPARED-restart?*",
-            "P1 does something else:",
+            "P1 differs from the model:",
             "  1  receives prepare from C: sends yes to C",
             "  2  crashes and restarts: sends nothing",
             "     but the model sends inquire to C",

@@ -11,7 +11,7 @@ from everyway.cli.options import EnvironmentOptions, MaxStatesOption, ModelOptio
 from everyway.cli.preparation import ModelCommand, environment_of, subject_of
 from everyway.cli.terminal import print_json
 from everyway.conforms import as_json
-from everyway.explorer.implementations.conformance import MOST_STATES, suite_of
+from everyway.explorer.implementations.conformance import DEFAULT_MAX_STATES, suite_of
 
 
 @command(
@@ -20,7 +20,7 @@ from everyway.explorer.implementations.conformance import MOST_STATES, suite_of
     more_words=True,
     examples=["everyway conform 2pc --role participant --crashes 1 --restarts 1 > participant.json"],
     notes=[
-        "In Python, `everyway.testing.conforms` makes pytest tests of them. docs/check-your-code.md has both."
+        "In Python, `everyway.testing.conforms` runs the same tests with pytest. See docs/conformance.md."
     ],
 )
 def conform(
@@ -32,12 +32,12 @@ def conform(
     max_states: MaxStatesOption = None,
     json: Annotated[bool, typer.Option("--json", help="Print errors as JSON too.")] = False,
 ) -> int:
-    """Write the unit tests that your own code must pass to do what a node of the model does, as JSON.
+    """Print conformance tests for your implementation of one node of a model, as JSON.
 
-    There is one test for each input in each state of the node, with the shortest way there. Timeouts may fire at any
+    There is one test for each input in each state of the node, with the shortest run to it. Timeouts may fire at any
     time unless --timeouts says otherwise.
     """
     options: Any = environment_of(environment)
-    most = MOST_STATES if max_states is None else max_states
-    print_json(as_json(suite_of(subject_of(context, model), role, max_states=most, **options)))
+    limit = DEFAULT_MAX_STATES if max_states is None else max_states
+    print_json(as_json(suite_of(subject_of(context, model), role, max_states=limit, **options)))
     return 0

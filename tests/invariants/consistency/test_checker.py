@@ -1,4 +1,4 @@
-"""Linearizability and sequential consistency of recorded histories: textbook cases, and all orders tried one by one."""
+"""Linearizability and sequential consistency of recorded histories: textbook cases, and a brute-force oracle."""
 
 from itertools import permutations
 
@@ -23,7 +23,7 @@ from everyway.invariants.consistency import (
 
 
 def history(*operations):
-    """Return a history of (client, name, argument, result, begin, end); no end for an operation that never ended."""
+    """Return a history of (client, name, argument, result, begin, end); end is None for an incomplete operation."""
     return History(
         [
             Operation(Call(client, name, argument), result, begin, end)
@@ -66,7 +66,7 @@ def test_the_queues_of_herlihy_and_wing(given_history, is_linearizable, is_seque
     assert sequentially_consistent(given_history, Queue()).ok is is_sequential
 
 
-# The two examples by which Porcupine, a checker for Go, explains itself: three clients and a register.
+# The two introductory examples of Porcupine, a checker for Go: three clients and a register.
 PORCUPINE_GOOD = history(
     ("1", "write", 100, None, 0, 100),
     ("2", "read", None, 100, 25, 75),
@@ -79,7 +79,7 @@ PORCUPINE_BAD = history(
 )
 
 
-def test_the_registers_by_which_porcupine_explains_itself():
+def test_the_register_examples_of_porcupine():
     assert linearizable(PORCUPINE_GOOD, Register(0))
     judgement = linearizable(PORCUPINE_BAD, Register(0))
     assert not judgement
@@ -88,7 +88,7 @@ def test_the_registers_by_which_porcupine_explains_itself():
     assert sequentially_consistent(PORCUPINE_BAD, Register(0))
 
 
-def test_compare_and_set_as_in_the_histories_that_knossos_is_shown_with():
+def test_compare_and_set_as_in_the_examples_of_knossos():
     good = history(
         ("1", "write", 1, None, 0, 2),
         ("2", "cas", (1, 2), True, 1, 3),
@@ -103,7 +103,7 @@ def test_compare_and_set_as_in_the_histories_that_knossos_is_shown_with():
     assert not linearizable(bad, Register(0))
 
 
-def test_a_write_that_never_ended_may_take_effect_or_not():
+def test_an_incomplete_write_may_take_effect_or_not():
     lost = ("1", "write", 1, None, 0, None)
     assert linearizable(
         history(lost, ("2", "read", None, 0, 1, 2), ("2", "read", None, 1, 3, 4)), Register(0)
@@ -114,7 +114,7 @@ def test_a_write_that_never_ended_may_take_effect_or_not():
     )
 
 
-def test_a_lock_is_held_by_one():
+def test_a_lock_has_one_holder():
     held = ("1", "acquire", None, None, 0, 1)
     assert not linearizable(history(held, ("2", "acquire", None, None, 2, 3)), Lock())
     assert linearizable(
@@ -124,7 +124,7 @@ def test_a_lock_is_held_by_one():
     assert not linearizable(history(held, ("2", "release", None, None, 2, 3)), Lock())
 
 
-def test_keys_are_judged_one_by_one():
+def test_keys_are_checked_independently():
     def keyed(client, name, key, argument, result, begin, end):
         return Operation(Call(client, name, argument, key), result, begin, end)
 
@@ -139,7 +139,7 @@ def test_keys_are_judged_one_by_one():
     assert not linearizable(History([*begun, keyed("3", "get", "x", None, 1, 7, 8)]), KeyValue())
 
 
-def test_long_histories_are_judged_in_reasonable_space():
+def test_a_long_history_is_checked():
     operations = []
     for round_ in range(200):
         begin = 10 * round_
@@ -153,28 +153,28 @@ def test_long_histories_are_judged_in_reasonable_space():
 
 
 @pytest.mark.parametrize(
-    ("happenings", "complaint"),
+    ("happenings", "message"),
     [
         ([Returned("A", 1)], "client A got the result 1, but has no operation pending"),
-        ([Invoked(Call("A", "read")), Invoked(Call("A", "read"))], "before A: read() has ended"),
+        ([Invoked(Call("A", "read")), Invoked(Call("A", "read"))], "before A: read() has returned"),
     ],
 )
-def test_impossible_histories_are_refused(happenings, complaint):
+def test_impossible_histories_are_refused(happenings, message):
     with pytest.raises(UsageError) as caught:
         History.of(happenings)
-    assert complaint in str(caught.value)
+    assert message in str(caught.value)
 
 
 def test_overlapping_operations_of_one_client_are_refused():
     with pytest.raises(UsageError, match="two operations of client A overlap"):
         history(("A", "read", None, 0, 0, 2), ("A", "read", None, 0, 1, 3))
-    with pytest.raises(UsageError, match="before it began"):
+    with pytest.raises(UsageError, match="before it was invoked"):
         history(("A", "read", None, 0, 2, 1))
     with pytest.raises(UsageError, match="Register has no operation 'enqueue'"):
         linearizable(history(("A", "enqueue", 1, None, 0, 1)), Register())
 
 
-# Against all orders.
+# Comparison with brute force.
 
 KINDS = {
     "register": (
@@ -189,7 +189,7 @@ KINDS = {
 
 @st.composite
 def histories(draw, kind):
-    """Draw a history of at most six operations; half of them are answered as some single copy would."""
+    """Draw a history of at most six operations; half of the histories have the results of a sequential run."""
     subject, calls, answers = KINDS[kind]
     clients = ["A", "B", "C"]
     pending, happenings, state = {}, [], subject.begin()

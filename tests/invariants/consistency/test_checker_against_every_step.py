@@ -1,8 +1,4 @@
-"""Both checkers against the most naive search: every operation that may come next, one step at a time.
-
-On longer histories than all permutations of them could be tried, with operations at the same moment, with operations
-that never ended, with keys, and with an object that answers as it likes.
-"""
+"""Compares both checkers with a naive search that tries every possible next operation, without pruning."""
 
 import pytest
 from attrs import frozen
@@ -23,8 +19,8 @@ from everyway.invariants.consistency import (
 
 
 @frozen
-class Sloppy:
-    """A register that may forget a write, and swaps its value for its opposite when it is asked to."""
+class LossyRegister:
+    """A nondeterministic register: it may lose a write, and has an operation that flips its value."""
 
     def begin(self):
         return 0
@@ -39,8 +35,8 @@ class Sloppy:
 
 
 @frozen
-class Whole:
-    """An object of which nothing is known but what it answers."""
+class Opaque:
+    """Wraps an object and hides its optional members, so that the checker cannot prune."""
 
     kind: object
 
@@ -56,14 +52,14 @@ CALLS = {
     "key-value": (KeyValue(), ["get", "put a", "append b", "append ab", "delete"]),
     "queue": (Queue(), ["enqueue 1", "enqueue 2", "dequeue"]),
     "lock": (Lock(), ["acquire", "try", "release"]),
-    "sloppy": (Sloppy(), ["read", "write 1", "write 2", "swap"]),
+    "sloppy": (LossyRegister(), ["read", "write 1", "write 2", "swap"]),
 }
 ANSWERS = [0, 1, 2, None, True, False, "a", "ab", "abb", -1]
 
 
 @st.composite
 def histories(draw, name):
-    """Draw up to nine operations of three clients on two keys; most answers are those of some order."""
+    """Draw up to nine operations of three clients on two keys; most results come from a sequential run."""
     kind, calls = CALLS[name]
     free, states = dict.fromkeys("ABC", 0), {key: kind.begin() for key in (None, "x", "y")}
     drawn = []
@@ -76,7 +72,7 @@ def histories(draw, name):
         values = tuple(int(one) if one.isdigit() else one for one in rest)
         key = draw(st.sampled_from("xxxy")) if name == "key-value" else None
         call = Call(client, word, values if len(values) > 1 else values[0] if values else None, key)
-        # One in eight never ends, and is the client's last.
+        # One operation in eight is incomplete, and is then its client's last.
         end = begin + draw(st.integers(0, 5)) if draw(st.integers(0, 7)) else None
         drawn.append(
             (draw(st.integers(begin, begin + 5 if end is None else end)), len(drawn), begin, end, call)
@@ -97,11 +93,11 @@ def histories(draw, name):
 
 
 def naive(history, kind, *, in_time):
-    """Return whether some order explains a history: every next operation is tried, and every answer."""
+    """Return whether some order explains a history, by trying every next operation and every result."""
     operations = list(history)
     own = history.by_client()
 
-    def may_come(k, left):
+    def is_enabled(k, left):
         one = operations[k]
         mine = own[one.call.client]
         before = mine[: [other is one for other in mine].index(True)]
@@ -120,7 +116,7 @@ def naive(history, kind, *, in_time):
         if all(operations[k].returned is None for k in left):
             return True
         for k in left:
-            if may_come(k, left):
+            if is_enabled(k, left):
                 for answer, after in kind.apply(state, operations[k].call):
                     if operations[k].returned is None or answer == operations[k].result:
                         ahead = (left - {k}, after)
@@ -144,19 +140,19 @@ def explains(kind, order):
 
 @pytest.mark.parametrize("name", CALLS)
 @tried(10, 40, data=st.data())
-def test_linearizable_is_what_some_order_in_time_explains(name, data):
+def test_linearizability_agrees_with_the_naive_search(name, data):
     kind, drawn = CALLS[name][0], data.draw(histories(name))
     judgement = linearizable(drawn, kind)
     assert judgement.ok is naive(drawn, kind, in_time=True)
-    assert linearizable(drawn, Whole(kind)).ok is judgement.ok
+    assert linearizable(drawn, Opaque(kind)).ok is judgement.ok
     if judgement.ok:
         return
-    # The first end that cannot be explained is to blame, and what is told of the rest is so.
+    # The checker must blame the first return that cannot be explained, and give a valid order of the rest.
     (stuck,) = judgement.stuck
     assert explains(kind, judgement.order)
 
     def until(end):
-        """Return what was known of that key at a time."""
+        """Return the history of that key up to a time."""
         return History(
             [
                 one
@@ -175,7 +171,7 @@ def test_linearizable_is_what_some_order_in_time_explains(name, data):
 
 @pytest.mark.parametrize("name", CALLS)
 @tried(10, 40, data=st.data())
-def test_sequentially_consistent_is_what_some_order_of_all_clients_explains(name, data):
+def test_sequential_consistency_agrees_with_the_naive_search(name, data):
     kind, drawn = CALLS[name][0], data.draw(histories(name))
     judgement = sequentially_consistent(drawn, kind)
     assert judgement.ok is naive(drawn, kind, in_time=False)

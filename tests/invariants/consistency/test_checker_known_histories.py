@@ -1,8 +1,4 @@
-"""Histories by which known checkers are tested, told by hand: the verdicts agree, and so does who is to blame.
-
-Porcupine (Go) and Knossos (Clojure, the first checker of Jepsen). Beside these all 230 recorded histories of their two
-repositories were compared once, the largest of 2,024 operations by 50 clients; docs/consistency.md says how.
-"""
+"""Cases from the tests of Porcupine and Knossos: the verdicts and the blamed operations agree."""
 
 import pytest
 from attrs import frozen
@@ -29,7 +25,7 @@ def register(*operations):
 
 
 def test_intervals_are_closed():
-    """Operations that take no time at all and happen at the same moment overlap (Porcupine's TestZeroDuration)."""
+    """Operations of zero duration at the same moment overlap (Porcupine's TestZeroDuration)."""
     good = register(
         ("0", "write", 100, None, 0, 100),
         ("1", "read", None, 100, 25, 75),
@@ -46,11 +42,11 @@ def test_intervals_are_closed():
     assert linearizable(bad, Register(0)).stuck[0].call.client == "3"
 
 
-def test_what_ends_as_another_begins_may_come_after_it():
+def test_operations_that_touch_may_take_effect_in_either_order():
     read, write = ("1", "read", None, 1, 0, 5), ("2", "write", 1, None, 5, 9)
     assert linearizable(register(read, write), Register(0))
     assert linearizable(register(("1", "read", None, 1, 5, 5), ("2", "write", 1, None, 5, 5)), Register(0))
-    # But a client has one thing after the other.
+    # But the operations of one client stay in program order.
     assert not linearizable(
         register(("1", "read", None, 1, 0, 5), ("1", "write", 1, None, 5, 9)), Register(0)
     )
@@ -60,7 +56,7 @@ def test_what_ends_as_another_begins_may_come_after_it():
     assert linearizable(both, Register(0))
 
 
-def happened(*lines):
+def parse_history(*lines):
     """Return a history from lines such as "76 begins write 2", "76 ok", "70 ok 0" or "77 gone"."""
     events = []
     for line in lines:
@@ -77,7 +73,7 @@ def happened(*lines):
     return History.of(events)
 
 
-# What Knossos says is to blame in its tests, and the operation before.
+# The operation that Knossos's tests blame, and its predecessor.
 BLAMED = {
     "a value that was overwritten while others read it": (
         [
@@ -114,19 +110,19 @@ BLAMED = {
 @pytest.mark.parametrize("name", BLAMED)
 def test_the_same_operation_is_to_blame(name):
     lines, words, begin = BLAMED[name]
-    judgement = linearizable(happened(*lines), Register(0))
+    judgement = linearizable(parse_history(*lines), Register(0))
     (stuck,) = judgement.stuck
     assert (str(stuck), stuck.invoked) == (words, begin)
 
 
-def test_a_crashed_write_explains_itself():
-    assert linearizable(happened("0 begins write 1", "0 gone"), Register(0))
-    assert linearizable(happened("0 begins write 1", "0 gone", "1 begins read", "1 ok 1"), Register(0))
+def test_a_crashed_write_may_take_effect():
+    assert linearizable(parse_history("0 begins write 1", "0 gone"), Register(0))
+    assert linearizable(parse_history("0 begins write 1", "0 gone", "1 begins read", "1 ok 1"), Register(0))
 
 
 @frozen
 class Mutex:
-    """As Knossos has it: whoever releases it need not be who holds it, and there are no answers."""
+    """Knossos's mutex: any client may release it, and operations have no results."""
 
     knows_clients = False
 
@@ -137,15 +133,15 @@ class Mutex:
         return [(None, not state)] if state is (call.name == "release") else []
 
 
-def test_a_mutex_that_was_given_to_two():
+def test_a_mutex_with_two_holders_is_not_linearizable():
     fine = ("1 begins acquire", "1 ok", "2 begins acquire", "1 begins release", "2 ok", "1 ok")
-    assert linearizable(happened(*fine), Mutex())
-    judgement = linearizable(happened(*fine, "0 begins acquire", "0 ok"), Mutex())
+    assert linearizable(parse_history(*fine), Mutex())
+    judgement = linearizable(parse_history(*fine, "0 begins acquire", "0 ok"), Mutex())
     assert [str(one) for one in judgement.stuck] == ["0: acquire() → none"]
 
 
 def appends(rounds, clients, *, torn):
-    """Return appends by many clients at once, seen by a reader after each round; at last one is seen twice."""
+    """Return rounds of concurrent appends, each followed by a read. If ``torn``, the last read has a duplicate."""
     operations, text, time = [], "", 0
     for round_ in range(rounds):
         own = [f"{c}.{round_};" for c in range(clients)]
@@ -154,7 +150,7 @@ def appends(rounds, clients, *, torn):
         for piece in reversed(own):
             text += piece
         operations.append(Operation(Call("reader", "get", None, "k"), text, time + 50, time + 55))
-        # An append that never ends is under way from here on.
+        # From here on, an incomplete append is pending.
         operations.append(Operation(Call(f"lost{round_}", "append", "?", "k"), None, time + 56))
         time += 100
     if torn:
@@ -163,8 +159,8 @@ def appends(rounds, clients, *, torn):
 
 
 @pytest.mark.parametrize("torn", [False, True])
-def test_orders_that_no_reader_can_explain_are_not_gone_through(torn):
-    # Without looking ahead each round has 10! orders of its own.
+def test_lookahead_prunes_orders_that_the_next_read_rules_out(torn):
+    # Without lookahead, each round has 10! orders.
     judgement = linearizable(appends(12, 10, torn=torn), KeyValue())
     assert judgement.ok is not torn
     if torn:

@@ -1,4 +1,4 @@
-"""Consistency on the fly: the observers against the judgement of the whole history, and in whole models."""
+"""The consistency observers agree with the checker of recorded histories, and work in models."""
 
 import pytest
 from attrs import frozen
@@ -51,7 +51,7 @@ KINDS = {
 
 @pytest.mark.parametrize("name", KINDS)
 @tried(30, 150, data=st.data())
-def test_after_every_event_the_observer_says_what_the_whole_history_says(name, data):
+def test_the_observer_agrees_with_the_checker_after_every_event(name, data):
     kind, calls, answers = KINDS[name]
     observer = Linearizability(kind, lambda event: ())
     happened, pending = [], set()
@@ -92,7 +92,7 @@ def test_impossible_events_are_refused():
     observer = Linearizability(Register(0), lambda event: ())
     with pytest.raises(ModelError, match="has no operation pending"):
         observer.after(Returned("A", 1))
-    with pytest.raises(ModelError, match="before its last operation has ended"):
+    with pytest.raises(ModelError, match="before its previous operation has returned"):
         observer.after(Invoked(Call("A", "read"))).after(Invoked(Call("A", "read")))
 
 
@@ -195,7 +195,7 @@ def values(event):
 
 @frozen
 class Store(Protocol):
-    """One server, and if asked for a replica that answers reads before it has heard of every write."""
+    """One server, and optionally a replica that may answer reads with stale values."""
 
     has_replica: bool = True
     writes: int = 1
@@ -252,13 +252,13 @@ def test_a_reader_of_a_replica_reads_monotonically_only_if_copies_keep_their_ord
     assert verdict.property.name == "monotonic reads"
 
 
-def test_what_was_ever_written_is_remembered():
+def test_ever_seen_records_every_written_value():
     seen = check(Store(writes=2), [], faults=None)
     assert seen.statistics.values["observer written"] == 3
 
 
 @pytest.mark.slow
-def test_without_its_times_a_history_is_smaller():
+def test_recording_without_time_gives_fewer_states():
     class Timed(Store):
         def observers(self):
             return {"whole": Recording(calls)}
@@ -291,16 +291,16 @@ def test_operations_whose_answers_were_lost_are_forgotten_when_they_no_longer_ma
             observer = observer.after(happening)
         return observer
 
-    # A read that nobody hears the answer of may as well never have been.
+    # An abandoned read has no effect, so it is forgotten.
     lost_read = [Invoked(Call("A", "read")), Gone("A")]
     assert after(begin, *lost_read, *lost_read) == begin
-    # A write may take effect at any time; once it must have, it is past.
+    # An abandoned write may take effect at any time. It is forgotten once it must have taken effect.
     lost_write = [Invoked(Call("A", "write", 1)), Gone("A")]
     waiting = after(begin, *lost_write)
     assert [call.client for call in waiting.pending] == ["A, gone0"]
     seen = after(waiting, Invoked(Call("B", "read")), Returned("B", 1))
     assert seen.possible == frozenset([(1, frozenset())])
     assert not seen.pending
-    # So trying again for ever comes back to where it was.
+    # So endless retries return to the same observer state.
     assert after(seen, *lost_write, Invoked(Call("B", "write", 2)), Returned("B"), Invoked(Call("B", "read")),
                  Returned("B", 1)) == seen  # fmt: skip

@@ -1,4 +1,4 @@
-"""The guarantees of sessions, on the smallest histories that keep or break each."""
+"""Session guarantees, on the smallest histories that satisfy or violate each one."""
 
 import pytest
 
@@ -17,7 +17,7 @@ ALL = (read_your_writes, monotonic_reads, monotonic_writes, writes_follow_reads)
 
 
 def history(*words):
-    """Return a history of operations one after the other, such as "A x=1" for a write and "A x?1" for a read."""
+    """Return a sequential history from words such as "A x=1" for a write and "A x?1" for a read."""
     operations = []
     for time, word in enumerate(words):
         client, deed = word.split()
@@ -49,7 +49,7 @@ def test_each_guarantee_is_kept_or_broken(given_history, broken):
             assert "older" in judgement.explanation
 
 
-def test_the_order_of_writes_may_be_told():
+def test_the_order_of_writes_can_be_given():
     written = history("A x=1", "A x=2", "B x?2", "B x?1")
     assert not monotonic_reads(written)
     assert monotonic_reads(written, {"x": [2, 1]})
@@ -59,7 +59,7 @@ def test_the_order_of_writes_may_be_told():
     assert not writes_follow_reads(read, {"x": [2, 1]})
 
 
-def test_what_reads_cannot_tell_is_refused():
+def test_ambiguous_histories_are_refused():
     with pytest.raises(UsageError, match="written twice"):
         monotonic_reads(history("A x=1", "B x=1"))
     with pytest.raises(UsageError, match="lacks 2"):
@@ -70,6 +70,6 @@ def test_what_reads_cannot_tell_is_refused():
         Operation(Call("A", "put", 1, "x"), None, 0, 3),
         Operation(Call("B", "put", 2, "x"), None, 1, 2),
     ]
-    with pytest.raises(UsageError, match="overlap: say which is the later one"):
+    with pytest.raises(UsageError, match="overlap: give the order of the writes"):
         monotonic_reads(History(overlapping))
     assert monotonic_reads(History(overlapping), {"x": [2, 1]})
