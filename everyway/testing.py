@@ -35,7 +35,7 @@ from everyway.language.printable import printable_lines
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 if TYPE_CHECKING:
-    from everyway.api.trace_validation import Account
+    from everyway.api.trace_validation import LogReport
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
     from everyway.explorer.frontier.frontier import Frontier
@@ -284,7 +284,7 @@ def assert_explained(
     *logs: Path | str,
     names: Mapping[str, str] | None = None,
     max_seconds: Duration = 60.0,
-) -> Account:
+) -> LogReport:
     """Assert that some run of a protocol matches the logs of a real system, and return the result.
 
     Args:

@@ -13,7 +13,7 @@ from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Outcome, Statistics, Verdict, Visit
 from everyway.explorer.frontier.axes import axes_of
-from everyway.explorer.implementations.log_search import Obstacle, Reconstruction
+from everyway.explorer.implementations.log_search import Obstacle, LogSearch
 from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
 from everyway.language.handler import handlers_of, message_types
@@ -23,18 +23,18 @@ from everyway.language.quantity import Duration, parse_duration
 from .log_reader import LogReader, read
 from .report import Report
 
-LONGEST = 160
+MAX_QUOTED_CHARS = 160
 """So much of a line is quoted."""
-MOST_LOST = 2
+MAX_LOST_STEPS = 2
 """So many steps may be missing from a log before each crash."""
-MOST_MISSING, HINT_SECONDS = 2, 2.0
+MAX_GUESSED_STEPS, HINT_SECONDS = 2, 2.0
 """Where nothing explains the logs: how many steps of which no line tells are guessed at, and how long."""
-MOST_NODES = 30
+MAX_ADDED_NODES = 30
 """A size that the logs ask for is raised by no more than this."""
 
 
 @frozen
-class Account:
+class LogReport:
     """What a protocol says of recorded logs."""
 
     system: System
@@ -81,7 +81,9 @@ class Account:
         headline, promise = "The logs are explained", ""
         if self.obstacle is not None:
             line = self.obstacle.line
-            text = line.text if len(line.text) <= LONGEST else f"{line.text[: LONGEST - 1]}…"
+            text = (
+                line.text if len(line.text) <= MAX_QUOTED_CHARS else f"{line.text[: MAX_QUOTED_CHARS - 1]}…"
+            )
             headline = f"Nothing explains {line.place}"
             if self.outcome is Outcome.UNKNOWN:
                 headline = f"Time was up; the best explanation ends before {line.place}"
@@ -130,7 +132,7 @@ def explain_logs(
     names: Mapping[str, NodeId] | None = None,
     network: Network | str | None = None,
     max_seconds: Duration = 60.0,
-) -> Account:
+) -> LogReport:
     """Look for a run of a protocol that explains what its nodes have logged.
 
     Crashes, losses and timeouts happen as the logs need them. Of the protocol's parameters, those that still have their
@@ -156,19 +158,21 @@ def explain_logs(
     protocol = _with_nodes(protocol, {(names or {}).get(name, name) for name in told} - {""})
     reader = LogReader(System(protocol, network=network), names or {})
     logs = reader.lines(records)
-    roomy = _with_room(protocol, sum(map(len, logs.values())))
+    raised = _with_raised_bounds(protocol, sum(map(len, logs.values())))
     crashes = any(line.is_crash for lines in logs.values() for line in lines)
-    tries = [(protocol, 0)] if roomy == protocol else [(protocol, 0), (roomy, 0)]
-    tries += [(roomy, lost) for lost in range(1, MOST_LOST + 1) if crashes]
-    searches: list[Reconstruction] = []
+    tries = [(protocol, 0)] if raised == protocol else [(protocol, 0), (raised, 0)]
+    tries += [(raised, lost) for lost in range(1, MAX_LOST_STEPS + 1) if crashes]
+    searches: list[LogSearch] = []
     for tried, lost in tries:
         seconds = max(until - time.monotonic(), 0.0) / (len(tries) - len(searches))
-        search = Reconstruction(tried, logs, network=network, lost=lost, max_seconds=seconds).run()
+        search = LogSearch(tried, logs, network=network, lost=lost, max_seconds=seconds).run()
         searches.append(search)
         if search.is_explained:
             break
     else:
-        search = searches[len(tries) - 1 - MOST_LOST * crashes]  # the plainest of those with room is shown
+        search = searches[
+            len(tries) - 1 - MAX_LOST_STEPS * crashes
+        ]  # the plainest of those with room is shown
     outcome = Outcome.HOLDS
     if not search.is_explained:
         # What a smaller bound leaves out is no fault of the system; only searches with room can tell.
@@ -177,17 +181,17 @@ def explain_logs(
 
     def guess() -> list[Action]:
         until = time.monotonic() + HINT_SECONDS
-        for missing in range(1, MOST_MISSING + 1):
+        for missing in range(1, MAX_GUESSED_STEPS + 1):
             seconds = until - time.monotonic()
-            guessed = Reconstruction(
-                roomy, logs, network=network, lost=missing, anywhere=True, max_seconds=seconds
+            guessed = LogSearch(
+                raised, logs, network=network, lost=missing, anywhere=True, max_seconds=seconds
             )
             if guessed.run().is_explained:
                 return guessed.unlogged()
         return []
 
     system, run = search.path()
-    return Account(
+    return LogReport(
         system,
         outcome,
         search.total,
@@ -209,7 +213,7 @@ def _with_nodes(protocol: Protocol, names: set[NodeId]) -> Protocol:
         usual = getattr(protocol, name)
         if usual != defaults[name]:
             continue
-        for count in range(usual, usual + MOST_NODES):
+        for count in range(usual, usual + MAX_ADDED_NODES):
             missing = names - set(System(protocol).roster.names)
             if not missing:
                 return protocol
@@ -222,7 +226,7 @@ def _with_nodes(protocol: Protocol, names: set[NodeId]) -> Protocol:
     return protocol
 
 
-def _with_room(protocol: Protocol, lines: int) -> Protocol:
+def _with_raised_bounds(protocol: Protocol, lines: int) -> Protocol:
     """Return the protocol with its bounds, such as on terms, as the logs may need them, if these are defaults."""
     parameters = {one.name: one for one in type(protocol).parameters()}
     for axis in axes_of(System(protocol)):

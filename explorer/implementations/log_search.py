@@ -1,4 +1,4 @@
-"""Reconstruction: a run of a system that explains recorded logs, if there is one.
+"""LogSearch: a run of a system that explains recorded logs, if there is one.
 
 Each node's log is in its own order, and nothing is known of clocks. So a run explains the logs if each node takes the
 steps that its lines tell of, in their order, whatever the others do in between. A line may tell little, and fit several
@@ -43,7 +43,7 @@ from everyway.language.handler import Occasion, handlers_for, handlers_of
 from everyway.language.naming import enumerated, shown, spaced
 from everyway.language.plain import agrees, alike, plain_fields
 
-OWN = frozenset({Kind.TIMEOUT, Kind.CHOICE, Kind.RESTART, Kind.CRASH})
+LOCAL_KINDS = frozenset({Kind.TIMEOUT, Kind.CHOICE, Kind.RESTART, Kind.CRASH})
 """The kinds of steps that depend on nothing but the node's own state."""
 STEPS = frozenset({Kind.DELIVERY, Kind.TIMEOUT, Kind.CHOICE, Kind.SUSPICION})
 Step = tuple[Action, World]
@@ -80,7 +80,7 @@ class Line:
         """Whether it tells of a crash, or of the restart after one."""
         return self.kinds <= {Kind.RESTART, Kind.CRASH}
 
-    def is_of(self, action: Action) -> bool:
+    def has_input_of(self, action: Action) -> bool:
         """Return whether it tells of the same input as a step, whatever came of it."""
         envelope = action.envelope
         return (
@@ -92,14 +92,14 @@ class Line:
             and (self.sender is None or (envelope is not None and envelope.sender == self.sender))
             and (self.about is None or action.about == self.about)
             and all(
-                envelope is not None and agrees(told, getattr(envelope.message, name, _NOTHING))
+                envelope is not None and agrees(told, getattr(envelope.message, name, _MISSING))
                 for name, told in self.content.items()
             )
         )
 
-    def objection(self, action: Action, after: Node) -> str:
+    def mismatch(self, action: Action, after: Node) -> str:
         """Return what speaks against a step of the node, in words; nothing if the line may tell of it."""
-        if not self.is_of(action):
+        if not self.has_input_of(action):
             return "the log tells of something else"
         if self.handlers is not None and action.handler not in self.handlers:
             return f"the log tells of {enumerated(sorted(map(spaced, self.handlers)))}"
@@ -110,19 +110,19 @@ class Line:
                 return f"it sends {enumerated([f'{one.message} to {one.to}' for one in action.sent]) or 'nothing'}"
             left.remove(found)
         if id(after) not in self._judged:
-            self._judged[id(after)] = after, self._about_state(after)
+            self._judged[id(after)] = after, self._state_mismatch(after)
         return self._judged[id(after)][1]
 
-    def _about_state(self, after: Node) -> str:
+    def _state_mismatch(self, after: Node) -> str:
         if isinstance(self.state, str):
             return "" if alike(self.state, str(after)) else f"it is {after} then, not {self.state}"
         for name, told in self.state.items():
-            value = getattr(after, name, _NOTHING)
+            value = getattr(after, name, _MISSING)
             if not agrees(told, value):
                 return f"{name} is {shown(value)} then, not {told}"
         return ""
 
-    def pins(self, action: Action) -> bool:
+    def identifies(self, action: Action) -> bool:
         """Return whether it tells all of a message, so that no other message can be meant."""
         if action.envelope is None or self.sender is None or self.messages is None:
             return False
@@ -130,11 +130,11 @@ class Line:
         return attrs.has(type(message)) and len(self.messages) == 1 and plain_fields(message) == self.content
 
 
-_NOTHING = object()
+_MISSING = object()
 
 
 @frozen(cache_hash=True)
-class _Place:
+class _State:
     """How far an explanation has come."""
 
     world: World
@@ -152,7 +152,7 @@ class _Move:
     steps: tuple[Step, ...]
     explains: bool = True
     """Whether it explains the node's next line."""
-    is_pinned: bool = False
+    is_identified: bool = False
 
     @property
     def key(self) -> tuple[Any, ...]:
@@ -162,7 +162,7 @@ class _Move:
 Trail = tuple[Any, "_Move"] | None
 
 
-class Reconstruction:
+class LogSearch:
     """One search for a run that explains logs.
 
     Args:
@@ -171,7 +171,7 @@ class Reconstruction:
         network: the kind of network; by default the protocol's.
         lost: how many steps may be missing from a node's log right before each crash.
         anywhere: whether as many may be missing from all logs together, wherever that is.
-        max_places: when to give up.
+        max_states: when to give up.
         max_seconds: likewise.
     """
 
@@ -183,7 +183,7 @@ class Reconstruction:
         network: Network | str | None = None,
         lost: int = 0,
         anywhere: bool = False,
-        max_places: int = 200_000,
+        max_states: int = 200_000,
         max_seconds: float = 60.0,
     ) -> None:
         most = 1 + sum(map(len, logs.values()))
@@ -199,12 +199,14 @@ class Reconstruction:
         self.total = sum(map(len, self.logs))
         self._is_timed = any(line.when for lines in self.logs for line in lines)
         self._anywhere = anywhere
-        self.lost, self._max_places, self._until = lost, max_places, time.monotonic() + max_seconds
+        self.lost, self._max_states, self._deadline = lost, max_states, time.monotonic() + max_seconds
         kinds = [type(self.system.start[name]) for name in self.names]
         self._can_fail = [kind.can_fail for kind in kinds]
-        self._reads = [any(handler.uses_variables for handler in handlers_of(kind)) for kind in kinds]
-        self._calls = [issubclass(kind, Process) for kind in kinds]
-        self._breaks_off = Network.CONNECTION in self.system.networks
+        self._uses_variables = [
+            any(handler.uses_variables for handler in handlers_of(kind)) for kind in kinds
+        ]
+        self._is_process = [issubclass(kind, Process) for kind in kinds]
+        self._has_connections = Network.CONNECTION in self.system.networks
         self._sees_crashes = any(
             not kind.can_fail and handlers_for(kind, Occasion.SUSPICION) for kind in kinds
         )
@@ -215,31 +217,31 @@ class Reconstruction:
         self.vague: set[tuple[int, int]] = set()
         """The lines that fitted several messages or steps, by node and number."""
         self.done = -1
-        self._best: tuple[_Place, Trail, World] | None = None
+        self._best: tuple[_State, Trail, World] | None = None
 
-    def run(self) -> Reconstruction:
+    def run(self) -> LogSearch:
         """Search, until all lines are explained, nothing is left to try, or a limit is reached.
 
         A wrong guess early on can lead astray for very long. So the search soon begins anew with other guesses, and has
         longer each time (Gomes, Selman and Kautz, "Boosting combinatorial search through randomization", 1998).
         """
-        chance, most = None, self.total + 100
-        while not self._try(most, chance):
-            if self.visited >= self._max_places or time.monotonic() > self._until:
+        rng, most = None, self.total + 100
+        while not self._attempt(most, rng):
+            if self.visited >= self._max_states or time.monotonic() > self._deadline:
                 self.gave_up = True
                 break
-            chance, most = chance or random.Random(0), int(most * 1.2)
+            rng, most = rng or random.Random(0), int(most * 1.2)
         if not self.is_explained:
-            self._go_on()
+            self._extend_greedily()
         return self
 
-    def _go_on(self) -> None:
+    def _extend_greedily(self) -> None:
         """Explain what can still be explained behind the line at which the search gave up."""
         assert self._best is not None
         place, trail, start = self._best
         while True:
             waiting = [(i, line) for i, at in enumerate(place.at) if (line := self.next_line(i, at))]
-            moves = (self._fitting(place, i, line) for i, line in waiting)
+            moves = (self._matching_moves(place, i, line) for i, line in waiting)
             move = next(itertools.chain.from_iterable(moves), None)
             if move is None:
                 break
@@ -248,14 +250,14 @@ class Reconstruction:
         if self.done == self.total:
             self.is_explained, self.gave_up = True, False
 
-    def _try(self, most: int, chance: random.Random | None) -> bool:
+    def _attempt(self, most: int, rng: random.Random | None) -> bool:
         """Search so many places; return whether it is decided whether there is an explanation."""
-        seen: dict[_Place, list[frozenset[Any]]] = {}
+        seen: dict[_State, list[frozenset[Any]]] = {}
         nothing = (0,) * len(self.names)
-        stack: list[tuple[_Place, frozenset[Any], Trail, World]] = []
+        stack: list[tuple[_State, frozenset[Any], Trail, World]] = []
         for world in self.system.initial():
             start = evolve(world, memory=())  # observers only watch, but would tell orders apart
-            stack.append((_Place(start, nothing, nothing), frozenset(), None, world))
+            stack.append((_State(start, nothing, nothing), frozenset(), None, world))
         last = self.visited + most
         while stack:
             place, asleep, trail, start = stack.pop()
@@ -269,11 +271,11 @@ class Reconstruction:
             if self.done == self.total:
                 self.is_explained = True
                 return True
-            if self.visited >= last or time.monotonic() > self._until:
+            if self.visited >= last or time.monotonic() > self._deadline:
                 return False
             following = []
             moves = self._moves(place)
-            for move in moves if chance is None else self._shuffled(moves, chance):
+            for move in moves if rng is None else self._shuffled(moves, rng):
                 if move.key in asleep:
                     continue
                 kept = frozenset(key for key in asleep if self._commute(key[0], move.node))
@@ -282,72 +284,74 @@ class Reconstruction:
             stack += reversed(following)
         return True
 
-    def _shuffled(self, moves: list[_Move], chance: random.Random) -> list[_Move]:
+    def _shuffled(self, moves: list[_Move], rng: random.Random) -> list[_Move]:
         """Return the ways to go on in another order; where lines tell the time, the nodes keep theirs."""
         if not moves:
             return []
         first = [move for move in moves if move.node == moves[0].node or not self._is_timed]
         others = [move for move in moves if move not in first]
-        return [*chance.sample(first, len(first)), *others]
+        return [*rng.sample(first, len(first)), *others]
 
     def _commute(self, one: int, other: int) -> bool:
         """Return whether it never matters which of two nodes takes its step first."""
         return (
             one != other
             and not self._sees_crashes
-            and not self._breaks_off
-            and not (self._calls[one] and self._calls[other])
-            and not (self._reads[one] and self._reads[other])
+            and not self._has_connections
+            and not (self._is_process[one] and self._is_process[other])
+            and not (self._uses_variables[one] and self._uses_variables[other])
         )
 
-    def _after(self, place: _Place, move: _Move) -> _Place:
+    def _after(self, place: _State, move: _Move) -> _State:
         i, world = move.node, move.steps[-1][1] if move.steps else place.world
         if move.explains:
-            lost = place.lost if self._anywhere else _set(place.lost, i, 0)
-            return _Place(world, _set(place.at, i, place.at[i] + 1), lost)
+            lost = place.lost if self._anywhere else _replaced(place.lost, i, 0)
+            return _State(world, _replaced(place.at, i, place.at[i] + 1), lost)
         is_own = bool(move.steps[0][0].handler)
-        return _Place(world, place.at, _set(place.lost, i, place.lost[i] + is_own))
+        return _State(world, place.at, _replaced(place.lost, i, place.lost[i] + is_own))
 
     def next_line(self, i: int, at: int) -> Line | None:
         """Return a line of a node; None after the last one."""
         return self.logs[i][at] if at < len(self.logs[i]) else None
 
-    def _moves(self, place: _Place) -> list[_Move]:
+    def _moves(self, place: _State) -> list[_Move]:
         """Return the ways to go on that must be tried, the most likely first."""
         found: list[_Move] = []
         waiting = [(line.when, i, line) for i, at in enumerate(place.at) if (line := self.next_line(i, at))]
         for _, i, line in sorted(waiting, key=lambda one: one[:2]):
-            moves = list(self._fitting(place, i, line))
-            may_lack = self._may_lack(place, i, line)
+            moves = list(self._matching_moves(place, i, line))
+            may_miss_steps = self._may_miss_steps(place, i, line)
             if len(moves) > 1:
                 self.vague.add((i, place.at[i]))
-            if not may_lack and not self._reads[i]:
-                if not moves and line.kinds <= OWN and not self._calls[i]:
+            if not may_miss_steps and not self._uses_variables[i]:
+                if not moves and line.kinds <= LOCAL_KINDS and not self._is_process[i]:
                     return []  # of a process an answer that it ignores may still change the state
-                is_settled = line.kinds <= OWN or (bool(moves) and all(move.is_pinned for move in moves))
-                if is_settled and not (self._calls[i] or self._sees_crashes or self._breaks_off):
+                is_settled = line.kinds <= LOCAL_KINDS or (
+                    bool(moves) and all(move.is_identified for move in moves)
+                )
+                if is_settled and not (self._is_process[i] or self._sees_crashes or self._has_connections):
                     return moves
             found += moves
-            if may_lack:
-                found += self._unlogged(place.world, i)
-            if Kind.DELIVERY in line.kinds or self._breaks_off:
-                found += self._lost_on_the_way(place.world, i)
-            if self._calls[i]:
-                found += self._ignored(place.world, i)
+            if may_miss_steps:
+                found += self._unlogged_moves(place.world, i)
+            if Kind.DELIVERY in line.kinds or self._has_connections:
+                found += self._loss_moves(place.world, i)
+            if self._is_process[i]:
+                found += self._ignored_calls(place.world, i)
         if self._anywhere and sum(place.lost) < self.lost:
             for i, at in enumerate(place.at):
                 if self.next_line(i, at) is None:
-                    found += self._unlogged(place.world, i)
+                    found += self._unlogged_moves(place.world, i)
         found.sort(key=lambda move: not move.explains)
         return found
 
-    def _may_lack(self, place: _Place, i: int, line: Line) -> bool:
+    def _may_miss_steps(self, place: _State, i: int, line: Line) -> bool:
         """Return whether steps may be missing from a node's log before a line."""
         if self._anywhere:
             return sum(place.lost) < self.lost
         return line.is_crash and place.lost[i] < self.lost
 
-    def _fitting(self, place: _Place, i: int, line: Line) -> Iterator[_Move]:
+    def _matching_moves(self, place: _State, i: int, line: Line) -> Iterator[_Move]:
         """Yield the steps of a node that its next line may tell of."""
         world, name, at = place.world, self.names[i], place.at[i]
         if line.is_crash:
@@ -356,30 +360,30 @@ class Reconstruction:
                 if at == 0 or self.logs[i][at - 1].kinds != {Kind.CRASH}:
                     yield _Move(i, ())
                 return
-            yield from self._crashing(world, i, line)
+            yield from self._crash_moves(world, i, line)
             return
         later = self.next_line(i, at + 1)
         crashes = later is not None and later.is_crash
         heard = set()
         for outcome in self.system.outcomes_of(world, name):
             heard.add(outcome.action.envelope)
-            if line.objection(outcome.action, outcome.state):
+            if line.mismatch(outcome.action, outcome.state):
                 continue
             for action, after in self.system.taken(world, outcome):
                 # A crash that struck after the state was written is the restart's.
                 if not action.crashed or (crashes and not action.wrote):
-                    yield _Move(i, ((action, after),), is_pinned=line.pins(action))
+                    yield _Move(i, ((action, after),), is_identified=line.identifies(action))
         # Where messages stay on their way, one that is ignored changes nothing, and is no step of the system.
         for envelope in (
             world.mailboxes[i].deliverable() if Kind.DELIVERY in line.kinds and world.is_up(name) else ()
         ):
             ignored = Action(Kind.DELIVERY, node=name, envelope=envelope)
             is_step = envelope in heard or not self.system.is_kept(envelope)
-            if not is_step and not line.objection(ignored, world[name]):
-                yield _Move(i, (), is_pinned=line.pins(ignored))
+            if not is_step and not line.mismatch(ignored, world[name]):
+                yield _Move(i, (), is_identified=line.identifies(ignored))
                 break
 
-    def _crashing(self, world: World, i: int, line: Line) -> Iterator[_Move]:
+    def _crash_moves(self, world: World, i: int, line: Line) -> Iterator[_Move]:
         name = self.names[i]
         steps: tuple[Step, ...] = ()
         if world.is_up(name):
@@ -391,28 +395,30 @@ class Reconstruction:
             yield _Move(i, steps)
             return
         for action, after in self.system.restarts(world, name):
-            if not action.crashed and not line.objection(action, after[name]):
+            if not action.crashed and not line.mismatch(action, after[name]):
                 yield _Move(i, (*steps, (action, after)))
 
-    def _unlogged(self, world: World, i: int) -> Iterator[_Move]:
+    def _unlogged_moves(self, world: World, i: int) -> Iterator[_Move]:
         """Yield the steps of a node that its log may lack."""
         for outcome in self.system.outcomes_of(world, self.names[i]):
             for action, after in self.system.taken(world, outcome):
                 if action.handler and (not action.crashed or not action.wrote):
                     yield _Move(i, ((action, after),), explains=False)
 
-    def _ignored(self, world: World, i: int) -> Iterator[_Move]:
+    def _ignored_calls(self, world: World, i: int) -> Iterator[_Move]:
         """Yield the calls and answers that a process has no use for. That ends them, but nobody logs it."""
         for outcome in self.system.outcomes_of(world, self.names[i]):
             action = outcome.action
             if action.envelope and action.envelope.call and not action.handler:
                 yield _Move(i, (next(self.system.taken(world, outcome)),), explains=False)
 
-    def _lost_on_the_way(self, world: World, i: int) -> Iterator[_Move]:
+    def _loss_moves(self, world: World, i: int) -> Iterator[_Move]:
         """Yield the losses without which a node does not get what comes behind."""
         for sender, link in world.mailboxes[i].links:
             if self.system.network_between(sender, self.names[i]).is_ordered:
-                for envelope in link.messages.content() if self._breaks_off else link.messages.deliverable():
+                for envelope in (
+                    link.messages.content() if self._has_connections else link.messages.deliverable()
+                ):
                     for step in self.system.losses(world, envelope):
                         yield _Move(i, (step,), explains=False)
 
@@ -466,7 +472,7 @@ class Reconstruction:
         for i, at in enumerate(place.at):
             line = self.next_line(i, at)
             if line is not None:
-                steps = self._ways(place.world, i, line)
+                steps = self._alternatives(place.world, i, line)
                 stuck[self.names[i]] = Obstacle(line, place.world[self.names[i]], tuple(steps))
         if not stuck:
             return None
@@ -477,19 +483,19 @@ class Reconstruction:
             found = stuck[found.line.sender]
         return found
 
-    def _ways(self, world: World, i: int, line: Line) -> Iterator[tuple[Action, str]]:
+    def _alternatives(self, world: World, i: int, line: Line) -> Iterator[tuple[Action, str]]:
         """Yield what a node may do instead of what a line tells, with what speaks against it."""
         if line.is_crash:
             steps: Iterator[tuple[Action, Node]] = (
                 (move.steps[-1][0], move.steps[-1][1][self.names[i]])
-                for move in self._crashing(world, i, evolve(line, state={}, sends=(), handlers=None))
+                for move in self._crash_moves(world, i, evolve(line, state={}, sends=(), handlers=None))
                 if move.steps
             )
         else:
             steps = ((one.action, one.state) for one in self.system.outcomes_of(world, self.names[i]))
         for action, after in steps:
             if action.kind is not Kind.SUSPICION or Kind.SUSPICION in line.kinds:
-                yield action, line.objection(action, after)
+                yield action, line.mismatch(action, after)
 
 
 @frozen
@@ -506,9 +512,9 @@ class Obstacle:
     def is_waiting(self) -> bool:
         """Whether it tells of a message that nobody has sent."""
         return Kind.DELIVERY in self.line.kinds and not any(
-            self.line.is_of(action) for action, _ in self.ways
+            self.line.has_input_of(action) for action, _ in self.ways
         )
 
 
-def _set(numbers: tuple[int, ...], i: int, number: int) -> tuple[int, ...]:
+def _replaced(numbers: tuple[int, ...], i: int, number: int) -> tuple[int, ...]:
     return (*numbers[:i], number, *numbers[i + 1 :])

@@ -56,10 +56,10 @@ def test_logs_of_wrong_variants_are_not(tmp_path, name, variant, seed):
 
 def test_the_first_line_that_nothing_explains(tmp_path):
     logs = LOGS | {"P2": [*LOGS["P2"][:2], {"event": "timeout", "state": {"phase": "aborted"}}]}
-    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
-    assert (account.explained, account.lines) == (7, 8)
-    assert account.obstacle.line.place == f"{tmp_path / 'P2.jsonl'}, line 3"
-    assert {action.kind.value: objection for action, objection in account.obstacle.ways} == {
+    result = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert (result.explained, result.lines) == (7, 8)
+    assert result.obstacle.line.place == f"{tmp_path / 'P2.jsonl'}, line 3"
+    assert {action.kind.value: mismatch for action, mismatch in result.obstacle.ways} == {
         "timeout": "phase is prepared then, not aborted",
         "delivery": "the log tells of something else",
     }
@@ -67,16 +67,16 @@ def test_the_first_line_that_nothing_explains(tmp_path):
 
 def test_a_message_that_nobody_sent_is_told_from_its_receiver(tmp_path):
     logs = LOGS | {"C": LOGS["C"][:3]}
-    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
-    assert account.obstacle.is_waiting
-    assert "There is no commit on its way to it." in account.trace().promise
+    result = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert result.obstacle.is_waiting
+    assert "There is no commit on its way to it." in result.trace().promise
 
 
 def test_lines_that_a_crash_lost_are_allowed_for(tmp_path):
     logs = LOGS | {"P2": [{"event": "restart"}, {"event": "commit"}]}
-    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
-    assert account.outcome is Outcome.HOLDS
-    assert [action.label for action in account.unlogged()] == ["vote yes"]
+    result = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert result.outcome is Outcome.HOLDS
+    assert [action.label for action in result.unlogged()] == ["vote yes"]
 
 
 def test_a_search_that_ends_too_soon_finds_no_fault(tmp_path):
@@ -129,9 +129,9 @@ def test_a_connection_breaks_off_between_two_messages(tmp_path):
 def test_steps_that_nobody_logged_are_guessed(tmp_path):
     lines = [{"event": "prepare", "from": "C"}, {"event": "abort", "from": "C"}]
     logs = {"C": LOGS["C"][:2], "P1": lines, "P2": lines[:1]}
-    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
-    assert account.outcome is Outcome.VIOLATED
-    assert [str(action) for action in account.unlogged()] == ["C times out: decide to abort"]
+    result = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert result.outcome is Outcome.VIOLATED
+    assert [str(action) for action in result.unlogged()] == ["C times out: decide to abort"]
 
 
 def test_one_file_may_hold_all_logs_and_other_names(tmp_path):
@@ -146,9 +146,9 @@ def test_one_file_may_hold_all_logs_and_other_names(tmp_path):
 
 def test_the_protocol_grows_with_the_logs(tmp_path):
     run = random_run(model("raft")(servers=5, terms=9, entries=4), 50, 3)
-    account = explain_logs(model("raft")(), write(run, tmp_path))
-    assert account.outcome is Outcome.HOLDS
-    assert len(account.system.roster.names) == 5
+    result = explain_logs(model("raft")(), write(run, tmp_path))
+    assert result.outcome is Outcome.HOLDS
+    assert len(result.system.roster.names) == 5
 
 
 def test_the_protocol_has_the_senders_in_the_logs(tmp_path):
@@ -176,15 +176,15 @@ def test_spans_of_open_telemetry(tmp_path):
 
     path = tmp_path / "spans.jsonl"
     path.write_text("".join(f"{json.dumps(exported(name, lines))}\n" for name, lines in LOGS.items()))
-    account = explain_logs(TwoPhaseCommit(), [path])
-    assert (account.outcome, account.lines) == (Outcome.HOLDS, 8)
+    result = explain_logs(TwoPhaseCommit(), [path])
+    assert (result.outcome, result.lines) == (Outcome.HOLDS, 8)
 
 
 def test_what_the_model_does_not_know_is_left_out_and_told(tmp_path):
     more = [{"event": "health"}, {"event": "comit"}, {"event": "receive", "message": "ping"}]
     logs = LOGS | {"P1": [LOGS["P1"][0], *more, {"event": "commit", "state": {"fase": 1}}]}
-    account = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
-    assert account.left_out == {
+    result = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
+    assert result.left_out == {
         "no event 'health'": 1,
         "no event 'comit'. Did you mean 'commit'?": 1,
         "no message 'ping'": 1,

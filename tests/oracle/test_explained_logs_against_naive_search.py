@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from random_cases import tried
 
 from everyway import Action, Faults, Kind, System
-from everyway.explorer.implementations.log_search import Line, Reconstruction
+from everyway.explorer.implementations.log_search import Line, LogSearch
 from everyway.language.plain import plain_fields
 
 DOWN = frozenset({Kind.RESTART}), frozenset({Kind.CRASH})
@@ -61,22 +61,22 @@ def trailing(lines: list[Line]) -> int:
 
 def line(action: Any, world: Any, rng: random.Random) -> Line:
     """Return a log line with a random subset of a step's details."""
-    told: dict[str, Any] = {}
+    entry: dict[str, Any] = {}
     if rng.random() < 0.5 and action.kind is not Kind.CRASH:
-        told["handlers"] = frozenset({action.handler})
+        entry["handlers"] = frozenset({action.handler})
     if action.envelope and rng.random() < 0.7:
-        told["messages"] = (type(action.envelope.message),)
+        entry["messages"] = (type(action.envelope.message),)
         if rng.random() < 0.7:
-            told["content"] = plain_fields(action.envelope.message)
+            entry["content"] = plain_fields(action.envelope.message)
     if action.envelope and rng.random() < 0.7:
-        told["sender"] = action.envelope.sender
+        entry["sender"] = action.envelope.sender
     if not action.crashed and action.kind is not Kind.CRASH and rng.random() < 0.7:
         fields = plain_fields(world[action.node])
-        told["state"] = {name: fields[name] for name in fields if rng.random() < 0.6}
-    return Line(action.node, frozenset({action.kind}), **told)
+        entry["state"] = {name: fields[name] for name in fields if rng.random() < 0.6}
+    return Line(action.node, frozenset({action.kind}), **entry)
 
 
-def tampered(logs: dict[str, list[Line]], rng: random.Random) -> dict[str, list[Line]]:
+def corrupted(logs: dict[str, list[Line]], rng: random.Random) -> dict[str, list[Line]]:
     """Return the logs with one thing changed."""
     logs = {name: list(lines) for name, lines in logs.items()}
     lines = rng.choice([lines for lines in logs.values() if lines])
@@ -93,7 +93,7 @@ def tampered(logs: dict[str, list[Line]], rng: random.Random) -> dict[str, list[
     return logs
 
 
-def is_explained(search: Reconstruction, lost: int) -> bool | None:
+def is_explained(search: LogSearch, lost: int) -> bool | None:
     """Search all runs for one that matches the logs; return None if there are too many."""
     system, names, logs = search.system, search.names, search.logs
     nothing = (0,) * len(names)
@@ -113,52 +113,52 @@ def is_explained(search: Reconstruction, lost: int) -> bool | None:
                 and at[i] < len(logs[i])
                 and [one.kinds for one in lines].count(DOWN[1]) == 1
             ):
-                place = (world, stepped(at, i), cleared(missing, i))
+                place = (world, incremented(at, i), cleared(missing, i))
                 if lines[-1].kinds == DOWN[1] and place not in seen:
                     seen.add(place)
                     waiting.append(place)
-            told = logs[i][at[i]] if at[i] < len(logs[i]) else None
-            if told is None or not world.is_up(name):
+            entry = logs[i][at[i]] if at[i] < len(logs[i]) else None
+            if entry is None or not world.is_up(name):
                 continue
             steps = {action.envelope for action, _ in system.steps(world) if action.node == name}
             for envelope in world.mailboxes[
                 i
             ].deliverable():  # on a set network, ignoring a message is not a step
                 ignored = Action(Kind.DELIVERY, node=name, envelope=envelope)
-                place = (world, stepped(at, i), cleared(missing, i))
+                place = (world, incremented(at, i), cleared(missing, i))
                 is_quiet = system.is_kept(envelope) and envelope not in steps
-                if is_quiet and place not in seen and not told.objection(ignored, world[name]):
+                if is_quiet and place not in seen and not entry.mismatch(ignored, world[name]):
                     seen.add(place)
                     waiting.append(place)
         for action, after in system.steps(world):
             i = names.index(action.node) if action.node else -1
-            told = logs[i][at[i]] if i >= 0 and at[i] < len(logs[i]) else None
+            entry = logs[i][at[i]] if i >= 0 and at[i] < len(logs[i]) else None
             later = logs[i][at[i] + 1] if i >= 0 and at[i] + 1 < len(logs[i]) else None
-            is_down = told is not None and told.kinds in DOWN
+            is_down = entry is not None and entry.kinds in DOWN
             ways = []
             if action.kind is Kind.LOSS:
                 ends = action.envelope.ends
                 if not action.envelope.call and system.network_between(*ends).is_ordered:
                     ways.append((at, missing))
-            elif told is None or (action.crashed and action.wrote):
+            elif entry is None or (action.crashed and action.wrote):
                 continue
             elif action.envelope and action.envelope.call and not action.handler:
                 ways.append((at, missing))
-                if not told.objection(action, after[action.node]):
-                    ways.append((stepped(at, i), cleared(missing, i)))
+                if not entry.mismatch(action, after[action.node]):
+                    ways.append((incremented(at, i), cleared(missing, i)))
             elif action.kind is Kind.CRASH:
                 if is_down:
-                    ways.append((stepped(at, i) if told.kinds == DOWN[1] else at, missing))
+                    ways.append((incremented(at, i) if entry.kinds == DOWN[1] else at, missing))
             elif action.kind is Kind.RESTART:
                 if (
-                    told.kinds == DOWN[0]
+                    entry.kinds == DOWN[0]
                     and not action.crashed
-                    and not told.objection(action, after[action.node])
+                    and not entry.mismatch(action, after[action.node])
                 ):
-                    ways.append((stepped(at, i), cleared(missing, i)))
+                    ways.append((incremented(at, i), cleared(missing, i)))
             else:
                 if is_down and action.handler and missing[i] < lost:
-                    ways.append((at, stepped(missing, i)))
+                    ways.append((at, incremented(missing, i)))
                 is_cut = later is not None and later.kinds in DOWN
                 whole = evolve(action, crashed=False) if action.crashed else action
                 state = after[action.node] if not action.crashed else None
@@ -172,8 +172,8 @@ def is_explained(search: Reconstruction, lost: int) -> bool | None:
                             == (whole.handler, whole.outcome, whole.envelope, whole.about, whole.kind)
                         )
                         whole = evolve(whole, sent=(*whole.sent, *whole.unsent))
-                    if not told.objection(whole, state):
-                        ways.append((stepped(at, i), cleared(missing, i)))
+                    if not entry.mismatch(whole, state):
+                        ways.append((incremented(at, i), cleared(missing, i)))
             for way in ways:
                 place = (evolve(after, left=full), *way)
                 if place not in seen:
@@ -182,7 +182,7 @@ def is_explained(search: Reconstruction, lost: int) -> bool | None:
     return False
 
 
-def stepped(numbers: tuple[int, ...], i: int) -> tuple[int, ...]:
+def incremented(numbers: tuple[int, ...], i: int) -> tuple[int, ...]:
     return (*numbers[:i], numbers[i] + 1, *numbers[i + 1 :])
 
 
@@ -195,10 +195,10 @@ def test_a_log_is_explained_if_a_naive_search_finds_a_run_for_it(case, seed, los
     rng = random.Random(seed)
     run = walk(case, rng)
     logs = logged(run, rng, lost)
-    search = Reconstruction(case.protocol, logs, network=case.network, lost=lost).run()
+    search = LogSearch(case.protocol, logs, network=case.network, lost=lost).run()
     assert search.is_explained
     if any(logs.values()):
-        wrong = tampered(logs, rng)
-        search = Reconstruction(case.protocol, wrong, network=case.network, lost=lost).run()
+        wrong = corrupted(logs, rng)
+        search = LogSearch(case.protocol, wrong, network=case.network, lost=lost).run()
         expected = is_explained(search, lost)
         assert expected in (None, search.is_explained)

@@ -8,7 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
-from everyway.api.trace_validation import Account, explain_logs
+from everyway.api.trace_validation import LogReport, explain_logs
 from everyway.cli.command import command
 from everyway.cli.options import (
     DiagramOption,
@@ -31,8 +31,8 @@ from everyway.reports.check_json import trace_as_json
 from everyway.reports.exit_codes import exit_code_of
 
 SCHEMA = "everyway-logs/1"
-MOST_SECONDS = 60.0
-MOST_WAYS = 6
+DEFAULT_MAX_SECONDS = 60.0
+MAX_ALTERNATIVES = 6
 """So many things that the model could have done instead are listed."""
 
 
@@ -85,34 +85,34 @@ def explain(
     protocol = subject_of(context, model)
     if not isinstance(protocol, Protocol):
         raise UsageError("logs are of the nodes of a protocol; this model has none.")
-    account = explain_logs(
+    result = explain_logs(
         protocol,
         files,
         names=dict(map(_pair, node)),
         network=network or None,
-        max_seconds=MOST_SECONDS if max_seconds is None else max_seconds,
+        max_seconds=DEFAULT_MAX_SECONDS if max_seconds is None else max_seconds,
     )
     if output.json:
-        print_json(_as_json(account), ascii_only=output.ascii)
+        print_json(_as_json(result), ascii_only=output.ascii)
     else:
-        _print(account, ascii_only=output.ascii)
+        _print(result, ascii_only=output.ascii)
     if diagram is not None:
         from everyway.counterexamples.render import save
 
-        save(account.trace(), diagram, theme)  # type: ignore[arg-type]
+        save(result.trace(), diagram, theme)  # type: ignore[arg-type]
         if not output.json:
             typer.echo(f"saved {diagram}", file=results())
     if page is not None:
         from everyway.reports.run_page import run_page
 
         save_as_page(
-            lambda command: run_page(account.report(), command=command),
+            lambda command: run_page(result.report(), command=command),
             page,
             context.meta.get(WORDS, []),
             silent=output.json,
             command="explain",
         )
-    return exit_code_of(account.outcome)
+    return exit_code_of(result.outcome)
 
 
 def _is_log(word: str) -> bool:
@@ -129,88 +129,89 @@ def _pair(words: str) -> tuple[str, str]:
     return name, node
 
 
-def _print(account: Account, *, ascii_only: bool) -> None:
+def _print(result: LogReport, *, ascii_only: bool) -> None:
     out = console()
     ascii_only = ascii_only or not supports_unicode(out)
-    if account.obstacle is None:
-        mark = (ASCII_MARKS if ascii_only else MARKS)[account.outcome]
-        say(out, str(account.system), "bold", ascii_only=ascii_only)
-        say(out, account.system.bounds, "dim", ascii_only=ascii_only)
+    if result.obstacle is None:
+        mark = (ASCII_MARKS if ascii_only else MARKS)[result.outcome]
+        say(out, str(result.system), "bold", ascii_only=ascii_only)
+        say(out, result.system.bounds, "dim", ascii_only=ascii_only)
         out.print()
-        steps = counted(len(account.run) - 1, "step")
-        words = f"{mark} all {counted(account.lines, 'line')} explained by a run of {steps}"
-        say(out, words, STYLES[account.outcome], ascii_only=ascii_only)
+        steps = counted(len(result.run) - 1, "step")
+        words = f"{mark} all {counted(result.lines, 'line')} explained by a run of {steps}"
+        say(out, words, STYLES[result.outcome], ascii_only=ascii_only)
     else:
         from everyway.counterexamples.terminal import to_terminal
 
-        out.print(to_terminal(account.trace(), ascii_only=ascii_only))
+        out.print(to_terminal(result.trace(), ascii_only=ascii_only))
     out.print()
-    for lead, lines in _sections(account):
+    for lead, lines in _sections(result):
         for number, line in enumerate(lines):
             style = "yellow" if lead in ("vague", "left out") else ""
             head = "" if number else lead
             say(out, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
 
 
-def _instead(account: Account) -> list[str]:
+def _instead(result: LogReport) -> list[str]:
     """Return what the model could have done instead of what a line tells, the nearest first."""
-    if account.obstacle is None:
+    if result.obstacle is None:
         return []
-    line = account.obstacle.line
-    ways = sorted(account.obstacle.ways, key=lambda way: not line.is_of(way[0]))
+    line = result.obstacle.line
+    ways = sorted(result.obstacle.ways, key=lambda way: not line.has_input_of(way[0]))
     return [
-        f"{told(action)}{f', but {objection}' if line.is_of(action) else ''}" for action, objection in ways
+        f"{told(action)}{f', but {mismatch}' if line.has_input_of(action) else ''}"
+        for action, mismatch in ways
     ]
 
 
-def _sections(account: Account) -> Iterator[tuple[str, list[str]]]:
+def _sections(result: LogReport) -> Iterator[tuple[str, list[str]]]:
     """Yield what the model could have done instead, how much of it the logs reached, and what they lack."""
-    if account.obstacle is not None:
-        ways = _instead(account) or [f"{account.obstacle.line.node} can do nothing"]
-        more = [f"and {len(ways) - MOST_WAYS} other things"] if len(ways) > MOST_WAYS else []
-        yield "instead", [*ways[:MOST_WAYS], *more]
-    unlogged = account.unlogged()
+    if result.obstacle is not None:
+        ways = _instead(result) or [f"{result.obstacle.line.node} can do nothing"]
+        more = [f"and {len(ways) - MAX_ALTERNATIVES} other things"] if len(ways) > MAX_ALTERNATIVES else []
+        yield "instead", [*ways[:MAX_ALTERNATIVES], *more]
+    unlogged = result.unlogged()
     if unlogged:
         steps = "; ".join(map(told, unlogged))
-        lead = "unless" if account.obstacle else "if"
+        lead = "unless" if result.obstacle else "if"
         yield lead, [f"the logs lack what happened as well: {steps}"]
     reached = []
-    for what, are_reached in account.reached().items():
+    for what, are_reached in result.reached().items():
         missing = [name for name, is_reached in are_reached.items() if not is_reached]
         never = f"; never: {', '.join(missing)}" if missing else ""
         reached.append(f"{len(are_reached) - len(missing)} of {len(are_reached)} {what}{never}")
     yield "reached", reached
-    if account.vague:
+    if result.vague:
         yield (
             "vague",
             [
-                f"{counted(account.vague, 'line')} fitted several steps. To be surer, log which message was received, "
+                f"{counted(result.vague, 'line')} fitted several steps. To be surer, log which message was received, "
                 f"with its content and its sender (message, from), and the node's state after it (state)"
             ],
         )
-    if account.left_out:
-        yield "left out", [f"{counted(number, 'line')}: {what}" for what, number in account.left_out.items()]
+    if result.left_out:
+        yield "left out", [f"{counted(number, 'line')}: {what}" for what, number in result.left_out.items()]
 
 
-def _as_json(account: Account) -> dict[str, Any]:
-    obstacle = account.obstacle
+def _as_json(result: LogReport) -> dict[str, Any]:
+    obstacle = result.obstacle
     return {
         "schema": SCHEMA,
-        "model": str(account.system),
-        "bounds": account.system.bounds,
+        "model": str(result.system),
+        "bounds": result.system.bounds,
         "outcome": {Outcome.HOLDS: "explained", Outcome.VIOLATED: "unexplained"}.get(
-            account.outcome, "unknown"
+            result.outcome, "unknown"
         ),
-        "exit_code": exit_code_of(account.outcome),
-        "lines": account.lines,
-        "explained": account.explained,
+        "exit_code": exit_code_of(result.outcome),
+        "lines": result.lines,
+        "explained": result.explained,
         "line": None
         if obstacle is None
         else {"place": obstacle.line.place, "node": obstacle.line.node, "text": obstacle.line.text},
-        "instead": _instead(account),
-        "unlogged": list(map(told, account.unlogged())),
-        "vague": account.vague,
-        "left_out": dict(account.left_out),
-        "reached": account.reached(),
-        "trace": trace_as_json(account.trace()),
+        "instead": _instead(result),
+        "unlogged": list(map(told, result.unlogged())),
+        "vague": result.vague,
+        "left_out": dict(result.left_out),
+        "reached": result.reached(),
+        "trace": trace_as_json(result.trace()),
     }
