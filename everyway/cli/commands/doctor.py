@@ -13,10 +13,12 @@ from everyway.counterexamples.engines import available
 
 @command("doctor", examples=["everyway doctor"])
 def doctor() -> None:
-    """See why a picture or a proof does not work: which programs and libraries were found for them."""
+    """Show which programs and libraries were found for pictures, proofs and tests against real servers."""
+    from everyway.live.requirements import list_requirements
+
     terminal = console()
     say(terminal, f"everyway {__version__}, Python {platform.python_version()}, {platform.system()}", "bold")
     z3 = ("z3", True, f"{metadata.version('z3-solver')}, proves for any number of nodes")
-    for name, is_found, detail in (*available(), z3):
+    for name, is_found, detail in (*available(), z3, *list_requirements()):
         lead = f"{'found' if is_found else 'missing':<9}{name}"
         say(terminal, detail, lead=lead, lead_style="" if is_found else "yellow", column=25)

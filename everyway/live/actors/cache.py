@@ -1,0 +1,138 @@
+"""Reuses an actor's reactions across schedules.
+
+A deterministic actor is a function from the answers that it has received to the requests that it sends. Most schedules
+differ only in the order of requests, so each actor sees few different histories. Its reactions are kept in a trie, and
+a process is forked only for a history that is new. The servers still execute every request of every schedule.
+
+A reaction is trusted once two processes have produced it, which is also what detects a nondeterministic actor.
+"""
+
+from __future__ import annotations
+
+from attrs import define, field
+
+from ..errors import DivergedError
+from ..text import shorten
+from .process import ActorProcess, Launcher, Reaction, Stimulus
+
+MAX_CACHE_BYTES = 16 << 20
+_NODE_BYTES = 800
+
+
+@define
+class _Node:
+    reaction: Reaction | None = None
+    is_confirmed: bool = False
+    children: dict[Stimulus, _Node] = field(factory=dict)
+
+
+class ReactionCache:
+    """The tries of all actors. It is switched off for good when an actor changes anything outside the servers."""
+
+    def __init__(self, *, is_enabled: bool) -> None:
+        self.is_enabled = is_enabled
+        self.saw_effects = False
+        self.size = 0
+        self._roots: dict[int, _Node] = {}
+
+    def root(self, seed: int) -> _Node:
+        """Return the trie of the actor that has this seed."""
+        if self.size > MAX_CACHE_BYTES:
+            self.clear()
+        return self._roots.setdefault(seed, _Node())
+
+    def clear(self) -> None:
+        """Forget all reactions."""
+        self._roots, self.size = {}, 0
+
+
+class CachedProcess:
+    """Behaves like an ``ActorProcess``, but forks one only when the cache has no answer.
+
+    Args:
+        cache: shared by all schedules of a worker.
+        launcher: how to fork.
+        name: the actor.
+        seed: identifies the actor and how often it has restarted.
+        is_fresh: whether to run a process in any case, without comparing it with the cache.
+        finds_sources: whether the process notes its source lines.
+    """
+
+    def __init__(
+        self,
+        cache: ReactionCache,
+        launcher: Launcher,
+        name: str,
+        seed: int,
+        *,
+        is_fresh: bool,
+        finds_sources: bool,
+    ) -> None:
+        self._cache, self._launcher, self._name, self._seed = cache, launcher, name, seed
+        self._finds_sources = finds_sources
+        self._node = None if is_fresh else cache.root(seed)
+        self._skipped: list[tuple[Stimulus, _Node]] = []
+        self._process: ActorProcess | None = None
+
+    def react(self, stimulus: Stimulus, give_up: float) -> Reaction:
+        """See ``ActorProcess``. Raises ``DivergedError`` if a process contradicts the cache."""
+        if self._node is None:
+            return self._run(stimulus, _Node(), give_up)
+        node = self._node = self._node.children.setdefault(stimulus, _Node())
+        if (
+            self._process is None
+            and node.is_confirmed
+            and self._cache.is_enabled
+            and not self._cache.saw_effects
+        ):
+            assert node.reaction is not None
+            self._skipped.append((stimulus, node))
+            return node.reaction
+        while self._skipped:
+            self._run(*self._skipped.pop(0), give_up)
+        return self._run(stimulus, node, give_up)
+
+    def _run(self, stimulus: Stimulus, node: _Node, give_up: float) -> Reaction:
+        if self._process is None:
+            self._process = ActorProcess(
+                self._launcher, self._name, self._seed, finds_sources=self._finds_sources
+            )
+        reaction = self._process.react(stimulus, give_up)
+        self._cache.saw_effects |= bool(self._process.page.has_effects)
+        if node.reaction is None:
+            node.reaction = reaction
+            self._cache.size += (
+                _NODE_BYTES + len(stimulus.data or b"") + sum(len(data) for _, data in reaction.sent)
+            )
+        elif node.reaction == reaction:
+            node.is_confirmed = True
+        else:
+            self._cache.clear()
+            raise DivergedError(
+                f"after the same answers, {self._name} {_difference(node.reaction, reaction)}"
+            )
+        return reaction
+
+    def source_line(self, connection: int) -> str:
+        """See ``ActorProcess``."""
+        return self._process.source_line(connection) if self._process else ""
+
+    def kill(self) -> None:
+        """Kill the process, if there is one."""
+        if self._process is not None:
+            self._process.kill()
+            self._process = None
+
+
+def _difference(first: Reaction, second: Reaction) -> str:
+    before, after = (b"".join(data for _, data in one.sent) for one in (first, second))
+    if before == after:
+        return "opened or closed other connections, or set another timer"
+    same = next((index for index, (a, b) in enumerate(zip(before, after, strict=False)) if a != b), 0)
+    start = max(0, same - 40)
+    return f"first sent {_excerpt(before[start:])} and then {_excerpt(after[start:])}"
+
+
+def _excerpt(data: bytes) -> str:
+    words = "".join(chr(byte) if 32 <= byte < 127 else " " for byte in data[:200]).split()
+    return f"'{shorten(' '.join(words), 70)}'" if words else "nothing"

@@ -1,0 +1,216 @@
+"""What runs inside a child of the fork server: one actor, or the fakes and the check."""
+
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import inspect
+import os
+import random
+import reprlib
+import socket
+import subprocess
+import sys
+import threading
+import traceback
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Any, NoReturn
+
+from everyway.language import UsageError
+
+from ..http.apps import call_fake
+from ..run import Run, pack, unpack
+from ..scenario import CHECK, Scenario
+from ..shim import LIBRARY_PATH, Callback, Page, Role, attach, load_shim, map_page, preload_environment
+from ..text import shorten
+from . import messages, source_lines
+from .messages import CallService, Ending, Exit, Launch, RunCheck
+from .shared_memory import SharedMemoryGuard
+
+_EFFECTS = frozenset(
+    {"subprocess.Popen", "os.posix_spawn", "os.system", "os.exec", "sqlite3.connect"}
+    | {"os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.link", "os.symlink", "os.truncate"}
+)
+"""The audit events after which the actor's requests alone no longer describe what it did."""
+_THREAD_STARTS = ("_thread.start_new_thread", "_thread.start_joinable_thread")
+MAX_OUTPUT_CHARACTERS = 2000
+is_actor = False
+"""Whether this process is an actor."""
+
+
+class CommandFailedError(Exception):
+    """A command ended with an exit code other than 0."""
+
+
+class Child:
+    """Everything that a child needs, prepared before the fork.
+
+    Args:
+        scenario: the actors, the fakes and the check.
+        adopted: the test's open connections, each as descriptor, route and inode.
+        guard: watches the variables that the check reads.
+        null: a descriptor of ``/dev/null``.
+    """
+
+    _control: socket.socket
+    _launch: Launch
+    _page: Page
+
+    def __init__(
+        self, scenario: Scenario, adopted: Sequence[tuple[int, int, int]], guard: SharedMemoryGuard, null: int
+    ) -> None:
+        self._scenario, self._adopted, self._guard, self._null = scenario, adopted, guard, null
+        self._on_send = Callback(self._note_request)
+        self._sources = -1
+
+    def run(self, control: socket.socket) -> NoReturn:
+        """Become what the scheduler asks for, report the end, and wait to be killed."""
+        global is_actor
+        self._control = control
+        control.sendall(os.getpid().to_bytes(8))
+        with suppress(EOFError, ConnectionError):
+            self._launch = messages.read(control)
+            is_actor = self._launch.name != CHECK
+            self._isolate()
+            self._send(self._act() if is_actor else self._serve())
+            messages.read(control)
+        os._exit(0)
+
+    def _isolate(self) -> None:
+        launch, shim = self._launch, load_shim()
+        self._page = map_page(launch.page)
+        attach(launch.page, Role.ACTOR, launch.seed)
+        shim.everyway_virtualize_pid()
+        random.seed(launch.seed)
+        os.environ.update(preload_environment(LIBRARY_PATH, launch.page), EVERYWAY_LIVE_SEED=str(launch.seed))
+        os.environ.setdefault("PYTHONHASHSEED", "0")
+        for descriptor, route, inode in self._adopted:
+            shim.everyway_connect_to_proxy(descriptor, route, inode)
+        if launch.sources is None:  # only the schedule that is shown may print
+            os.dup2(self._null, 1)
+            os.dup2(self._null, 2)
+            for stream in (sys.stdout, sys.stderr):  # pytest's capture has descriptors of its own
+                with suppress(OSError, ValueError, AttributeError):
+                    os.dup2(self._null, stream.fileno())
+        else:
+            self._sources = os.open(launch.sources, os.O_WRONLY | os.O_APPEND)
+            source_lines.start_tracing()
+        if is_actor and (launch.sources or self._guard.is_needed):
+            shim.everyway_watch_sends(self._on_send)
+        sys.addaudithook(self._audit)
+
+    def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if event == "open":
+            path, _, flags = arguments
+            if flags & (os.O_WRONLY | os.O_RDWR) and not isinstance(path, int) and path != os.devnull:
+                self._page.has_effects = True
+        elif event in _EFFECTS:
+            self._page.has_effects = True
+        elif event == "ctypes.dlsym":  # a library that was loaded by its bare name has no hooks yet
+            load_shim().everyway_patch()
+        elif event in _THREAD_STARTS:
+            # On one core and without preemption on wake-up, threads nearly always take turns in the same order.
+            with suppress(OSError):
+                os.sched_setaffinity(0, [ctypes.CDLL(None).sched_getcpu()])
+                os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+
+    def _note_request(self, descriptor: int) -> None:
+        if self._sources >= 0:
+            os.write(self._sources, f"{os.fstat(descriptor).st_ino} {source_lines.current_line()}\n".encode())
+        if misuse := self._shared_memory_misuse():
+            self._send(misuse)
+
+    def _shared_memory_misuse(self) -> Ending | None:
+        if (name := self._guard.changed()) is None:
+            return None
+        return Ending(
+            Exit.MISUSED,
+            f"{self._launch.name} changes '{name}', which the check reads. Each actor is a process of its own, so the "
+            f"check cannot see that. Return the value or pass it to live.record(), and read it in check(run).",
+        )
+
+    def _send(self, message: Any) -> None:
+        for stream in (sys.stdout, sys.stderr):
+            with suppress(OSError, ValueError):
+                stream.flush()
+        self._control.sendall(messages.encode(message))
+
+    # An actor.
+
+    def _act(self) -> Ending:
+        code, pid = self._scenario.actors[self._launch.name], os.getpid()
+        ending = _call(code if callable(code) else lambda: self._run_command(code), self._scenario.raises)
+        if os.getpid() != pid:  # a fork of the actor's has returned
+            os._exit(ending.exit is Exit.FAILED)
+        if ending.exit is not Exit.FAILED:
+            threading._shutdown()  # type: ignore[attr-defined]  # waits for its threads, as the interpreter would
+        return self._shared_memory_misuse() or ending
+
+    def _run_command(self, command: Sequence[str | os.PathLike[str]]) -> str:
+        done = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False)
+        if self._page.attached < 2:
+            raise UsageError(
+                f"{command[0]} is linked statically, so its clock and connections cannot be controlled."
+            )
+        if done.returncode:
+            raise CommandFailedError(
+                f"exit code {done.returncode}\n{done.stderr[-MAX_OUTPUT_CHARACTERS:]}".strip()
+            )
+        return done.stdout
+
+    # The fakes and the check.
+
+    def _serve(self) -> Ending:
+        while isinstance(order := messages.read(self._control), CallService):
+            try:
+                self._send(call_fake(self._scenario.services[order.service], order.request))
+            except Exception as error:
+                return Ending(
+                    Exit.MISUSED, f"the fake {order.service} raised an exception:\n{_traceback(error)}"
+                )
+        assert isinstance(order, RunCheck)
+        check = self._scenario.check
+        assert check is not None
+        if not self._scenario.check_takes_run:
+            return _call(check, ())
+        run = Run(
+            {name: unpack(value) for name, value in order.results},
+            {name: unpack(value) for name, value in order.errors},
+            [unpack(value) for value in order.records],
+            order.crashed,
+        )
+        return _call(lambda: check(run), ())
+
+
+def _call(function: Callable[[], Any], declared: tuple[type[BaseException], ...]) -> Ending:
+    """Run a function or async function, and describe how it ended."""
+    try:
+        result = function()
+        if inspect.isawaitable(result):
+            result = asyncio.run(_await(result))
+    except UsageError as error:
+        return Ending(Exit.MISUSED, str(error))
+    except BaseException as error:
+        if isinstance(error, SystemExit) and not error.code:
+            return Ending(Exit.RETURNED, "None", pack(None))
+        source = source_lines.innermost_user_line(reversed(list(traceback.walk_tb(error.__traceback__))))
+        is_assertion = type(error) is AssertionError and str(error)
+        text = str(error) if is_assertion else f"{type(error).__name__}: {error}".removesuffix(": ")
+        if isinstance(error, declared):
+            return Ending(Exit.RAISED, text, pack(error), source)
+        return Ending(Exit.FAILED, text, type(error).__name__.encode(), source, _traceback(error))
+    return Ending(Exit.RETURNED, shorten(reprlib.repr(result), 80), pack(result))
+
+
+async def _await(awaitable: Any) -> Any:
+    return await awaitable
+
+
+def _traceback(error: BaseException) -> str:
+    """Return the frames of the user's code, and the one that raised."""
+    *outer, last = traceback.extract_tb(error.__traceback__)
+    frames = [frame for frame in outer if source_lines.is_user_code(frame.filename)]
+    return "".join(
+        [*traceback.format_list([*frames, last]), *traceback.format_exception_only(error)]
+    ).rstrip()

@@ -1,0 +1,61 @@
+"""An actor's process and its descendants: whether they are all idle, and how to kill them."""
+
+from __future__ import annotations
+
+import os
+import select
+import signal
+from contextlib import suppress
+
+from .. import procfs
+
+
+def list_processes() -> set[int]:
+    """Return the ids of all processes."""
+    return {int(name) for name in os.listdir("/proc") if name.isdigit()}
+
+
+class Family:
+    """The process ``pid`` and its descendants, none of which is among the ``strangers`` that existed before it."""
+
+    def __init__(self, pid: int, strangers: set[int]) -> None:
+        self.pid = pid
+        self._members, self._known = {pid}, strangers | {pid}
+
+    def _update(self) -> None:
+        existing = list_processes()
+        parents = {pid: procfs.parent(pid) for pid in existing - self._known}
+        while children := {pid for pid, parent in parents.items() if parent in self._members} - self._members:
+            self._members |= children
+        self._members &= existing
+        self._known = existing
+
+    def _activity(self) -> dict[tuple[int, int], bytes] | None:
+        found = {}
+        for pid in self._members:
+            for tid in procfs.threads(pid):
+                if (activity := procfs.activity(pid, tid)) is None:
+                    return None
+                found[pid, tid] = activity
+        return found
+
+    def idle_threads(self) -> set[tuple[int, int]] | None:
+        """Return all threads as (pid, tid) if they were all asleep at one moment, else None. It needs no timeout."""
+        if (first := self._activity()) is None:
+            return None
+        self._update()
+        return set(first) if first == self._activity() else None
+
+    @property
+    def is_alive(self) -> bool:
+        """Whether the actor's own process still exists."""
+        return procfs.state(self.pid) not in (b"", b"Z", b"X")
+
+    def kill(self) -> None:
+        """Kill all processes. If the actor has descendants, which may write files, wait for them to end."""
+        self._update()
+        for pid in self._members:
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        while any(procfs.state(pid) not in (b"", b"Z", b"X") for pid in self._members - {self.pid}):
+            select.select([], [], [], 0.0002)

@@ -1,0 +1,74 @@
+"""The fork server: a copy of the test's process from which every actor is forked, so that each has fresh memory."""
+
+from __future__ import annotations
+
+import gc
+import os
+import signal
+import socket
+import sys
+import traceback
+import warnings
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from ..connection_log import Inherited, open_sockets
+from ..scenario import Scenario
+from ..shim import load_shim
+from .child import Child
+from .shared_memory import SharedMemoryGuard
+
+
+class Zygote:
+    """Forks a child for each connection to ``address``; ``acceptors`` processes do so in parallel."""
+
+    def __init__(
+        self, address: Path, scenario: Scenario, inherited: Mapping[int, Inherited], acceptors: int
+    ) -> None:
+        self.address = address
+        with socket.socket(socket.AF_UNIX) as listener, warnings.catch_warnings():
+            warnings.simplefilter("ignore", DeprecationWarning)  # about the threads of pytest-xdist
+            listener.bind(str(address))
+            listener.listen(128)
+            sys.stdout.flush()
+            sys.stderr.flush()
+            self._pid = os.fork()
+            if not self._pid:
+                try:
+                    _serve(listener, scenario, inherited, acceptors)
+                except BaseException:
+                    traceback.print_exc()
+                finally:
+                    os._exit(1)
+
+    def stop(self) -> None:
+        """End the fork server. Its children end with it."""
+        os.kill(self._pid, signal.SIGKILL)
+        with suppress(ChildProcessError):
+            os.waitpid(self._pid, 0)
+
+
+def _serve(
+    listener: socket.socket, scenario: Scenario, inherited: Mapping[int, Inherited], acceptors: int
+) -> None:
+    os.setsid()  # Ctrl-C is for the scheduler
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_SETMASK, [])
+    signal.set_wakeup_fd(-1)
+    sys.dont_write_bytecode = True
+    os.environ["no_proxy"] = os.environ["NO_PROXY"] = "127.0.0.1,localhost"
+    null, adopted = os.open(os.devnull, os.O_RDWR), []
+    os.dup2(null, 0)
+    for descriptor, inode in open_sockets().items():
+        if inode in inherited:
+            adopted.append((descriptor, inherited[inode].route, inode))
+        elif descriptor > 2 and descriptor != listener.fileno():
+            os.dup2(null, descriptor)  # it would bypass the proxy
+    child = Child(scenario, adopted, SharedMemoryGuard(scenario.check), null)
+    shim = load_shim()
+    shim.everyway_patch()
+    gc.freeze()  # a collection would touch, and so copy, every page of the heap
+    control = shim.everyway_serve_forks(listener.detach(), acceptors)
+    child.run(socket.socket(fileno=control))

@@ -1,0 +1,23 @@
+"""The conditions that end a schedule early. None of them can lead to the verdict "holds"."""
+
+from __future__ import annotations
+
+from everyway.language import UsageError
+
+
+class UnsupportedError(UsageError):
+    """The code under test does something that the scheduler cannot control or undo."""
+
+    code = "unsupported"
+
+
+class DivergedError(Exception):
+    """The same schedule produced different requests, so an actor is not deterministic."""
+
+
+class OutOfTimeError(Exception):
+    """The time limit of the search passed in the middle of a schedule."""
+
+
+class EndlessError(Exception):
+    """A schedule exceeded the limit on steps."""

@@ -1,0 +1,257 @@
+"""The state of one schedule while it runs: the actors, their connections, and the virtual clock."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Mapping
+from functools import partial
+from typing import Any
+
+from everyway.language import UsageError
+
+from . import routes
+from .actor import Actor
+from .actors import messages
+from .actors.cache import CachedProcess
+from .actors.messages import CallService, Ending, Exit, RunCheck
+from .actors.process import CONTROL, Opened, Stimulus
+from .connection_log import Inherited
+from .control_links import ControlLink, RecordLink
+from .errors import UnsupportedError
+from .events import Event, Failure
+from .http.apps import Request, Response
+from .http.link import HttpLink
+from .link import Link
+from .postgres.link import PostgresLink
+from .redis.link import RedisLink
+from .scenario import CHECK, Scenario
+from .search.footprint import Access
+from .search.schedule import Move
+from .shim import MILLISECOND
+from .stores import Stores
+
+OVERSLEEP = MILLISECOND
+"""A timer fires this long after its deadline, so that a key with the same time to live has expired."""
+
+
+class Execution:
+    """Moves data between actors and links. ``scheduler.py`` decides in which order.
+
+    Args:
+        scenario: what runs.
+        stores: the servers, at the starting data.
+        inherited: the test's open connections by their inodes.
+        fork: returns the process for an actor's current life.
+        give_up: the time limit, as a value of ``time.monotonic()``.
+    """
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        stores: Stores,
+        inherited: Mapping[int, Inherited],
+        fork: Callable[[Actor], CachedProcess],
+        give_up: float,
+    ) -> None:
+        self.scenario, self.stores, self.give_up = scenario, stores, give_up
+        self._inherited, self._fork = inherited, fork
+        self.actors = {name: Actor(name) for name in scenario.actors}
+        self._checker = Actor(CHECK)
+        self.links: list[Link] = []
+        self.now = self.calm_since = stores.start.now
+        """``calm_since`` is when the last fault struck or the last actor ended."""
+        self.step_number = 0
+        self.footprint: set[Access] = set()
+        self.event: Event | None = None
+        """The description of the current step, if the schedule is being recorded."""
+        self.records: list[bytes] = []
+        self.crashed: list[str] = []
+        self.failure: Failure | None = None
+        self.is_broken = False
+        """Whether an exception has left the links in an unknown state."""
+        self._stimuli: deque[tuple[Actor, int, int | None, bytes | None]] = deque()
+
+    # For links.
+
+    def touch(self, accesses: Iterable[Access]) -> None:
+        """Add to the footprint of the current step."""
+        self.footprint.update(accesses)
+
+    def note(
+        self, *, request: Callable[[], str] | None = None, answer: Callable[[], str] | None = None
+    ) -> None:
+        """Describe the current step; the functions are called only if it is being recorded."""
+        if self.event is not None:
+            self.event.request = request() if request else self.event.request
+            self.event.answer = answer() if answer else self.event.answer
+
+    def deliver(self, link: Link, data: bytes | None) -> None:
+        """Send bytes to an actor, or with None close the connection."""
+        self._stimuli.append((link.actor, link.life, link.number, data))
+
+    def end(self, actor: Actor, ending: Ending) -> None:
+        """Note that an actor or the check has ended."""
+        if ending.exit is Exit.MISUSED:
+            raise UsageError(ending.text)
+        actor.ending, self.calm_since = ending, self.now
+        actor.stop(drop_requests=False)
+        if ending.exit is Exit.FAILED and self.failure is None:
+            kind, actors = ("check", ()) if actor is self._checker else ("exception", (actor.name,))
+            self.failure = Failure(
+                kind, ending.text, actors, ending.source, ending.value.decode(), ending.traceback
+            )
+        if self.event is not None and self.event.option.actor == actor.name:
+            verb = "returns" if ending.exit is Exit.RETURNED else "raises"
+            self.event.ending = f"{verb} {ending.text.splitlines()[0]}".removesuffix(" None")
+
+    def call_service(self, service: str, request: Request) -> Response:
+        """Return a fake's response. What the fake does in the servers is part of the current step."""
+        event, self.event = self.event, None
+        control = self._ask_checker(CallService(service, request))
+        while not control.responses:
+            if not self._advance_checker():
+                raise UnsupportedError(
+                    f"the fake {service} sleeps, waits or has died. A fake must answer at once."
+                )
+        self.event = event
+        response: Response = control.responses.pop()
+        return response
+
+    # For the scheduler.
+
+    def start(self, actor: Actor) -> None:
+        """Start an actor's next life, and run it up to its first step."""
+        actor.life += 1
+        actor.is_down, actor.connections, actor.process = False, {}, self._fork(actor)
+        self._open(actor, Opened(CONTROL, routes.CONTROL, 0))
+        self.wake(actor)
+
+    def wake(self, actor: Actor) -> None:
+        """Let an actor see the current time, which fires its timers."""
+        self._stimuli.append((actor, actor.life, None, None))
+        self.settle()
+
+    def set_clock(self, now: int) -> None:
+        """Move the clock of the servers. Each actor sees the new time with its next stimulus."""
+        self.now = self.stores.page.now = max(now, self.now)
+
+    def settle(self) -> None:
+        """Deliver all that is on its way to the actors, and hand their reactions to the links."""
+        while self._stimuli:
+            actor, life, connection, data = self._stimuli.popleft()
+            process = actor.process
+            if process is None or actor.life != life:
+                continue
+            reaction = process.react(Stimulus(self.now, connection, data), self.give_up)
+            actor.deadline = reaction.deadline
+            for opened in reaction.opened:
+                self._open(actor, opened)
+            for number, sent in sorted(
+                reaction.sent, key=lambda one: one[0] == CONTROL
+            ):  # the end comes last
+                link = actor.connections[number]
+                link.source = process.source_line(number)
+                link.receive(sent)
+            for number in reaction.closed:
+                actor.connections[number].close(drop_requests=False)
+            if not reaction.is_alive and actor.process is not None:
+                self.end(actor, Ending(Exit.FAILED, "the process died, through os._exit() or a signal"))
+
+    def _open(self, actor: Actor, opened: Opened) -> None:
+        number, route = opened.connection, opened.route
+        history = self._inherited[opened.inherited].history if opened.inherited else []
+        link: Link
+        if route == routes.CONTROL:
+            may_crash = actor is not self._checker and self.scenario.may_strike(Move.CRASH, actor.name)
+            link = ControlLink(self, actor, number, partial(self.end, actor), may_crash=may_crash)
+        elif route == routes.POSTGRES:
+            link = PostgresLink(self, actor, number, history)
+        elif route in (routes.REDIS_PORT, routes.REDIS_SOCKET):
+            link = RedisLink(self, actor, number, history)
+        elif route == routes.RECORDS:
+            link = RecordLink(self, actor, number, self.records)
+        elif actor is self._checker:
+            raise UsageError(
+                "only actors can call a service. In a fake or the check, read its variables directly."
+            )
+        else:
+            service = list(self.scenario.services)[route - routes.FIRST_SERVICE]
+            link = HttpLink(self, actor, number, service, self.call_service)
+        actor.connections[number] = link
+        actor.links.append(link)
+        self.links.append(link)
+
+    def run_check(self) -> Ending | None:
+        """Stop the actors, and run the check against what they have committed."""
+        self.event = None
+        self._stop(self.actors.values())
+        if self.scenario.check is None:
+            return None
+        order = RunCheck()
+        if self.scenario.check_takes_run:
+            results, errors = (self._endings(one) for one in (Exit.RETURNED, Exit.RAISED))
+            order = RunCheck(results, errors, tuple(self.records), tuple(self.crashed))
+        checker = self._checker
+        self._ask_checker(order)
+        for _ in range(100 * self.scenario.max_steps):
+            if checker.ending is not None:
+                return checker.ending
+            if not self._advance_checker():
+                if (deadline := next_deadline([checker])) is None:
+                    break
+                self.set_clock(deadline + OVERSLEEP)
+                if not self._advance_checker():
+                    self.wake(checker)
+        raise UsageError(
+            "the check never ends. It runs after the actors have stopped, so it cannot wait for them."
+        )
+
+    def _endings(self, exit: Exit) -> tuple[tuple[str, bytes], ...]:
+        return tuple(
+            (name, one.ending.value)
+            for name, one in self.actors.items()
+            if one.ending and one.ending.exit is exit
+        )
+
+    def _ask_checker(self, order: Any) -> ControlLink:
+        if not self._checker.life:
+            self.start(self._checker)
+        control = self._checker.connections[CONTROL]
+        assert isinstance(control, ControlLink)
+        self.deliver(control, messages.encode(order))
+        self.settle()
+        return control
+
+    def _advance_checker(self) -> bool:
+        """Take the next step of the fakes or the check, and return whether there was one."""
+        for link, _ in self._checker.enabled_steps():
+            link.advance()
+            self.settle()
+            return True
+        return False
+
+    def _stop(self, actors: Iterable[Actor]) -> None:
+        links = []
+        for actor in actors:
+            if actor.process is not None:
+                actor.process.kill()
+            actor.process = None
+            links += actor.links
+        # A waiting backend goes first: otherwise it would get the lock that another one releases.
+        for link in sorted(links, key=lambda link: not (link.step and link.step.enabled_as)):
+            link.release()
+
+    def close(self) -> None:
+        """Kill all processes and free all connections."""
+        self._stop([*self.actors.values(), self._checker])
+
+
+def next_deadline(actors: Iterable[Actor]) -> int | None:
+    """Return when the first timer or blocking request of some actors is due."""
+    deadlines = [
+        deadline
+        for actor in actors
+        for deadline in (actor.deadline, *(link.step.deadline for link in actor.links if link.step))
+        if deadline is not None
+    ]
+    return min(deadlines, default=None)

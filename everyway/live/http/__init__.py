@@ -1,0 +1,1 @@
+"""Fakes of outside services, which actors reach over HTTP."""

@@ -1,0 +1,124 @@
+"""Starts a private PostgreSQL server that listens on a unix socket only."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from everyway.language import UsageError
+
+from ..server_process import ServerProcess, server_environment
+from ..shim import map_page
+from .wire import Backend, startup_message
+
+SOCKET_NAME = ".s.PGSQL.5432"
+DEFAULT_DATABASE = "postgres"
+_SETTINGS = {
+    "listen_addresses": "",
+    "port": "5432",
+    "max_connections": "200",
+    "shared_buffers": "32MB",
+    "dynamic_shared_memory_type": "mmap",  # in the data folder, so that it is removed with it
+    "fsync": "off",
+    "full_page_writes": "off",
+    "log_min_messages": "fatal",
+    # Background work and parallel plans would make schedules differ.
+    "autovacuum": "off",
+    "jit": "off",
+    "max_parallel_workers_per_gather": "0",
+    "synchronize_seqscans": "off",
+}
+
+
+def find_programs() -> Path:
+    """Return the folder of PostgreSQL's programs. Raises ``UsageError`` if it is not installed."""
+    # Debian and Red Hat have a folder for each version, and none of them on PATH.
+    folders = [*Path("/usr/lib/postgresql").glob("*/bin"), *Path("/usr").glob("pgsql-*/bin")]
+    newest_first = sorted(folders, key=lambda one: (len(one.parent.name), one.parent.name), reverse=True)
+    places = [os.environ.get("PATH", os.defpath), *map(str, newest_first)]
+    initdb = shutil.which("initdb", path=os.pathsep.join(places))
+    if initdb is None:
+        raise UsageError(
+            "PostgreSQL is not installed: initdb is not on PATH. Install it with 'apt install postgresql' or "
+            "'micromamba install -c conda-forge postgresql'."
+        )
+    return Path(initdb).resolve().parent
+
+
+class PostgresServer:
+    """A running server.
+
+    Args:
+        folder: a new folder for its data and socket.
+        page: the file of the shared page with its clock.
+        original: an idle server whose data is copied; without one the server is empty.
+    """
+
+    def __init__(self, folder: Path, page: Path, original: PostgresServer | None = None) -> None:
+        programs, identity = find_programs(), _identity()
+        self.folder, self.socket_path = folder, folder / SOCKET_NAME
+        self._sessions: dict[str, Backend] = {}
+        folder.mkdir(mode=0o700)
+        if identity:
+            for path in (folder, page):
+                os.chown(path, identity["user"], identity["group"])
+        if original is None:
+            options = "--username=postgres --auth=trust --encoding=UTF8 --no-locale --no-sync --wal-segsize=1"
+            command = [str(programs / "initdb"), "--pgdata=data", *options.split()]
+        else:
+            command = ["cp", "-a", str(original.folder / "data"), "data"]
+        _run(command, folder, identity)
+        (folder / "data" / "postmaster.pid").unlink(missing_ok=True)
+        settings = [f"--{name}={value}" for name, value in _SETTINGS.items()]
+        command = [str(programs / "postgres"), "-D", "data", "-k", str(folder), *settings]
+        shared = map_page(page)
+        attached = shared.attached
+        self._process = ServerProcess(command, folder, page, "QUIT", identity)
+        self._process.wait_for(self.admin, shared, attached)
+
+    def admin(self, database: str = DEFAULT_DATABASE) -> Backend:
+        """Return the scheduler's own session with a database."""
+        if database not in self._sessions:
+            self._sessions[database] = Backend(self.socket_path, startup_message(database))
+        return self._sessions[database]
+
+    def close_sessions(self) -> None:
+        """End the scheduler's sessions, which would prevent the test from dropping a database."""
+        while self._sessions:
+            self._sessions.popitem()[1].close()
+
+    def stop(self) -> None:
+        """Stop the server and remove its data."""
+        self.close_sessions()
+        self._process.stop()
+
+
+def _identity() -> dict[str, Any]:
+    """Return the arguments of ``subprocess.Popen`` that avoid root, as which PostgreSQL refuses to run."""
+    if os.geteuid() != 0:
+        return {}
+    import pwd  # Windows has none
+
+    nobody = pwd.getpwnam("nobody")
+    return {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
+
+
+def _run(command: list[str], folder: Path, identity: dict[str, Any]) -> None:
+    try:
+        done = subprocess.run(
+            command,
+            cwd=folder,
+            env=server_environment(),
+            capture_output=True,
+            text=True,
+            check=False,
+            **identity,
+        )
+        problem = (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
+    except OSError as error:
+        problem = str(error)
+    if problem:
+        raise UsageError(f"{command[0]} failed{', as the user nobody' if identity else ''}:\n{problem}")

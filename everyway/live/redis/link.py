@@ -1,0 +1,252 @@
+"""The proxy for one connection to Redis. Each command is a step, also in a pipeline; MULTI to EXEC is one step."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from functools import cached_property
+from typing import Any
+
+from ..errors import UnsupportedError
+from ..link import Client, Context, Job, Link, Step
+from ..search.footprint import Access, Mode
+from ..text import format_bytes
+from .blocking import Blocking
+from .resp import Command, Connection, Frame, encode, format_reply, split_frames
+from .store import PUBLISH, SUBSCRIBED, key_access
+
+_WITH_SUBCOMMAND = frozenset(
+    {"CLIENT", "CONFIG", "FUNCTION", "SCRIPT", "XGROUP", "XINFO", "OBJECT", "PUBSUB"}
+)
+_LOCAL = re.compile(
+    r"AUTH|HELLO|SELECT|PING|ECHO|TIME|COMMAND|UNWATCH|MULTI|DISCARD|READONLY|READWRITE|CONFIG GET"
+    r"|CLIENT (SETNAME|GETNAME|SETINFO|ID|NO-EVICT|NO-TOUCH|MAINT_NOTIFICATIONS)"
+)
+"""Commands that no other connection can observe or influence. They are no steps."""
+_UNSUPPORTED = re.compile(
+    r"MONITOR|DEBUG|SHUTDOWN|P?SYNC|REPLICAOF|SLAVEOF|FAILOVER|MIGRATE|MODULE|ACL|WAIT(AOF)?|RESET|SWAPDB"
+    r"|CONFIG (?!GET).*|FUNCTION (?!LIST).*|CLIENT (KILL|PAUSE|REPLY|TRACKING|UNBLOCK)"
+)
+_SUBSCRIPTION = re.compile(r"[PS]?(UN)?SUBSCRIBE")
+_BARRIER = b"everyway-barrier"
+_CLIENT_ID = re.compile(rb"(\$2\r\nid\r\n:)\d+")
+
+
+def _name(command: Command) -> str:
+    name = command[0].decode(errors="replace").upper()
+    return (
+        f"{name} {command[1].decode(errors='replace').upper()}"
+        if name in _WITH_SUBCOMMAND and command[1:]
+        else name
+    )
+
+
+def _describe(commands: Iterable[Command]) -> str:
+    return "; ".join(" ".join(map(format_bytes, command)) for command in commands)
+
+
+class RedisLink(Link):
+    """One connection. ``history`` is what the test sent to set it up, if the actor inherited it."""
+
+    server = "Redis"
+
+    def __init__(self, execution: Context, actor: Client, number: int, history: list[bytes]) -> None:
+        super().__init__(execution, actor, number)
+        self._history = history
+        self._input = b""
+        self._queued: list[Command] | None = None
+        """The commands since MULTI."""
+        self._watched: frozenset[Access] = frozenset()
+        self._is_subscribed = False
+        self._messages: list[Frame] = []
+        """Published messages that the actor has not received yet."""
+
+    @cached_property
+    def _connection(self) -> Connection:
+        connection = Connection(self.execution.stores.redis.server.socket_path)
+        for request in self._history:
+            connection.socket.sendall(request)
+            connection.read()
+        return connection
+
+    def receive(self, data: bytes) -> None:
+        """See ``Link``."""
+        frames, self._input = split_frames(self._input + data)
+        for frame in frames:
+            if frame.raw[:1] != b"*" or not frame.value:
+                raise UnsupportedError(
+                    f"an actor sent Redis something that is not a command: {frame.raw[:40]!r}."
+                )
+            self.add(self._handle(tuple(frame.value)))
+
+    def _handle(self, command: Command) -> Job:
+        name = _name(command)
+        if _UNSUPPORTED.fullmatch(name) or (self._queued is not None and _SUBSCRIPTION.fullmatch(name)):
+            raise UnsupportedError(f"the Redis command {name} is not supported in an actor.")
+        if self._queued is not None and name not in ("EXEC", "DISCARD", "MULTI", "WATCH"):
+            self._queued.append(command)
+            self._answer(self._call(command).raw)
+        elif name == "QUIT":
+            self._answer(b"+OK\r\n")
+        elif _LOCAL.fullmatch(name) or (name == "INFO" and b"keyspace" not in map(bytes.lower, command)):
+            self._answer(self._run_local(name, command))
+        elif _SUBSCRIPTION.fullmatch(name):
+            yield from self._subscribe(command)
+        elif blocking := Blocking.parse(command):
+            yield from self._block(blocking)
+        else:
+            yield from self._run(name, command)
+
+    def _run_local(self, name: str, command: Command) -> bytes:
+        if name == "MULTI" and self._queued is None:
+            self._queued = []
+        elif name in ("DISCARD", "UNWATCH"):
+            self._queued, self._watched = None, frozenset()
+        reply = self._call(command).raw
+        # The client's id and the server's statistics would differ in every schedule.
+        if name == "INFO":
+            return self.execution.stores.redis.frozen_replies.setdefault(reply[:1] + encode(command), reply)
+        if name == "CLIENT ID":
+            return b":%d\r\n" % self.number
+        return _CLIENT_ID.sub(rb"\g<1>%d" % self.number, reply) if name == "HELLO" else reply
+
+    def _run(self, name: str, command: Command) -> Job:
+        commands = [command]
+        if name == "EXEC" and self._queued is not None:
+            commands = [(b"MULTI",), *self._queued, command]
+        yield self._step(commands)
+        footprint = frozenset(access for one in commands for access in self._footprint(one))
+        if name == "WATCH":
+            self._watched |= footprint
+        elif name == "EXEC":
+            footprint, self._queued, self._watched = footprint | self._watched, None, frozenset()
+        self._finish(self._call(command), footprint)
+
+    def _footprint(self, command: Command) -> frozenset[Access]:
+        name, store = _name(command), self.execution.stores.redis
+        if name == "EXEC" or _LOCAL.fullmatch(name):
+            return frozenset()
+        if name in ("PUBLISH", "SPUBLISH"):  # without subscribers, it matters only that there are none
+            return frozenset({PUBLISH if self._subscribers() else SUBSCRIBED})
+        store.has_new_scripts |= name.startswith(("EVAL", "SCRIPT")) and not name.startswith("EVALSHA")
+        store.is_changed |= store.has_new_scripts
+        return store.footprint(command)
+
+    def _step(self, commands: list[Command], **waiting: Any) -> Step:
+        first = commands[0]
+        return Step(
+            " ".join(map(_name, commands)),
+            f"{_name(first)} {format_bytes(first[1])}"
+            if first[1:] and " " not in _name(first)
+            else _name(first),
+            lambda: _describe(commands),
+            b"".join(map(encode, commands)),
+            is_request=True,
+            **waiting,
+        )
+
+    def _finish(self, reply: Frame, footprint: frozenset[Access]) -> None:
+        self.execution.touch(footprint)
+        self.execution.note(
+            answer=lambda: ("ERROR: " if reply.raw[:1] == b"-" else "") + format_reply(reply.value)
+        )
+        self.execution.stores.redis.is_changed = True  # even a read deletes a key that has expired
+        self._answer(reply.raw)
+        for link in self._subscribers():
+            if link is not self:
+                link._collect_messages()
+
+    def _block(self, blocking: Blocking) -> Job:
+        execution = self.execution
+        deadline = execution.now + blocking.timeout if blocking.timeout else None
+        waits_for = frozenset(key_access(key, Mode.READ) for key in blocking.keys)
+
+        def call(*command: Any) -> Any:
+            return self._call(command).value
+
+        def label() -> str:
+            is_over = not self.is_open or (deadline is not None and execution.now >= deadline)
+            return _name(blocking.command) if is_over or blocking.would_answer(call) else ""
+
+        if blocking.reads_from_now:
+            yield Step("starts to wait for a stream", "XREAD")
+            execution.touch(waits_for)
+            blocking = blocking.with_current_ids(call)
+        yield self._step([blocking.command], enabled_as=label, deadline=deadline, waits_for=waits_for)
+        if self.is_open:
+            self._call((b"MULTI",))
+            self._call(blocking.command)
+            result = self._call((b"EXEC",))
+            reply = Frame(result.value[0], result.raw[4:]) if result.raw.startswith(b"*1\r\n") else result
+            self._finish(reply, self._footprint(blocking.command))
+
+    # Publish and subscribe.
+
+    def _subscribe(self, command: Command) -> Job:
+        yield self._step([command])
+        self._connection.socket.sendall(encode(command))
+        replies = self._read_until_barrier()
+        self._is_subscribed = True
+        self.execution.touch([PUBLISH])
+        self._answer(b"".join(reply.raw for reply in replies))
+
+    def _read_until_barrier(self) -> list[Frame]:
+        """Return all that the server has sent so far. It answers a PING only after that."""
+        self._connection.socket.sendall(encode((b"PING", _BARRIER)))
+        frames = []
+        while (frame := self._connection.read()).value not in (_BARRIER, [b"pong", _BARRIER]):
+            frames.append(frame)
+        return frames
+
+    def _collect_messages(self) -> None:
+        if messages := self._read_until_barrier():
+            self._messages += messages
+            self.execution.touch([PUBLISH])
+            self.add(self._deliver_messages())
+
+    def _deliver_messages(self) -> Job:
+        if self._messages:
+            yield Step("receives a message", "message")
+            messages = self._messages
+            self.execution.note(answer=lambda: "; ".join(format_reply(one.value[-2:]) for one in messages))
+            self._answer(b"")
+
+    def _subscribers(self) -> list[RedisLink]:
+        return [link for link in self.execution.links if isinstance(link, RedisLink) and link._is_subscribed]
+
+    def subscriptions(self) -> Iterable[Access]:
+        """See ``Link``."""
+        return [SUBSCRIBED] if self._is_subscribed else []
+
+    # The connection.
+
+    def _call(self, command: tuple[Any, ...]) -> Frame:
+        self._connection.socket.sendall(encode(command))
+        while (reply := self._connection.read()).raw[
+            :1
+        ] == b">":  # in RESP3 a subscriber may publish to itself
+            self._messages.append(reply)
+        if self._is_subscribed:
+            self._messages += self._read_until_barrier() if self._queued is None else []
+        return reply
+
+    def _answer(self, data: bytes) -> None:
+        messages, self._messages = self._messages, []
+        self.reply(b"".join(one.raw for one in messages) + data)
+
+    def disconnect(self) -> Job:
+        """See ``Link``."""
+        if self._is_subscribed:
+            yield Step("its subscription ends", "disconnect", is_server_side=True)
+            self.execution.touch([PUBLISH])
+        self.release()
+
+    def release(self) -> None:
+        """See ``Link``."""
+        if connection := vars(self).pop("_connection", None):
+            if self._is_subscribed and not self.execution.is_broken:  # the next PUBLISH must not count it
+                connection.socket.sendall(encode((b"QUIT",)))
+                while connection.socket.recv(1 << 16):
+                    pass
+            connection.close()
+        self._is_subscribed = False

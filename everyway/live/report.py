@@ -1,0 +1,208 @@
+"""The result of a search over schedules, in words, as JSON and as pictures."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from attrs import field, frozen
+
+from everyway.explorer import Outcome
+from everyway.language import UsageError
+from everyway.language.naming import counted, enumerated
+from everyway.language.printable import printable_lines
+
+from .counterexample import describe_failure, format_listing, make_trace
+from .events import Event, Failure
+from .run import unpack
+from .scenario import Scenario
+from .search.schedule import Move
+from .shim import SECOND
+
+if TYPE_CHECKING:
+    from everyway.counterexamples.trace import Trace
+
+SCHEMA = "everyway-live/1"
+SCHEDULE_HEADER = "# everyway-schedule/1"
+
+
+@frozen
+class Progress:
+    """How far a search has come."""
+
+    schedules: int
+    pending: int
+    """The schedules that are known to be left; running them may reveal more."""
+    seconds: float
+
+
+@frozen(kw_only=True, repr=False)
+class LiveReport:
+    """What ``Live.verify`` and ``Live.explore`` return. ``str(report)`` is the verdict in words."""
+
+    scenario: Scenario = field(kw_only=False)
+    schedules: int
+    """How many schedules were run."""
+    longest: int
+    """The number of steps of the longest one."""
+    seconds: float
+    stopped_by: str
+    """Empty for a complete search; else "decided", "replayed", "max_seconds", "max_schedules", "max_steps",
+    "interrupt", "diverged" or "not_reproduced"."""
+    why: str
+    """Why the outcome is unknown."""
+    failure: Failure | None
+    steps: tuple[Event, ...]
+    """The counterexample."""
+    _moves: frozenset[Move]
+    _has_timers: bool
+    _has_effects: bool
+    _packed_outcomes: tuple[bytes, ...]
+
+    @property
+    def outcome(self) -> Outcome:
+        """Violated if there is a counterexample, holds if the search was complete, and otherwise unknown."""
+        return Outcome.VIOLATED if self.failure else Outcome.UNKNOWN if self.stopped_by else Outcome.HOLDS
+
+    @property
+    def returned(self) -> list[Any]:
+        """The different values that the check returned; at most 1,000."""
+        values: list[Any] = []
+        for value in map(unpack, self._packed_outcomes):
+            if value not in values:
+                values.append(value)
+        return values
+
+    @property
+    def trace(self) -> Trace | None:
+        """The counterexample, for diagrams."""
+        return make_trace(self.scenario, self.steps, self.failure) if self.failure else None
+
+    @property
+    def schedule(self) -> list[str]:
+        """The counterexample in the form that ``Live.replay`` takes."""
+        return [str(step.option) for step in self.steps]
+
+    @property
+    def notices(self) -> list[str]:
+        """The faults that were allowed but could never strike in a complete search."""
+        unused = self.scenario.describe_faults(set(Move) - self._moves)
+        return [f"{unused} never occurred"] if unused and self.outcome is Outcome.HOLDS else []
+
+    @property
+    def not_explored(self) -> list[str]:
+        """What even a complete search does not cover."""
+        gaps = ["races inside one statement or one process"]
+        if self._has_timers and not self.scenario.budgets[Move.PREMATURE]:
+            gaps.append("timers that fire while a request is pending (see premature=)")
+        if self._has_effects:
+            gaps.append("races on files")
+        return gaps
+
+    def __repr__(self) -> str:
+        return f"<{self.outcome.value} after {counted(self.schedules, 'schedule')}>"
+
+    def __str__(self) -> str:
+        scenario, count = self.scenario, counted(self.schedules, "schedule")
+        stopped = (
+            f"{enumerated(scenario.forever)} ran for {scenario.run_for:g} s more" if scenario.forever else ""
+        )
+        if self.failure is not None:
+            return printable_lines("\n".join(self._failure_lines(self.failure, stopped)))
+        if self.stopped_by:
+            return printable_lines(f"Unknown after {count} without a failure: {self.why}.")
+        faults = scenario.describe_faults()
+        return printable_lines(
+            f"Holds for every order of the requests of {enumerated(list(scenario.actors))}, from this starting data, "
+            f"with {f'at most {faults}' if faults else 'no faults'} ({count})."
+            + (f" After the last fault or return, {stopped}." if stopped else "")
+            + f" Not explored: {'; '.join(self.not_explored)}."
+        )
+
+    def _failure_lines(self, failure: Failure, stopped: str) -> list[str]:
+        lines = [describe_failure(failure)]
+        lines += failure.message.splitlines()[1:] if failure.exception == "AssertionError" else []
+        lines += ["", *format_listing(self.steps), ""]
+        if failure.traceback and failure.exception != "AssertionError":
+            lines += [failure.traceback, ""]
+        if failure.kind == "exception":
+            lines.append("If an actor may end like this, list the exception in raises=.")
+        elif failure.kind == "stuck":
+            lines.append("If an actor is a worker loop, list it in forever=.")
+        elif stopped:
+            lines.append(f"After the last fault or return, {stopped} (run_for=).")
+        return [*lines, f"Found in schedule {self.schedules:,}."]
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the report as values that ``json.dumps`` takes."""
+        from everyway.reports.check_json import trace_as_json
+
+        trace, failure = self.trace, self.failure
+        return {
+            "schema": SCHEMA,
+            "outcome": self.outcome.value,
+            "actors": list(self.scenario.actors),
+            "faults": self.scenario.describe_faults() or None,
+            "schedules": self.schedules,
+            "seconds": round(self.seconds, 3),
+            "is_complete": not self.stopped_by,
+            "stopped_by": self.stopped_by or None,
+            "why": self.why or None,
+            "not_explored": self.not_explored,
+            "notices": self.notices,
+            "failure": failure
+            and {"kind": failure.kind, "message": failure.message, "source": failure.source or None},
+            "steps": [
+                {
+                    "actor": step.option.actor,
+                    "move": step.option.move.value,
+                    "time": step.time / SECOND,
+                    **{
+                        name: getattr(step, name) or None
+                        for name in ("source", "server", "request", "answer")
+                    },
+                }
+                for step in self.steps
+            ],
+            "schedule": self.schedule,
+            "trace": trace_as_json(trace) if trace else None,
+        }
+
+    def save(self, path: str | Path) -> Path:
+        """Write the report to a file, whose suffix selects the format.
+
+        ``.json`` is the whole report. The others need a counterexample: ``.schedule`` for ``Live.replay``, ``.html``
+        for the run page, and ``.svg``, ``.png`` or ``.pdf`` for the diagram.
+
+        Raises ``UsageError`` if there is no counterexample, or no such format.
+        """
+        path, trace = Path(path), self.trace
+        if path.suffix == ".json":
+            text = json.dumps(self.as_json(), indent=2)
+        elif trace is None:
+            raise UsageError(f"there is no counterexample to save as {path.name}.")
+        elif path.suffix == ".schedule":
+            text = "\n".join([SCHEDULE_HEADER, *self.schedule])
+        elif path.suffix == ".html":
+            from everyway.reports.trace_page import trace_page
+
+            text = trace_page(trace)
+        else:
+            from everyway.counterexamples.render import save
+
+            return save(trace, path)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"{text}\n", encoding="utf-8")
+        return path
+
+
+def read_schedule(path: Path) -> list[str]:
+    """Return the steps in a file that ``LiveReport.save`` wrote. Raises ``UsageError`` for any other file."""
+    try:
+        header, *lines = path.read_text(encoding="utf-8", errors="replace").splitlines() or [""]
+    except OSError as error:
+        raise UsageError(f"cannot read the schedule {path}: {error.strerror}.") from None
+    if header != SCHEDULE_HEADER:
+        raise UsageError(f"{path} is not a saved schedule: its first line must be '{SCHEDULE_HEADER}'.")
+    return [line for line in lines if line.strip() and not line.startswith("#")]

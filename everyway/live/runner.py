@@ -1,0 +1,127 @@
+"""Owns what the schedules of one search share: the fork server, the servers and the cache of reactions."""
+
+from __future__ import annotations
+
+import os
+import select
+import shutil
+import tempfile
+import time
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from types import TracebackType
+
+from .actor import Actor
+from .actors.cache import CachedProcess, ReactionCache
+from .actors.process import Launcher
+from .actors.zygote import Zygote
+from .errors import DivergedError, UnsupportedError
+from .execution import Execution
+from .scenario import Scenario
+from .scheduler import Result, Scheduler
+from .search.schedule import Branch, FollowBranch, FollowLoosely, Policy
+from .session import Session
+from .shim import SECOND
+from .stores import StartingData, Stores
+
+UPTIME_SECONDS = 1 << 20
+"""The monotonic clock of actors starts at a multiple of this, and at least this far ahead of the real one. Waits that
+the shim does not replace, such as that for the interpreter lock, then never time out."""
+COPY_EXIT_SECONDS = 10
+
+
+class Runner:
+    """A context manager that runs schedules. In a forked worker it switches to copies of the servers."""
+
+    def __init__(self, session: Session, scenario: Scenario, workers: int) -> None:
+        self._session, self.scenario, self.workers = session, scenario, workers
+        self._cache = ReactionCache(is_enabled=scenario.cache)
+        self._pid = os.getpid()
+
+    def __enter__(self) -> Runner:
+        session = self._session
+        with ExitStack() as stack:
+            stack.enter_context(session.exploring())
+            self._inherited = session.log.inherited()
+            start = StartingData.take(session)
+            folder = Path(tempfile.mkdtemp(prefix="search-", dir=session.folder))
+            folder.chmod(0o711)
+            stack.callback(_remove_folder, folder)
+            self.stores = Stores(session, start)
+            stack.callback(self.stores.close)
+            actors = folder / "actors"
+            actors.mkdir(mode=0o700)
+            zygote = Zygote(actors / "zygote", self.scenario, self._inherited, self.workers)
+            stack.callback(zygote.stop)
+            uptime = (int(time.monotonic()) // UPTIME_SECONDS + 2) * UPTIME_SECONDS
+            addresses = [route.address for route in session.page.routes[: session.page.route_count]]
+            self._launcher = Launcher(zygote.address, actors, addresses, start.now - uptime * SECOND)
+            self._folder, self._cleanup = folder, stack.pop_all()
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None
+    ) -> None:
+        self._cleanup.close()
+
+    def run(
+        self, policy: Policy, give_up: float, *, is_fresh: bool = False, is_recording: bool = False
+    ) -> Result:
+        """Run one schedule from the starting data.
+
+        Args:
+            policy: chooses the steps.
+            give_up: the time limit, as a value of ``time.monotonic()``.
+            is_fresh: whether every actor must really run.
+            is_recording: whether to describe the steps; if ``is_fresh`` too, with source lines.
+        """
+        if os.getpid() != self._pid:
+            self._switch_to_copies()
+
+        def fork(actor: Actor) -> CachedProcess:
+            return CachedProcess(
+                self._cache,
+                self._launcher,
+                actor.name,
+                actor.seed,
+                is_fresh=is_fresh,
+                finds_sources=is_fresh and is_recording,
+            )
+
+        execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
+        try:
+            result = Scheduler(execution, is_recording=is_recording).run(policy)
+        except BaseException:
+            execution.is_broken = True
+            execution.close()
+            with suppress(UnsupportedError):  # the first error is the one to report
+                self.stores.reset()
+            raise
+        execution.close()
+        self.stores.reset()
+        result.has_effects = self._cache.saw_effects
+        return result
+
+    def run_branch(self, branch: Branch, give_up: float) -> Result:
+        """Run a branch of the search. If it diverges, a similar schedule is run, which may still find a bug."""
+        try:
+            return self.run(FollowBranch(branch), give_up)
+        except DivergedError as error:
+            result = self.run(FollowLoosely([choice for _, choice in branch.prefix]), give_up, is_fresh=True)
+            result.divergence = str(error)
+            return result
+
+    def _switch_to_copies(self) -> None:
+        self._pid = os.getpid()
+        folder = self._folder / f"worker-{self._pid}"
+        folder.mkdir()
+        folder.chmod(0o711)
+        self.stores = Stores(self._session, self.stores.start, folder)
+
+
+def _remove_folder(folder: Path) -> None:
+    """Remove a search's files, after the servers of its workers have noticed the end and removed theirs."""
+    give_up = time.monotonic() + COPY_EXIT_SECONDS
+    while any(folder.glob("worker-*/*/log")) and time.monotonic() < give_up:
+        select.select([], [], [], 0.01)
+    shutil.rmtree(folder, ignore_errors=True)

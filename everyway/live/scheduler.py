@@ -1,0 +1,218 @@
+"""Runs one schedule: offers the possible steps and faults to a policy, takes its choices, and judges the end."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from functools import lru_cache
+
+from attrs import define, field
+
+from everyway.language import UsageError
+from everyway.language.naming import counted, enumerated
+
+from .actors.messages import Exit
+from .errors import EndlessError, OutOfTimeError
+from .events import Event, Failure
+from .execution import OVERSLEEP, Execution, next_deadline
+from .run import pack
+from .search.footprint import EVERYTHING, Access, Footprint, Mode
+from .search.schedule import CLOCK, FAULTS, Move, Option, Options, Policy, Taken
+from .shim import SECOND
+
+
+@define
+class Result:
+    """What one schedule did."""
+
+    steps: list[Taken] = field(factory=list)
+    last_options: Options = ()
+    """What was still possible at the end; empty unless the schedule was abandoned or an actor failed."""
+    failure: Failure | None = None
+    returned: bytes | None = None
+    """What the check returned, packed."""
+    events: list[Event] = field(factory=list)
+    has_timers: bool = False
+    """Whether time passed."""
+    has_effects: bool = False
+    """Whether an actor has used files or other programs."""
+    divergence: str = ""
+
+    @property
+    def choices(self) -> list[Option]:
+        """The schedule."""
+        return [step.choice for step in self.steps]
+
+
+@lru_cache(maxsize=4096)
+def _intern(footprint: Footprint) -> Footprint:
+    return footprint
+
+
+class Scheduler:
+    """Runs an ``Execution`` to its end."""
+
+    def __init__(self, execution: Execution, *, is_recording: bool) -> None:
+        self._execution, self._scenario = execution, execution.scenario
+        self._is_recording = is_recording
+        self._spent: Counter[Move] = Counter()
+        self._result = Result()
+
+    def run(self, policy: Policy) -> Result:
+        """Run the schedule that a policy chooses."""
+        execution, result = self._execution, self._result
+        for actor in execution.actors.values():
+            execution.start(actor)
+        while execution.failure is None:
+            options = result.last_options = self._options()
+            if (choice := policy.choose(result.steps, options)) is None:
+                break
+            self._check_limits()
+            result.steps.append(Taken(options, choice, self._take(choice)))
+        if execution.failure is None and not result.last_options:
+            self._judge()
+        result.failure = execution.failure
+        return result
+
+    def _check_limits(self) -> None:
+        execution, steps = self._execution, self._result.steps
+        if time.monotonic() >= execution.give_up:
+            raise OutOfTimeError
+        if len(steps) >= self._scenario.max_steps:
+            running = enumerated(
+                [name for name, actor in execution.actors.items() if actor.process] or ["nobody"]
+            )
+            last = next((step.choice for step in reversed(steps) if step.choice.actor != CLOCK), "none")
+            raise EndlessError(
+                f"a schedule had not ended after {counted(len(steps), 'step')} and "
+                f"{(execution.now - execution.stores.start.now) / SECOND:.3g} s of virtual time, with {running} still "
+                f"running; the last request was '{last}'. List worker loops in forever=, let polling loops sleep, or "
+                f"raise max_steps"
+            )
+
+    # What can happen.
+
+    def _may(self, move: Move, actor: str) -> bool:
+        return self._spent[move] < self._scenario.budgets[move].count and self._scenario.may_strike(
+            move, actor
+        )
+
+    def _options(self) -> Options:
+        options: list[Option] = []
+        may_pause = may_delay = False
+        for name, actor in self._execution.actors.items():
+            is_between_steps = False
+            for link, label in actor.enabled_steps():
+                assert link.step is not None
+                option = Option(name, Move.STEP, label, actor.links.index(link), link.step.digest)
+                options.append(option)
+                is_between_steps |= link.is_open and not link.step.is_server_side
+                if link.is_open and link.step.is_request and self._may(Move.LOSS, name):
+                    options.append(option._replace(move=Move.LOSS))
+                may_pause |= link.is_open and self._may(Move.PAUSE, name)
+                may_delay |= self._may(Move.PREMATURE, name)
+            if is_between_steps and self._may(Move.CRASH, name):
+                options.append(Option(name, Move.CRASH))
+            if actor.is_down and self._may(Move.RESTART, name):
+                options.append(Option(name, Move.RESTART))
+            actor.has_requested |= any(link.step and link.step.is_request for link in actor.links)
+        if may_pause:
+            options.append(Option(CLOCK, Move.PAUSE))
+        if (may_delay or not options) and self._has_timer():
+            options.append(Option(CLOCK, Move.PREMATURE if options else Move.WAIT))
+        return tuple(options)
+
+    def _has_timer(self) -> bool:
+        """Return whether a timer is set that fires before the actors in ``forever`` are stopped."""
+        execution = self._execution
+        if (deadline := next_deadline(execution.actors.values())) is None:
+            return False
+        return bool(self._unfinished()) or deadline <= execution.calm_since + self._scenario.run_for * SECOND
+
+    def _unfinished(self) -> list[str]:
+        actors = self._execution.actors
+        return [
+            name for name, actor in actors.items() if actor.process and name not in self._scenario.forever
+        ]
+
+    # Taking a step.
+
+    def _take(self, choice: Option) -> Footprint:
+        execution = self._execution
+        execution.step_number += 1
+        execution.footprint = set()
+        if self._is_recording:
+            execution.event = Event(choice, execution.now - execution.stores.start.now, choice.label)
+            self._result.events.append(execution.event)
+        if choice.move not in (Move.STEP, Move.WAIT):
+            self._spent[choice.move] += 1
+            execution.touch([Access("budget", choice.move, Mode.EXCLUSIVE)])
+        if choice.actor == CLOCK:
+            self._advance_clock(choice.move)
+        else:
+            self._move_actor(choice)
+        if choice.move in FAULTS:
+            execution.calm_since = execution.now
+        return _intern(frozenset(execution.footprint))
+
+    def _move_actor(self, choice: Option) -> None:
+        execution = self._execution
+        actor = execution.actors[choice.actor]
+        execution.touch(actor.waits_for())
+        if choice.move is Move.CRASH:
+            actor.is_down = True
+            actor.stop(drop_requests=True)
+            execution.crashed = sorted([*execution.crashed, actor.name])
+        elif choice.move is Move.RESTART:
+            execution.start(actor)
+        else:
+            link = actor.links[choice.link]
+            assert link.step is not None
+            if event := execution.event:
+                event.summary, event.server = link.step.summary, link.server
+                event.source = link.source if link.is_open else ""
+                execution.note(request=link.step.describe)
+            link.loses_answer |= choice.move is Move.LOSS
+            link.advance()
+        execution.settle()
+        execution.touch(actor.waits_for())
+
+    def _advance_clock(self, move: Move) -> None:
+        execution, before = self._execution, self._execution.now
+        execution.touch([EVERYTHING])
+        self._result.has_timers |= move is Move.WAIT
+        if move is Move.PAUSE:
+            execution.set_clock(before + round(self._scenario.pause_for * SECOND))
+        else:
+            execution.set_clock((next_deadline(execution.actors.values()) or before) + OVERSLEEP)
+        execution.note(request=lambda: f"{(execution.now - before) / SECOND:.4g} s")
+        for actor in execution.actors.values():
+            is_due = actor.deadline is not None and actor.deadline <= execution.now
+            # An actor whose answer is ready gets that first; its timeout would otherwise fire during every pause.
+            if is_due and (
+                move is Move.PREMATURE or not any(link.is_open for link, _ in actor.enabled_steps())
+            ):
+                execution.wake(actor)
+
+    # The end.
+
+    def _judge(self) -> None:
+        execution = self._execution
+        silent = [name for name, actor in execution.actors.items() if not actor.has_requested]
+        if silent and not self._spent:
+            raise UsageError(
+                f"{enumerated(silent)} made no request to PostgreSQL, Redis or a service, so there is nothing to "
+                f"schedule. Check that the code uses DATABASE_URL, PGHOST or REDIS_URL, and is not mocked."
+            )
+        if stuck := self._unfinished():
+            execution.failure = Failure("stuck", "; ".join(map(self._describe_wait, stuck)), tuple(stuck))
+        elif (ending := execution.run_check()) is not None and ending.exit is Exit.RETURNED:
+            self._result.returned = ending.value
+            if ending.value == pack(False):
+                execution.failure = Failure("check", "it returned False")
+
+    def _describe_wait(self, name: str) -> str:
+        for link in self._execution.actors[name].links:
+            if step := link.step:
+                return f"{name} waits forever " + (f"in {step.describe()}" if step.describe else "for a lock")
+        return f"{name} waits forever"

@@ -1,0 +1,1 @@
+"""The search over schedules. It knows nothing of servers or processes."""

@@ -1,0 +1,193 @@
+"""The servers of one test process, and the addresses under which the application finds them."""
+
+from __future__ import annotations
+
+import atexit
+import os
+import shutil
+import socket
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from everyway.language import UsageError
+
+from . import routes
+from .connection_log import ConnectionLog
+from .postgres import server as postgres
+from .postgres.server import PostgresServer
+from .redis import server as redis
+from .redis.server import RedisServer
+from .shim import MAX_ROUTES, Callback, Role, attach, load_shim, map_page
+
+_OVERRIDING_VARIABLES = ("PGHOSTADDR", "PGSERVICE", "PGSSLMODE", "PGGSSENCMODE")
+"""They would lead libpq to another server, or make it refuse ours."""
+
+
+class Session:
+    """Sets the environment variables at once, and starts each server at the first connection to it.
+
+    Raises ``UsageError`` on an unsupported platform.
+    """
+
+    def __init__(self) -> None:
+        shim = load_shim()
+        # Not where TMPDIR says: a socket's path has at most 107 bytes, and PostgreSQL's user must get there.
+        self.folder = Path(tempfile.mkdtemp(prefix="everyway-live-", dir="/tmp"))
+        self.folder.chmod(0o711)
+        # Removes the folder even if this process is killed, which ends the pipe.
+        self._janitor = subprocess.Popen(
+            ["sh", "-c", 'read -r _; rm -rf "$0" || { sleep 1; rm -rf "$0"; }', self.folder],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+        self.page_path = self.folder / "page"
+        self.page = map_page(self.page_path)
+        self.log = ConnectionLog(self.folder / "log")
+        self.postgres: PostgresServer | None = None
+        self.redis: RedisServer | None = None
+        self.start_error: BaseException | None = None
+        """Why a server could not be started for a connection, which itself can only be refused."""
+        self._pid = os.getpid()
+        self._ports: dict[int, socket.socket] = {}
+        self._aliases: dict[Path, Path] = {}
+        self._is_exploring = False
+
+        self.redis_socket = self.folder / redis.SOCKET_NAME
+        self.add_route(str(self.folder / postgres.SOCKET_NAME))
+        self.redis_port = self.add_port()
+        self.add_route(str(self.redis_socket))
+        self.records_address = str(self.folder / "records")
+        self.add_route(self.records_address)
+        self.database_url = f"postgresql://postgres@/{postgres.DEFAULT_DATABASE}?host={self.folder}"
+        self.redis_url = f"redis://127.0.0.1:{self.redis_port}/0"
+
+        attach(self.page_path, Role.TEST)
+        self._callback = Callback(self._start_for_route)
+        shim.everyway_watch_connections(self._callback, self.log.descriptor)
+        self._saved_environment = self._set_environment()
+        atexit.register(self.close)
+
+    @property
+    def is_owner(self) -> bool:
+        """Whether this is the process that created the session, and not a fork of it."""
+        return os.getpid() == self._pid
+
+    def _set_environment(self) -> dict[str, str | None]:
+        variables = {
+            "PGHOST": str(self.folder),
+            "PGPORT": "5432",
+            "PGUSER": "postgres",
+            "PGDATABASE": postgres.DEFAULT_DATABASE,
+            "DATABASE_URL": self.database_url,
+            "REDIS_URL": self.redis_url,
+        }
+        saved = {name: os.environ.pop(name, None) for name in (*variables, *_OVERRIDING_VARIABLES)}
+        os.environ.update(variables)
+        return saved
+
+    def add_route(self, address: str) -> None:
+        """Let actors connect to an address."""
+        if self.page.route_count == MAX_ROUTES:
+            raise UsageError(f"a test can have at most {MAX_ROUTES - routes.FIRST_SERVICE} services.")
+        self.page.routes[self.page.route_count].address = address.encode()
+        self.page.route_count += 1
+
+    def add_port(self) -> int:
+        """Add a route for a loopback port, and return the port. It is reserved, but nothing listens on it."""
+        reserved = socket.socket()
+        reserved.bind(("127.0.0.1", 0))
+        port: int = reserved.getsockname()[1]
+        self._ports[self.page.route_count] = reserved
+        self.add_route(f"127.0.0.1:{port}")
+        return port
+
+    def remove_services(self) -> None:
+        """Remove the routes that a test has added."""
+        self.page.route_count = routes.FIRST_SERVICE
+        for route in [route for route in self._ports if route >= routes.FIRST_SERVICE]:
+            self._ports.pop(route).close()
+
+    def start_postgres(self) -> PostgresServer:
+        """Return the PostgreSQL server, and start it if necessary."""
+        if self.postgres is None:
+            with self._starting(self.folder / "postgres") as folder:
+                self.postgres = PostgresServer(folder, self.page_path)
+            self._publish(self.postgres.socket_path, routes.POSTGRES)
+        return self.postgres
+
+    def start_redis(self) -> RedisServer:
+        """Return the Redis server, and start it if necessary."""
+        if self.redis is None:
+            with self._starting(self.folder / "redis") as folder:
+                self.redis = RedisServer(folder, self.page_path)
+            self._publish(self.redis.socket_path, routes.REDIS_PORT, routes.REDIS_SOCKET)
+        return self.redis
+
+    @contextmanager
+    def _starting(self, folder: Path) -> Iterator[Path]:
+        if not self.is_owner:
+            raise UsageError("a child process of the test needs a server that is not running.")
+        shutil.rmtree(folder, ignore_errors=True)  # left by an attempt that failed
+        sleep_advances, self.page.sleep_advances = self.page.sleep_advances, False
+        try:
+            yield folder
+        finally:
+            self.page.sleep_advances = sleep_advances
+
+    def _start_for_route(self, route: int) -> None:
+        try:
+            if route == routes.POSTGRES:
+                self.start_postgres()
+            elif route in (routes.REDIS_PORT, routes.REDIS_SOCKET):
+                self.start_redis()
+            else:
+                raise UsageError(
+                    "only actors can call a service. In the test itself, call the fake directly."
+                )
+        except BaseException as error:  # C code is calling
+            self.start_error = error
+
+    def _publish(self, path: Path, *indices: int) -> None:
+        for index in indices:
+            self.page.routes[index].path = bytes(path)
+        alias = self.folder / path.name  # for subprocesses of the test, which have no shim
+        self._aliases[alias] = path
+        if not self._is_exploring:
+            alias.symlink_to(path)
+
+    @contextmanager
+    def exploring(self) -> Iterator[None]:
+        """Hand the clock to the scheduler, and remove the aliases, so that no program can bypass the proxy."""
+        now, self._is_exploring, self.page.sleep_advances = self.page.now, True, False
+        for alias in self._aliases:
+            alias.unlink(missing_ok=True)
+        try:
+            yield
+        finally:
+            self.page.now, self.page.entropy = now, 0
+            self._is_exploring, self.page.sleep_advances = False, True
+            for alias, path in self._aliases.items():
+                alias.symlink_to(path)
+
+    def close(self) -> None:
+        """Stop the servers, remove their files and restore the environment."""
+        atexit.unregister(self.close)
+        if not self.is_owner:
+            return
+        load_shim().everyway_detach()
+        for server in (self.postgres, self.redis):
+            if server is not None:
+                server.stop()
+        for reserved in self._ports.values():
+            reserved.close()
+        self.log.close()
+        self._janitor.communicate(b"\n")
+        for name, value in self._saved_environment.items():
+            os.environ.pop(name, None)
+            if value is not None:
+                os.environ[name] = value

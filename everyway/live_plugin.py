@@ -1,0 +1,172 @@
+"""The pytest plugin of ``everyway.live``: the fixture ``live``, and the verdicts and files in pytest's report.
+
+It imports nothing and changes nothing unless a selected test uses the fixture, or ``everyway_live`` is configured.
+"""
+
+from __future__ import annotations
+
+import sys
+import textwrap
+from collections.abc import Generator, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from .pytest_plugin import PROPERTY as DIAGRAM_PROPERTY
+
+if TYPE_CHECKING:
+    from .live import Live, Progress
+    from .live.session import Session
+
+VERDICT_PROPERTY = "everyway_live_verdict"
+"""The name under which a verdict travels with a test's report."""
+PROGRESS_AFTER_SECONDS = 2.0
+_SESSION: pytest.StashKey[Session] = pytest.StashKey()
+_LIVE: pytest.StashKey[Live] = pytest.StashKey()
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add the ini value that starts servers before the application is imported."""
+    parser.addini(
+        "everyway_live", "servers to start before anything is imported: postgres, redis or both", type="args"
+    )
+
+
+def _session(config: pytest.Config) -> Session:
+    if _SESSION not in config.stash:
+        from .live.session import Session
+
+        config.stash[_SESSION] = Session()
+        config.add_cleanup(config.stash[_SESSION].close)
+    return config.stash[_SESSION]
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None, Any, Any]:
+    """Start the configured servers before any conftest or Django's settings are imported."""
+    for name in early_config.getini("everyway_live"):
+        from .language import UsageError
+
+        if name not in ("postgres", "redis"):
+            raise pytest.UsageError(f"everyway_live may list postgres and redis, not '{name}'.")
+        try:
+            getattr(_session(early_config), f"start_{name}")()
+        except UsageError as error:
+            raise pytest.UsageError(str(error)) from None
+    return (yield)
+
+
+def _uses_fixture(item: pytest.Item) -> bool:
+    """Return whether a test uses this plugin's ``live``, and not another fixture of that name."""
+    definitions = getattr(getattr(item, "_fixtureinfo", None), "name2fixturedefs", {}).get("live")
+    return bool(definitions) and (
+        definitions[-1].func.__module__ == __name__ or "live" in definitions[-1].argnames
+    )
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Under pytest-django, let the tests commit: actors cannot see a transaction that wraps the test."""
+    settings = getattr(sys.modules.get("django.conf"), "settings", None)
+    if config.pluginmanager.hasplugin("django") and settings is not None and settings.configured:
+        for item in filter(_uses_fixture, items):
+            if item.get_closest_marker("django_db") is None:
+                item.add_marker(pytest.mark.django_db(transaction=True))
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Set the environment variables before the first fixture runs, since one of a wider scope may migrate."""
+    if not session.config.option.collectonly and any(map(_uses_fixture, session.items)):
+        from .language import UsageError
+
+        try:
+            _session(session.config)
+        except UsageError:  # the fixture will report it
+            return
+
+
+@pytest.fixture
+def live(request: pytest.FixtureRequest) -> Iterator[Live]:
+    """Private PostgreSQL and Redis servers; ``live.verify`` tries every order of the actors' requests."""
+    __tracebackhide__ = True
+    from .language import UsageError
+    from .live import Live
+
+    try:
+        session = _session(request.config)
+    except UsageError as error:
+        pytest.fail(str(error), pytrace=False)
+    with Live.for_test(session) as fixture:
+        request.node.stash[_LIVE] = fixture
+        fixture.on_progress = lambda progress: _show_progress(request.config, progress)
+        yield fixture
+
+
+def _show_progress(config: pytest.Config, progress: Progress) -> None:
+    """On a terminal, show the count behind the cursor, where pytest's next output overwrites it."""
+    capture = config.pluginmanager.getplugin("capturemanager")
+    if (
+        progress.seconds >= PROGRESS_AFTER_SECONDS
+        and capture is not None
+        and not hasattr(config, "workerinput")
+    ):
+        with capture.global_and_fixture_disabled():
+            if sys.stdout.isatty():
+                sys.stdout.write(
+                    f"\x1b7 {progress.schedules:,} schedules, {progress.seconds:.0f} s\x1b[K\x1b8"
+                )
+                sys.stdout.flush()
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport(
+    item: pytest.Item, call: pytest.CallInfo[None]
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Attach the verdicts to a test's report, and save a counterexample beside its diagram."""
+    report = yield
+    if (session := item.config.stash.get(_SESSION, None)) is None:
+        return report
+    error, session.start_error = session.start_error, None
+    if isinstance(error, KeyboardInterrupt):
+        raise error
+    if error is not None and report.failed:  # the driver only saw that its connection was refused
+        report.longrepr = str(error)
+    if call.when == "teardown":
+        session.log.update()
+    elif call.when == "call" and _LIVE in item.stash:
+        _attach_results(item, report)
+    return report
+
+
+def _attach_results(item: pytest.Item, report: pytest.TestReport) -> None:
+    results = item.stash[_LIVE].reports
+    del item.stash[_LIVE]
+    if report.passed:
+        report.user_properties += [(VERDICT_PROPERTY, str(one)) for one in results if one.failure is None]
+    diagram = dict(report.user_properties).get(DIAGRAM_PROPERTY)
+    if diagram and results and results[-1].failure is not None:
+        try:
+            paths = [
+                results[-1].save(Path(str(diagram)).with_suffix(one))
+                for one in (".html", ".json", ".schedule")
+            ]
+            text = "\n".join(map(str, paths))
+        except OSError as error:
+            text = f"could not be saved: {error}"
+        report.sections.append(("run page, JSON, and the schedule for live.replay()", text))
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """State what the passing tests have explored."""
+    verdicts = [
+        (report.nodeid, value)
+        for report in terminalreporter.getreports("passed")
+        for name, value in report.user_properties
+        if name == VERDICT_PROPERTY
+    ]
+    if verdicts and terminalreporter.verbosity >= 0:
+        terminalreporter.section("everyway.live")
+        for test, verdict in verdicts:
+            terminalreporter.line(test)
+            terminalreporter.line(textwrap.fill(verdict, 79, initial_indent="  ", subsequent_indent="  "))

@@ -1,0 +1,46 @@
+"""What the tests of everyway.live share. Importing it skips a module if a server or a basic driver is missing."""
+
+import os
+
+import pytest
+
+from everyway import UsageError
+from everyway.live.postgres.server import find_programs
+from everyway.live.redis.server import find_program
+from everyway.live.shim import load_shim
+
+psycopg = pytest.importorskip("psycopg")
+redis = pytest.importorskip("redis")
+pytest.importorskip("h11")
+try:
+    load_shim(), find_programs(), find_program()
+except UsageError as error:
+    pytest.skip(str(error), allow_module_level=True)
+
+ACCOUNTS = "CREATE TABLE account (id int PRIMARY KEY, cents int); INSERT INTO account VALUES (1, 0), (2, 0)"
+
+
+def sql(statement, *parameters):
+    """Run a statement in a transaction of its own, and return its rows."""
+    with psycopg.connect(autocommit=True) as db:
+        cursor = db.execute(statement, parameters or None)
+        return cursor.fetchall() if cursor.description else None
+
+
+def balance(account=1):
+    return sql("SELECT cents FROM account WHERE id = %s", account)[0][0]
+
+
+def connect_redis(**options):
+    return redis.Redis.from_url(os.environ["REDIS_URL"], **options)
+
+
+def deposit(lock=""):
+    with psycopg.connect() as db:
+        [cents] = db.execute(f"SELECT cents FROM account WHERE id = 1 {lock}").fetchone()
+        db.execute("UPDATE account SET cents = %s WHERE id = 1", (cents + 1,))
+
+
+def outcomes(live, actors, check, **options):
+    """Return the sorted values of the check over a complete search."""
+    return sorted(live.verify(actors, check, **{"on": 1, "within": 300, **options}).returned, key=repr)

@@ -1,0 +1,126 @@
+"""The reduced search against the unreduced one, on the real servers. This tests the footprints."""
+
+import random
+
+import pytest
+from live_support import connect_redis, outcomes, psycopg, redis, sql
+
+SCHEMA = """
+CREATE TABLE a (k int PRIMARY KEY, v int); CREATE TABLE b (LIKE a INCLUDING ALL); CREATE SEQUENCE s;
+INSERT INTO a VALUES (1, 0); INSERT INTO b VALUES (1, 0); CREATE VIEW seen AS TABLE a;
+CREATE FUNCTION bump() RETURNS int LANGUAGE sql AS 'UPDATE b SET v = v + 1 WHERE k = 1 RETURNING v';
+"""
+READ, WRITE = "SELECT sum(v) FROM a", "UPDATE a SET v = v * 2 + 1 RETURNING v"
+REPEATABLE, SERIALIZABLE = "BEGIN ISOLATION LEVEL REPEATABLE READ", "BEGIN ISOLATION LEVEL SERIALIZABLE"
+STATEMENTS = [
+    READ,
+    WRITE,
+    "SELECT sum(v) FROM b",
+    "SELECT sum(v) FROM seen",
+    "SELECT bump()",
+    "SELECT nextval('s')",
+    "UPDATE b SET v = (SELECT sum(v) + 1 FROM a) RETURNING v",
+    "INSERT INTO a VALUES (2, 5)",
+    "SELECT v FROM a FOR UPDATE SKIP LOCKED",
+    "SELECT pg_try_advisory_xact_lock(1)",
+    "DELETE FROM b RETURNING v",
+    "LOCK TABLE a",
+    "redis GET x",
+    "redis INCR x",
+    "redis SETNX y 1",
+    "redis DBSIZE",
+    "redis BLPOP q 1",
+    "redis RPUSH q 1",
+    "redis EVAL return(redis.call('incr','y')) 0",
+]
+# Each has an outcome that the locks or keys alone would hide.
+TRAPS = {
+    "snapshot": ("", [REPEATABLE, "SELECT 1", READ, "COMMIT"], [WRITE]),
+    "try-lock": (
+        "",
+        ["SELECT pg_advisory_lock(1)", "SELECT pg_advisory_unlock(1)"],
+        ["SELECT pg_try_advisory_xact_lock(1)"],
+    ),
+    "error": ("", ["SELECT 1 / v FROM a"], [WRITE]),
+    "sequence": ("", ["SELECT is_called FROM s"], ["BEGIN", "SELECT nextval('s')", "ROLLBACK"]),
+    "deferred trigger": (
+        "CREATE TABLE c (k int REFERENCES a DEFERRABLE INITIALLY DEFERRED)",
+        ["BEGIN", "INSERT INTO c VALUES (2)", "COMMIT"],
+        ["INSERT INTO a VALUES (2, 5)"],
+    ),
+    "exception handler": (
+        "CREATE FUNCTION f() RETURNS int LANGUAGE plpgsql AS "
+        "'BEGIN RETURN (SELECT 1 / v FROM a); EXCEPTION WHEN others THEN RETURN -1; END'",
+        ["SELECT f()"],
+        [WRITE],
+    ),
+    "table lock": ("", ["BEGIN", READ, "COMMIT"], ["BEGIN", "LOCK TABLE a NOWAIT", "COMMIT"]),
+    "savepoint": (
+        "",
+        ["BEGIN", "SAVEPOINT p", WRITE, "ROLLBACK TO p", "COMMIT"],
+        ["SELECT v FROM a FOR UPDATE SKIP LOCKED"],
+    ),
+    "system view": (
+        "",
+        ["SELECT pg_advisory_xact_lock(1)"],
+        ["SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'"],
+    ),
+    "watch": ("", ["redis WATCH x", "redis MULTI", "redis SET y 1", "redis EXEC"], ["redis INCR x"]),
+    "undeclared key": ("", ["redis GET y"], [STATEMENTS[-1]]),
+}
+
+
+def make_actor(lines, *, prepare):
+    def run():
+        db, answers = psycopg.connect(autocommit=True), []
+        cache = redis.Redis(connection_pool=connect_redis().connection_pool, single_connection_client=True)
+        cache.response_callbacks.clear()
+        for line in lines:
+            try:
+                if line.startswith("redis "):
+                    answers.append(cache.execute_command(*line.split()[1:]))
+                else:
+                    cursor = db.execute(line, prepare=prepare)
+                    answers.append(cursor.fetchall() if cursor.description else cursor.statusmessage)
+            except psycopg.Error as error:
+                answers.append(error.sqlstate)
+        db.close()
+        return answers
+
+    return run
+
+
+def final_state(run):
+    tables = sql("SELECT array(SELECT a::text FROM a ORDER BY k), array(SELECT b::text FROM b)")
+    return run.results, tables, connect_redis().mget("x", "y")
+
+
+def compare(live, programs, *, prepare=False):
+    actors = {f"p{number}": make_actor(lines, prepare=prepare) for number, lines in enumerate(programs)}
+    expected = outcomes(live, actors, final_state, reduce=False)
+    assert outcomes(live, actors, final_state) == expected, programs
+    return expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", TRAPS)
+def test_dependencies_that_locks_alone_miss(live, name):
+    schema, *programs = TRAPS[name]
+    sql(SCHEMA + schema)
+    assert len(compare(live, programs)) > 1
+
+
+def random_programs(seed):
+    rng, programs = random.Random(seed), []
+    for size in rng.choice([(2, 2), (2, 1), (2, 2), (1, 1, 1)]):
+        begin = rng.choice(["BEGIN", "BEGIN", REPEATABLE, SERIALIZABLE, None, None])
+        lines = rng.choices(STATEMENTS, k=size)
+        programs.append([begin, *lines, rng.choice(["COMMIT"] * 3 + ["ROLLBACK"])] if begin else lines)
+    return programs
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(12))
+def test_random_programs(live, seed):
+    sql(SCHEMA)
+    compare(live, random_programs(seed), prepare=seed % 2 == 1)
