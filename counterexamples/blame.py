@@ -21,7 +21,7 @@ from everyway.language.world import World
 
 from .trace import Cause, TraceStep
 
-OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER)
+STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 
 
 def causes(
@@ -36,10 +36,10 @@ def causes(
     end = states[-1]
     named = [node for node in violation.nodes if isinstance(end, World) and node in end.roster.position]
     found: list[Cause] = []
-    if prop.kind in OF_STATES:
-        found = list(_noted(prop, states, steps)) or list(_decisive(prop, states, named))
+    if prop.kind in STATE_KINDS:
+        found = list(_observed_steps(prop, states, steps)) or list(_decisive_writes(prop, states, named))
         if not found and not named and isinstance(end, World):
-            named = _read(prop, end)
+            named = _nodes_read(prop, end)
     if not any(cause.is_noted for cause in found):
         known = {cause.node for cause in found}
         found += [_last_change(states, steps, node) for node in named if node not in known]
@@ -48,7 +48,7 @@ def causes(
     return tuple(sorted(dict.fromkeys(found), key=lambda cause: cause.step))
 
 
-def _keeps(prop: Property, state: Any) -> bool:
+def _satisfies(prop: Property, state: Any) -> bool:
     """Return whether a state satisfies a property; not if the predicate was never meant for such a state."""
     try:
         return not prop.is_premise_met(state) or prop.judge(state) is None
@@ -56,42 +56,42 @@ def _keeps(prop: Property, state: Any) -> bool:
         return False
 
 
-def _noted(prop: Property, states: Sequence[Any], steps: Sequence[TraceStep]) -> Iterator[Cause]:
+def _observed_steps(prop: Property, states: Sequence[Any], steps: Sequence[TraceStep]) -> Iterator[Cause]:
     """Yield the steps that an observer noted, if the promise would hold had it noted less."""
     end = states[-1]
     noted: set[int] = set()
     for place in range(len(end.memory) if isinstance(end, World) else 0):
-        held = [state.memory[place] for state in states]
+        history = [state.memory[place] for state in states]
         others = (
             evolve(end, memory=(*end.memory[:place], then, *end.memory[place + 1 :]))
-            for then in dict.fromkeys(held)
-            if then != held[-1]
+            for then in dict.fromkeys(history)
+            if then != history[-1]
         )
-        if any(_keeps(prop, other) for other in others):
-            noted |= {number for number in range(1, len(held)) if held[number] != held[number - 1]}
+        if any(_satisfies(prop, other) for other in others):
+            noted |= {number for number in range(1, len(history)) if history[number] != history[number - 1]}
     if noted:
         for number in sorted(noted | {len(steps)}):
             yield Cause(number, steps[number - 1].node or "", is_noted=True)
 
 
-def _decisive(prop: Property, states: Sequence[Any], among: Iterable[str]) -> Iterator[Cause]:
+def _decisive_writes(prop: Property, states: Sequence[Any], among: Iterable[str]) -> Iterator[Cause]:
     """Yield what wrote each value that alone broke the promise; of a collection, all that made it grow."""
     chosen = set(among)
-    held = [{(node, field): value for node, field, value, _ in _values(state)} for state in states]
-    for node, field, now, put in _values(states[-1]):
+    history = [{(node, field): value for node, field, value, _ in _values(state)} for state in states]
+    for node, field, now, replace in _values(states[-1]):
         key = (node, field)
         if chosen and node not in chosen:
             continue
-        earlier = dict.fromkeys(values.get(key, now) for values in held)
-        if not any(then != now and _keeps(prop, put(then)) for then in earlier):
+        earlier = dict.fromkeys(values.get(key, now) for values in history)
+        if not any(then != now and _satisfies(prop, replace(then)) for then in earlier):
             continue
         written = [
             number
-            for number in range(1, len(held))
-            if held[number].get(key, now) != held[number - 1].get(key, now)
+            for number in range(1, len(history))
+            if history[number].get(key, now) != history[number - 1].get(key, now)
         ]
         for number in written if isinstance(now, (tuple, frozenset)) else written[-1:]:
-            yield Cause(number, node, field.replace("_", " "), shown(held[number].get(key, now)))
+            yield Cause(number, node, field.replace("_", " "), shown(history[number].get(key, now)))
 
 
 def _values(state: Any) -> Iterator[tuple[str, str, Any, Callable[[Any], Any]]]:
@@ -99,26 +99,31 @@ def _values(state: Any) -> Iterator[tuple[str, str, Any, Callable[[Any], Any]]]:
     if isinstance(state, World):
         for place, node in enumerate(state.states):
             for field in attrs.fields(type(node)):
-                yield node.id, field.name, getattr(node, field.name), partial(_with, state, place, field.name)
+                yield (
+                    node.id,
+                    field.name,
+                    getattr(node, field.name),
+                    partial(_with_field, state, place, field.name),
+                )
         for place, name in enumerate(state.roster.layout.names):
             yield "", name, state.cells[place], partial(_with_cell, state, place)
     elif isinstance(state, State):
         for place, (name, value) in enumerate(state.items()):
-            yield "", name, value, partial(_written, state, place)
+            yield "", name, value, partial(_with_variable, state, place)
     elif attrs.has(type(state)):
         for field in attrs.fields(type(state)):
-            yield "", field.name, getattr(state, field.name), partial(_evolved, state, field.alias)
+            yield "", field.name, getattr(state, field.name), partial(_with_attribute, state, field.alias)
 
 
-def _written(state: State, place: int, value: Any) -> State:
+def _with_variable(state: State, place: int, value: Any) -> State:
     return state.after({place: value})
 
 
-def _evolved(state: Any, name: str, value: Any) -> Any:
+def _with_attribute(state: Any, name: str, value: Any) -> Any:
     return evolve(state, **{name: value})
 
 
-def _with(world: World, place: int, field: str, value: Any) -> World:
+def _with_field(world: World, place: int, field: str, value: Any) -> World:
     node = evolve(world.states[place], **{field: value})
     return evolve(world, states=(*world.states[:place], node, *world.states[place + 1 :]))
 
@@ -136,13 +141,13 @@ def _last_change(states: Sequence[World], steps: Sequence[TraceStep], node: str)
     return Cause(number, node, "", words[-1])
 
 
-def _read(prop: Property, end: World) -> list[str]:
-    watched = WatchedWorld(end)
+def _nodes_read(prop: Property, end: World) -> list[str]:
+    watched = _RecordingWorld(end)
     prop.predicate(watched)
     return [name for name in end.roster.names if name in watched.read]
 
 
-class WatchedWorld:
+class _RecordingWorld:
     """A world that remembers which nodes were looked at."""
 
     def __init__(self, world: World) -> None:
@@ -163,13 +168,13 @@ class WatchedWorld:
 
     def nodes(self, *kind: type) -> Any:
         """Return the nodes of a class, noting them as read."""
-        return self._noted(self._world.nodes(*kind))
+        return self._record(self._world.nodes(*kind))
 
     def live(self, *kind: type) -> Any:
         """Return the nodes of a class that are up, noting them as read."""
-        return self._noted(self._world.live(*kind))
+        return self._record(self._world.live(*kind))
 
-    def _noted(self, nodes: Any) -> Any:
+    def _record(self, nodes: Any) -> Any:
         self.read |= {node.id for node in nodes}
         return nodes
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from everyway.language.printable import printable
 
-from .layout import PAD, STORY, laid_out
+from .layout import PAD, STORY_WIDTH, lay_out
 from .theme import THEMES, ThemeName
 from .trace import Trace
 
@@ -22,7 +22,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
     """Return a run as a graph with fixed places."""
     import graphviz
 
-    layout, colours = laid_out(trace, is_folded=False), THEMES["light" if theme == "auto" else theme]
+    layout, colours = lay_out(trace, is_folded=False), THEMES["light" if theme == "auto" else theme]
     graph = graphviz.Digraph(name="counterexample", engine="neato")
     graph.attr(label=_escaped(trace.sentence), labelloc="t", splines="line")
     graph.attr(bgcolor=colours.background, fontcolor=colours.ink, fontname="Helvetica")
@@ -41,7 +41,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
     blamed = {cause.step for cause in trace.blame}
     for step in trace.steps:
         words = f"{step.number}. {step.chip or step.note or step.story or step.text}"
-        x = layout.columns.get(step.node or "", PAD + STORY / 2)
+        x = layout.columns.get(step.node or "", PAD + STORY_WIDTH / 2)
         tone = trace.tones.get(step.chip or "", "idle")
         node(f"step {step.number}", words, x, step.number, tone, colours.fault * (step.number in blamed))
         message = trace.messages[step.message] if step.message is not None else None

@@ -8,10 +8,10 @@ from attrs import frozen
 
 from everyway.language.naming import enumerated
 
-from .story import written
+from .story import describe_write
 from .trace import Trace
 
-MOST_CAUSES = 6
+MAX_CAUSES = 6
 """Of more steps that broke a promise, the last ones are listed."""
 
 
@@ -62,7 +62,7 @@ class Explanation:
         if trace.blame:
             told = [
                 f"step {number}: {words}" if number else f"at the start: {words}"
-                for number, words in broke(trace)
+                for number, words in blamed_steps(trace)
             ]
             yield "what broke it", told
         if self.mistake:
@@ -77,10 +77,10 @@ class Explanation:
             yield "last way out", ["not worked out" if self.ways_out is None else none]
 
 
-def broke(trace: Trace) -> Iterator[tuple[int, str]]:
+def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
     """Yield the steps that broke a run's promise, each with what it wrote or did; 0 is the start."""
     steps = sorted({cause.step for cause in trace.blame})
-    for number in steps[-MOST_CAUSES:]:
-        wrote = [written(cause) for cause in trace.blame if cause.step == number and cause.value]
+    for number in steps[-MAX_CAUSES:]:
+        wrote = [describe_write(cause) for cause in trace.blame if cause.step == number and cause.value]
         story = (trace.steps[number - 1].story or trace.steps[number - 1].text) if number else ""
         yield number, enumerated(wrote) if wrote else story

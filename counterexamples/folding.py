@@ -7,11 +7,11 @@ from collections.abc import Iterator
 
 from .trace import Trace
 
-MOST_ROWS = 60
+MAX_ROWS = 60
 """Longer runs are folded."""
-_MOST_KEPT = 30
+_MAX_KEPT_STEPS = 30
 """So many steps keep their rows, so that those and the stretches between them are no more rows than ``MOST_ROWS``."""
-_SHORTEST = 3
+_MIN_FOLD_STEPS = 3
 """Fewer steps than this are not worth folding."""
 
 
@@ -22,18 +22,18 @@ def folds(trace: Trace) -> tuple[range, ...]:
     to blame (Lamport 1978) the nearest.
     """
     steps = trace.steps
-    if len(steps) <= MOST_ROWS:
+    if len(steps) <= MAX_ROWS:
         return ()
     blamed = {cause.step for cause in trace.blame if cause.step} or {len(steps)}
     kept = {1, len(steps), *blamed, *trace.repeated[:1], *trace.repeated[-1:]}
-    faults = [step.number for step in steps if step.is_fault][-_MOST_KEPT // 3 :]
+    faults = [step.number for step in steps if step.is_fault][-_MAX_KEPT_STEPS // 3 :]
     for number in itertools.chain(faults, _before(trace, sorted(blamed, reverse=True))):
-        if len(kept) >= _MOST_KEPT:
+        if len(kept) >= _MAX_KEPT_STEPS:
             break
         kept.add(number)
-    stretches = (list(same) for _, same in itertools.groupby(range(1, len(steps) + 1), kept.__contains__))
-    found = (range(one[0], one[-1] + 1) for one in stretches if one[0] not in kept)
-    return tuple(one for one in found if len(one) >= _SHORTEST)
+    segments = (list(same) for _, same in itertools.groupby(range(1, len(steps) + 1), kept.__contains__))
+    found = (range(one[0], one[-1] + 1) for one in segments if one[0] not in kept)
+    return tuple(one for one in found if len(one) >= _MIN_FOLD_STEPS)
 
 
 def _before(trace: Trace, numbers: list[int]) -> Iterator[int]:

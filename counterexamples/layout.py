@@ -20,36 +20,36 @@ from everyway.language.duration import fitting_unit, format_time
 from everyway.language.naming import enumerated, shown
 
 from .folding import folds
-from .metrics import beginning, shortened, text_width, wrapped
+from .metrics import common_prefix, shorten, text_width, wrapped
 from .parts import parts_of
 from .story import calm
 from .trace import Fate, Kind, Tone, Trace, TraceMessage, TraceStep
 
 PAD = 24.0
-ROW = 44.0
+ROW_HEIGHT = 44.0
 """The height of a row."""
-STORY = 286.0
+STORY_WIDTH = 286.0
 """The width of the column in which each step is told."""
 CHIP_SIZE, LABEL_SIZE, STORY_SIZE, SMALL_SIZE = 12.0, 11.5, 12.5, 11.0
-CHIP = 22.0
+CHIP_HEIGHT = 22.0
 """The height of a chip."""
-DOT = 5.0
+DOT_RADIUS = 5.0
 """The radius of the circle of a step that leaves its node's word as it was."""
-TRACK = 5.0
+TRACK_SPACING = 5.0
 """From one track to the next."""
-SPECIFICATION = 190.0
+SPECIFICATION_WIDTH = 190.0
 """The width of the column of the specification's states."""
-CHANGES = 470.0
+CHANGES_WIDTH = 470.0
 """The width of the column of changed fields, where there are no nodes."""
-LONGEST_CHIP, LONGEST_LABEL = 170.0, 160.0
-NARROWEST_GAP = 104.0
-NARROWEST = 560.0
+MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 170.0, 160.0
+MIN_COLUMN_GAP = 104.0
+MIN_WIDTH = 560.0
 """The least width of a picture, so that its headings have room."""
-LINE = 14.0
+LINE_HEIGHT = 14.0
 """The height of a line of small text."""
-_MOST_LINES = 3
+_MAX_ROW_LINES = 3
 """So many lines have room in a row."""
-_MOST_LEFT = 6
+_MAX_UNDELIVERED = 6
 """More messages on their way than this are counted, not listed."""
 
 
@@ -68,15 +68,15 @@ class Mark:
     is_blamed: bool = False
 
     @property
-    def reach(self) -> float:
+    def half_width(self) -> float:
         """How far it extends to either side of the lifeline."""
         icon, ring = 13 * self.is_crash, 4 * self.is_blamed
-        width = text_width(self.text, CHIP_SIZE, bold=True) + 18 + icon if self.text else 2 * DOT
+        width = text_width(self.text, CHIP_SIZE, bold=True) + 18 + icon if self.text else 2 * DOT_RADIUS
         return width / 2 + ring
 
 
 @frozen
-class Way:
+class Route:
     """A message's way: down a track beside its sender's lifeline, then across to its receiver."""
 
     message: TraceMessage
@@ -90,7 +90,7 @@ class Way:
     """0 is the track next to the lifeline."""
     label: str = ""
     """What stands on the arrow."""
-    akin: str = ""
+    shared_prefix: str = ""
     """The beginning that it shares with another message: of long labels this is cut first."""
 
     @property
@@ -100,7 +100,7 @@ class Way:
 
 
 @frozen
-class Stretch:
+class Segment:
     """A piece of a lifeline between two changes of state."""
 
     node: str
@@ -112,7 +112,7 @@ class Stretch:
 
 
 @frozen
-class Island:
+class PartitionSide:
     """Neighbouring nodes that are on the same side of a partition."""
 
     nodes: tuple[str, ...]
@@ -130,9 +130,9 @@ class Layout:
     width: float
     columns: Mapping[str, float]
     marks: tuple[Mark, ...]
-    ways: tuple[Way, ...]
-    stretches: tuple[Stretch, ...]
-    islands: tuple[Island, ...]
+    routes: tuple[Route, ...]
+    segments: tuple[Segment, ...]
+    partition_sides: tuple[PartitionSide, ...]
     story: tuple[tuple[str, ...], ...]
     """Each step as a sentence, in lines."""
     times: tuple[str, ...]
@@ -142,7 +142,7 @@ class Layout:
     sentence: tuple[str, ...]
     promise: tuple[str, ...]
     summary: tuple[str, ...]
-    left: tuple[str, ...]
+    undelivered: tuple[str, ...]
     """What was still on its way in the end, in lines."""
     folds: tuple[range, ...] = ()
     """Stretches of steps that take one row each; see ``folding.py``."""
@@ -179,7 +179,7 @@ class Layout:
     def y(self, row: float) -> float:
         """Return the middle of a step's row; the start is row 0, and from one row to the next it is 1."""
         near = round(row)
-        return self.top + ROW * (self.rows[near] + row - near - 0.5 + self.has_start)
+        return self.top + ROW_HEIGHT * (self.rows[near] + row - near - 0.5 + self.has_start)
 
     @property
     def end(self) -> float:
@@ -189,43 +189,43 @@ class Layout:
     @property
     def height(self) -> float:
         """The height of the picture."""
-        return self.end + (14 + LINE * len(self.left) if self.left else 0) + PAD
+        return self.end + (14 + LINE_HEIGHT * len(self.undelivered) if self.undelivered else 0) + PAD
 
     @property
     def lanes(self) -> tuple[float, float]:
         """Where the nodes' columns begin and end."""
-        right = self.width - PAD - (SPECIFICATION + PAD if self.trace.shadow else 0)
-        return PAD + STORY, right
+        right = self.width - PAD - (SPECIFICATION_WIDTH + PAD if self.trace.shadow else 0)
+        return PAD + STORY_WIDTH, right
 
-    def track_x(self, way: Way) -> float:
+    def track_x(self, route: Route) -> float:
         """Return where a message waits; one to its own sender goes around the chips."""
-        node = way.message.sender
+        node = route.message.sender
         inner = 7.0
-        if node == way.message.to:
-            inner = 9 + max((mark.reach for mark in self.marks if mark.node == node), default=DOT)
-        return self.columns[node] + way.side * (inner + TRACK * way.track)
+        if node == route.message.to:
+            inner = 9 + max((mark.half_width for mark in self.marks if mark.node == node), default=DOT_RADIUS)
+        return self.columns[node] + route.side * (inner + TRACK_SPACING * route.track)
 
 
-def laid_out(trace: Trace, *, is_folded: bool = True) -> Layout:
+def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
     """Return where everything of a run goes; a long one may be folded."""
     folded = folds(trace) if is_folded else ()
     hidden = {number for fold in folded for number in fold}
     nodes = [lifeline.node for lifeline in trace.lifelines]
-    found = tuple(way for way in ways(trace.messages, nodes) if way.end not in hidden)
+    found = tuple(route for route in routes(trace.messages, nodes) if route.end not in hidden)
     marks = _marks(trace)
     columns, right = _columns(trace, nodes, marks, found)
-    width = right + (0 if nodes else CHANGES) + (SPECIFICATION + PAD if trace.shadow else 0) + PAD
-    width = max(width, NARROWEST)
-    left = _left(trace)
+    width = right + (0 if nodes else CHANGES_WIDTH) + (SPECIFICATION_WIDTH + PAD if trace.shadow else 0) + PAD
+    width = max(width, MIN_WIDTH)
+    left = _undelivered(trace)
     return Layout(
         trace,
         width,
         columns,
         tuple(mark for mark in marks if mark.row not in hidden),
         found,
-        tuple(_stretches(trace, marks)),
-        tuple(_islands(trace, nodes)),
-        tuple(_lines(step.story or step.text, STORY - 46) for step in trace.steps),
+        tuple(_segments(trace, marks)),
+        tuple(_partition_sides(trace, nodes)),
+        tuple(_lines(step.story or step.text, STORY_WIDTH - 46) for step in trace.steps),
         tuple(_times(trace)),
         () if nodes else tuple(_changes(trace)),
         tuple(wrapped(trace.title, 19, width - 2 * PAD - 30, bold=True)),
@@ -236,7 +236,7 @@ def laid_out(trace: Trace, *, is_folded: bool = True) -> Layout:
     )
 
 
-def ways(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Way, ...]:
+def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Route, ...]:
     """Return the ways of all messages whose end is in the run."""
     place = {node: position for position, node in enumerate(nodes)}
     busy: dict[tuple[str, int], list[tuple[int, int, int]]] = {}
@@ -254,23 +254,23 @@ def ways(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Way, .
             if not any(other == track and first < end and sent < last for other, first, last in taken)
         )
         taken.append((track, sent, end))
-        found.append(Way(message, sent, end, side, track))
-    return tuple(_labelled(sorted(found, key=lambda way: way.end)))
+        found.append(Route(message, sent, end, side, track))
+    return tuple(_with_labels(sorted(found, key=lambda route: route.end)))
 
 
-def _labelled(found: Sequence[Way]) -> Iterator[Way]:
+def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
     """Yield ways with their labels; of long ones that is cut what they have in common with others."""
-    labels = dict.fromkeys(way.message.label for way in found)
-    for way in found:
-        words = way.message.label
-        others = (beginning(words, other) for other in labels if other != words)
-        akin = max(others, key=len, default="")
-        words = shortened(words, LABEL_SIZE, LONGEST_LABEL, beside=akin)
-        if way.is_lost:
-            words += f" {way.message.fate.value}"
-        elif way.message.copy_of is not None:
+    labels = dict.fromkeys(route.message.label for route in found)
+    for route in found:
+        words = route.message.label
+        others = (common_prefix(words, other) for other in labels if other != words)
+        shared_prefix = max(others, key=len, default="")
+        words = shorten(words, LABEL_SIZE, MAX_LABEL_WIDTH, beside=shared_prefix)
+        if route.is_lost:
+            words += f" {route.message.fate.value}"
+        elif route.message.copy_of is not None:
             words += " (again)"
-        yield evolve(way, label=words, akin=akin)
+        yield evolve(route, label=words, shared_prefix=shared_prefix)
 
 
 def _marks(trace: Trace) -> list[Mark]:
@@ -320,63 +320,76 @@ def _mark(
     tone = trace.tones.get(word, "idle")
     names = trace.initial
     beside = calm(before, names)
-    text = shortened(calm(word, names), CHIP_SIZE, LONGEST_CHIP, bold=True, beside=beside)
+    text = shorten(calm(word, names), CHIP_SIZE, MAX_CHIP_WIDTH, bold=True, beside=beside)
     return Mark(row, node, text, tone, title, is_crash, is_blamed)
 
 
 def _columns(
-    trace: Trace, nodes: Sequence[str], marks: Sequence[Mark], found: Sequence[Way]
+    trace: Trace, nodes: Sequence[str], marks: Sequence[Mark], found: Sequence[Route]
 ) -> tuple[dict[str, float], float]:
     """Return each node's x, and where the last column ends: every label fits between two lifelines."""
     if not nodes:
-        return {}, PAD + STORY
+        return {}, PAD + STORY_WIDTH
     heading = {
         lifeline.node: max(text_width(lifeline.node, 15, bold=True), text_width(lifeline.role, SMALL_SIZE))
         / 2
         for lifeline in trace.lifelines
     }
-    reach = {node: max(30.0, heading[node], *(m.reach for m in marks if m.node == node)) for node in nodes}
+    half_width = {
+        node: max(30.0, heading[node], *(m.half_width for m in marks if m.node == node)) for node in nodes
+    }
     tracks = dict.fromkeys(itertools.product(nodes, (-1, 1)), 6.0)
-    for way in found:
-        key = (way.message.sender, way.side)
-        tracks[key] = max(tracks[key], 12 + TRACK * way.track)
+    for route in found:
+        key = (route.message.sender, route.side)
+        tracks[key] = max(tracks[key], 12 + TRACK_SPACING * route.track)
     # Two chips never share a row, but the headings do, and a chip passes the tracks of its neighbours.
     gaps = [
-        max(NARROWEST_GAP, heading[a] + heading[b] + 14, reach[a] + tracks[b, -1], reach[b] + tracks[a, 1])
+        max(
+            MIN_COLUMN_GAP,
+            heading[a] + heading[b] + 14,
+            half_width[a] + tracks[b, -1],
+            half_width[b] + tracks[a, 1],
+        )
         for a, b in itertools.pairwise(nodes)
     ]
     place = {node: position for position, node in enumerate(nodes)}
-    at = {mark.row: mark.reach for mark in marks}
-    right = reach[nodes[-1]]
-    for way in found:
-        to = place[way.message.to]
-        from_right = way.message.to == way.message.sender or place[way.message.sender] > to
-        start = at.get(way.end, DOT) if way.message.to != way.message.sender else reach[way.message.to] + 12
-        words = start + text_width(way.label, LABEL_SIZE) + 26
+    at = {mark.row: mark.half_width for mark in marks}
+    right = half_width[nodes[-1]]
+    for route in found:
+        to = place[route.message.to]
+        from_right = route.message.to == route.message.sender or place[route.message.sender] > to
+        start = (
+            at.get(route.end, DOT_RADIUS)
+            if route.message.to != route.message.sender
+            else half_width[route.message.to] + 12
+        )
+        words = start + text_width(route.label, LABEL_SIZE) + 26
         gap = to if from_right else to - 1
         if gap == len(gaps):  # to itself, in the last column
             right = max(right, words)
         else:
             near = nodes[to + 1] if from_right else nodes[to - 1]
             gaps[gap] = max(gaps[gap], words + tracks[near, -1 if from_right else 1])
-    columns = dict(zip(nodes, itertools.accumulate(gaps, initial=PAD + STORY + reach[nodes[0]]), strict=True))
+    columns = dict(
+        zip(nodes, itertools.accumulate(gaps, initial=PAD + STORY_WIDTH + half_width[nodes[0]]), strict=True)
+    )
     return columns, columns[nodes[-1]] + right
 
 
-def _stretches(trace: Trace, marks: Sequence[Mark]) -> Iterator[Stretch]:
+def _segments(trace: Trace, marks: Sequence[Mark]) -> Iterator[Segment]:
     last = len(trace.steps) + 1
     for lifeline in trace.lifelines:
         first, tone, is_up = 0, trace.tones.get(trace.initial[lifeline.node], "idle"), True
         for mark in marks:
             if mark.node != lifeline.node or not mark.text or not mark.row:
                 continue
-            yield Stretch(lifeline.node, first, mark.row, tone, is_up)
+            yield Segment(lifeline.node, first, mark.row, tone, is_up)
             first, is_up = mark.row, not mark.is_crash
             tone = tone if mark.is_crash else mark.tone
-        yield Stretch(lifeline.node, first, last, tone, is_up)
+        yield Segment(lifeline.node, first, last, tone, is_up)
 
 
-def _islands(trace: Trace, nodes: Sequence[str]) -> Iterator[Island]:
+def _partition_sides(trace: Trace, nodes: Sequence[str]) -> Iterator[PartitionSide]:
     opened: TraceStep | None = None
     for step in [*trace.steps, None]:
         is_end = step is None or step.kind in (Kind.PARTITION, Kind.HEAL)
@@ -384,7 +397,7 @@ def _islands(trace: Trace, nodes: Sequence[str]) -> Iterator[Island]:
             side = {node: number for number, group in enumerate(opened.sides) for node in group}
             last = len(trace.steps) if step is None else step.number - 1
             for number, group in itertools.groupby(nodes, key=lambda node: side.get(node, -1)):
-                yield Island(tuple(group), number, opened.number, last)
+                yield PartitionSide(tuple(group), number, opened.number, last)
         if is_end:
             opened = step if step is not None and step.kind is Kind.PARTITION else None
 
@@ -399,27 +412,27 @@ def _times(trace: Trace) -> Iterator[str]:
 
 def _changes(trace: Trace) -> Iterator[tuple[str, ...]]:
     start = ", ".join(f"{name} {value}".strip() for name, value in parts_of(trace.states[0]))
-    yield _lines(start, CHANGES - 10)
+    yield _lines(start, CHANGES_WIDTH - 10)
     for step in trace.steps:
         words = (f"{change.field} {shown(change.before)} → {shown(change.after)}" for change in step.changes)
-        yield _lines(", ".join(words) or "nothing changes", CHANGES - 10)
+        yield _lines(", ".join(words) or "nothing changes", CHANGES_WIDTH - 10)
 
 
 def _lines(words: str, width: float) -> tuple[str, ...]:
     """Return words in as many lines as a row has room for; what is left is cut."""
     lines = wrapped(words, STORY_SIZE, width)
-    if len(lines) <= _MOST_LINES:
+    if len(lines) <= _MAX_ROW_LINES:
         return tuple(lines)
-    rest = " ".join(lines[_MOST_LINES - 1 :])
-    return (*lines[: _MOST_LINES - 1], shortened(rest, STORY_SIZE, width))
+    rest = " ".join(lines[_MAX_ROW_LINES - 1 :])
+    return (*lines[: _MAX_ROW_LINES - 1], shorten(rest, STORY_SIZE, width))
 
 
-def _left(trace: Trace) -> str:
+def _undelivered(trace: Trace) -> str:
     """Return what was on its way when the run ended, in words."""
     parts = []
     for fate, where in ((Fate.IN_FLIGHT, "Still on the way"), (Fate.CUT_OFF, "Cut off by the partition")):
         names = [f"{m.label} from {m.sender} to {m.to}" for m in trace.messages if m.fate is fate]
-        more = [f"{len(names) - _MOST_LEFT} more"] if len(names) > _MOST_LEFT else []
+        more = [f"{len(names) - _MAX_UNDELIVERED} more"] if len(names) > _MAX_UNDELIVERED else []
         if names:
-            parts.append(f"{where}: {enumerated([*names[:_MOST_LEFT], *more])}.")
+            parts.append(f"{where}: {enumerated([*names[:_MAX_UNDELIVERED], *more])}.")
     return " ".join(parts)

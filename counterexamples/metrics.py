@@ -32,7 +32,7 @@ def text_width(text: str, size: float, *, bold: bool = False) -> float:
     return total / 1000 * size * (_BOLDER if bold else 1.0)
 
 
-def shortened(text: str, size: float, width: float, *, bold: bool = False, beside: str = "") -> str:
+def shorten(text: str, size: float, width: float, *, bold: bool = False, beside: str = "") -> str:
     """Return the text, cut with an ellipsis so that it fits into a width; see ``cut``."""
     return cut(printable(text), lambda words: text_width(words, size, bold=bold) <= width, printable(beside))
 
@@ -45,7 +45,7 @@ def cut(text: str, fits: Callable[[str], bool], beside: str = "", ellipsis: str 
     """
     if fits(text):
         return text
-    same = beginning(text, beside)
+    same = common_prefix(text, beside)
     is_seen = fits(text[: len(same) + 3] + ellipsis)
     for end in () if is_seen else (same.rstrip().rfind(" ") + 1, len(same)):
         for kept in range(end - 2, 1, -1):
@@ -57,7 +57,7 @@ def cut(text: str, fits: Callable[[str], bool], beside: str = "", ellipsis: str 
     return text.rstrip() + ellipsis
 
 
-def beginning(text: str, other: str) -> str:
+def common_prefix(text: str, other: str) -> str:
     """Return what two texts begin with."""
     pairs = itertools.takewhile(lambda pair: pair[0] == pair[1], zip(text, other, strict=False))
     return "".join(character for character, _ in pairs)
@@ -72,4 +72,4 @@ def wrapped(text: str, size: float, width: float, *, bold: bool = False) -> list
             lines.append(word)
         else:
             lines[-1] = longer
-    return [shortened(line, size, width, bold=bold) for line in lines]
+    return [shorten(line, size, width, bold=bold) for line in lines]

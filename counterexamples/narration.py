@@ -16,7 +16,7 @@ from everyway.language.world import World
 
 from .parts import variables_of
 from .recording import Recording
-from .story import calm, capitalized, written
+from .story import calm, capitalized, describe_write
 from .trace import Cause
 
 
@@ -80,10 +80,10 @@ def sentence(
 ) -> str:
     """Return what went wrong in one sentence, or what was reached."""
     if loop is not None:
-        return _over_time(violation, end, loop, steps)
+        return _describe_lasso(violation, end, loop, steps)
     if violation is not None and violation.reason:
         return _full_stop(capitalized(violation.reason, _names(end)))
-    last = {(cause.node, cause.field): written(cause) for cause in blame if cause.field}
+    last = {(cause.node, cause.field): describe_write(cause) for cause in blame if cause.field}
     if last:
         return _full_stop(capitalized(enumerated(list(last.values())), _names(end)))
     if prop.kind is PropertyKind.EVERY_STEP and story:
@@ -99,7 +99,7 @@ def sentence(
     return f"{lead}: {_describe(end)}."
 
 
-def _over_time(violation: Broken | None, end: Any, loop: int, steps: int) -> str:
+def _describe_lasso(violation: Broken | None, end: Any, loop: int, steps: int) -> str:
     """Return how a promise over time is broken: by what repeats for ever, or by the run's end."""
     if loop == steps:
         when = f"after step {steps} nothing more need happen" if steps else "nothing need ever happen"

@@ -20,7 +20,7 @@ from everyway.language.world import World
 from .story import capitalized, told
 from .trace import Change, Fate, Lifeline, Tone, TraceMessage, TraceStep
 
-_MEANINGS = {
+_TONE_PATTERNS = {
     "stop": re.compile(
         r"\b(abort|cancel|dead|den(y|ied)|expired|fail|gave up|lost|refuse|reject|stopped|stuck)", re.I
     ),
@@ -45,17 +45,17 @@ class Recording:
 def record(system: Any, run: Sequence[tuple[Any, Any]]) -> Recording:
     """Return what happened in a run: pairs of an action and the state it led to, the first action None."""
     if not isinstance(system, System):
-        return _plain(run)
-    flight = _Flight(system.is_kept)
+        return _record_transition_system(run)
+    log = _MessageLog(system.is_kept)
     for envelope in run[0][1].in_flight():
-        flight.send(envelope, 0)
+        log.send(envelope, 0)
     steps: list[TraceStep] = []
     last: dict[str, int] = {}
     before: World = run[0][1]
     initial = {node.id: str(node) for node in before}
     for number, (action, after) in enumerate(run[1:], 1):
-        step = _step(system, number, action, before, after, flight, last)
-        flight.forget(after, number)
+        step = _step(system, number, action, before, after, log, last)
+        log.record_vanished(after, number)
         steps.append(step)
         if step.node:
             last[step.node] = number
@@ -65,13 +65,13 @@ def record(system: Any, run: Sequence[tuple[Any, Any]]) -> Recording:
         tuple(Lifeline(name, system.roles[name]) for name in system.roster.names),
         initial,
         tuple(steps),
-        flight.settled(before),
+        log.final_messages(before),
         _tones(words, set(initial.values()), system.protocol.tones),
     )
 
 
 @define
-class _Flight:
+class _MessageLog:
     """The messages of the run, and which of them are in flight."""
 
     is_kept: Callable[[Envelope], bool]
@@ -105,44 +105,44 @@ class _Flight:
         return self.waiting.setdefault(_as_sent(envelope), [])
 
     def deliver(self, envelope: Envelope, step: int) -> int:
-        held = self._equal(envelope)
+        numbers = self._equal(envelope)
         if envelope.call is Call.REQUEST:  # the open call is the latest
-            held.insert(0, held.pop())
-        number = held[0]
+            numbers.insert(0, numbers.pop())
+        number = numbers[0]
         if self.messages[number].delivered_by is not None:
             # On a set network the message is still there: this is one more copy of it.
             original = self.messages[number].copy_of
             number = self.send(envelope, step, copy_of=number if original is None else original)
-            held.remove(number)
+            numbers.remove(number)
         elif self.is_kept(envelope):
-            held.append(held.pop(0))
+            numbers.append(numbers.pop(0))
         else:
-            held.pop(0)
+            numbers.pop(0)
         self.messages[number] = evolve(self.messages[number], fate=Fate.DELIVERED, delivered_by=step)
         return number
 
     def lose(self, envelope: Envelope, step: int) -> int:
-        held = self._equal(envelope)
-        number = held.pop(-1 if envelope.call is Call.REQUEST else 0)
+        numbers = self._equal(envelope)
+        number = numbers.pop(-1 if envelope.call is Call.REQUEST else 0)
         self.messages[number] = evolve(self.messages[number], fate=Fate.LOST, lost_by=step)
         return number
 
-    def forget(self, after: World, step: int) -> None:
+    def record_vanished(self, after: World, step: int) -> None:
         """Note what is gone after a step though it was neither delivered nor lost by itself.
 
         This may be an answer whose caller has hung up, or what followed a message over a connection that broke off.
         """
         left = Counter(map(_as_sent, after.in_flight()))
-        for envelope, held in self.waiting.items():
+        for envelope, numbers in self.waiting.items():
             fate = Fate.TOO_LATE if envelope.call is Call.ANSWER else Fate.LOST
-            while len(held) > left[envelope] and not self.is_kept(envelope):
-                number = held.pop(0)
+            while len(numbers) > left[envelope] and not self.is_kept(envelope):
+                number = numbers.pop(0)
                 self.messages[number] = evolve(self.messages[number], fate=fate, lost_by=step)
 
     def duplicate(self, envelope: Envelope, step: int) -> int:
         return self.send(envelope, step, copy_of=self._equal(envelope)[0], copied_by=step)
 
-    def settled(self, end: World) -> tuple[TraceMessage, ...]:
+    def final_messages(self, end: World) -> tuple[TraceMessage, ...]:
         """Return all messages; those still in flight behind a partition are cut off."""
         return tuple(
             evolve(message, fate=Fate.CUT_OFF)
@@ -164,21 +164,21 @@ def _step(
     action: Action,
     before: World,
     after: World,
-    flight: _Flight,
+    log: _MessageLog,
     last: Mapping[str, int],
 ) -> TraceStep:
     message: int | None = None
     if action.envelope:
         handle = {
-            Kind.DELIVERY: flight.deliver,
-            Kind.LOSS: flight.lose,
-            Kind.DROP: flight.lose,
-            Kind.DUPLICATION: flight.duplicate,
+            Kind.DELIVERY: log.deliver,
+            Kind.LOSS: log.lose,
+            Kind.DROP: log.lose,
+            Kind.DUPLICATION: log.duplicate,
         }[action.kind]
         message = handle(action.envelope, number)
     causes = {last[action.node]} if action.node is not None and action.node in last else set()
-    if message is not None and flight.messages[message].sent_by:
-        causes.add(flight.messages[message].sent_by)
+    if message is not None and log.messages[message].sent_by:
+        causes.add(log.messages[message].sent_by)
     if action.kind is Kind.SUSPICION and action.about is not None and not action.is_false:
         causes.add(last[action.about])  # the crash of the node that is rightly suspected
     chip = _chip(system, action, before, after)
@@ -191,7 +191,7 @@ def _step(
         chip=chip,
         note=_note(action, chip),
         message=message,
-        sent=tuple(flight.send(envelope, number) for envelope in action.sent),
+        sent=tuple(log.send(envelope, number) for envelope in action.sent),
         crashed_before_sending=tuple(f"{envelope.message} to {envelope.to}" for envelope in action.unsent),
         crashed=action.crashed or action.kind is Kind.CRASH,
         sides=action.sides,
@@ -271,7 +271,7 @@ def _field_changes(before: Any, after: Any) -> Iterator[tuple[str, Any, Any]]:
         yield "state", before, after
 
 
-def _plain(run: Sequence[tuple[Any, Any]]) -> Recording:
+def _record_transition_system(run: Sequence[tuple[Any, Any]]) -> Recording:
     """Record a run of a plain transition system, which has no nodes and no messages."""
     steps = []
     for number, (action, after) in enumerate(run[1:], 1):
@@ -299,7 +299,7 @@ def _tones(words: Sequence[str], first: set[str], chosen: Mapping[str, str]) -> 
     for word in dict.fromkeys(words):
         tone = chosen.get(word) or chosen.get(word.split(" ")[0])
         if tone is None:
-            meant = next((tone for tone, meaning in _MEANINGS.items() if meaning.search(word)), None)
+            meant = next((tone for tone, meaning in _TONE_PATTERNS.items() if meaning.search(word)), None)
             tone = "idle" if word in first else meant or next(others)
         tones[word] = cast(Tone, tone)
     return tones

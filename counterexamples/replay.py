@@ -29,7 +29,7 @@ from .trace import Cause, Trace
 Schedule = Sequence[tuple[Any, Any]]
 """Pairs of an action and the state it led to; the first action is None."""
 
-FORWARD_LIMIT = 200_000
+MAX_FORWARD_STATES = 200_000
 """Most states to visit when making sure that a trapped state really is trapped."""
 
 
@@ -66,10 +66,10 @@ def replayed(
         ReplayError: if the schedule does not happen, or does not show what it should.
     """
     fresh = system.again() if isinstance(system, System) else system
-    run = _run(fresh, schedule)
-    violation = _shown_violation(fresh, prop, run, loop)
+    run = _execute(fresh, schedule)
+    violation = _confirm_violation(fresh, prop, run, loop)
     if timing is not None and times is not None:
-        _keep_time(fresh, timing, run, times)
+        _check_timing(fresh, timing, run, times)
     if prop.kind is PropertyKind.RECOVERABLE:
         violation = _lasting_violation(fresh, prop, run[-1][1])
     recording = record(fresh, run)
@@ -104,7 +104,7 @@ def replayed(
     )
 
 
-def _keep_time(system: System, timing: Timing, run: Schedule, times: Sequence[Fraction]) -> None:
+def _check_timing(system: System, timing: Timing, run: Schedule, times: Sequence[Fraction]) -> None:
     """See that a run keeps to the time bounds, by the reference semantics of time."""
     timed = TimedSystem(system, timing)
     ticks = [time / timed.bounds.tick for time in times]
@@ -117,7 +117,7 @@ def _keep_time(system: System, timing: Timing, run: Schedule, times: Sequence[Fr
         raise ReplayError(f"the schedule does not keep to its time bounds: {late}")
 
 
-def _run(system: Any, schedule: Schedule) -> list[tuple[Any, Any]]:
+def _execute(system: Any, schedule: Schedule) -> list[tuple[Any, Any]]:
     """Take each step of the schedule in the system."""
     if not schedule:
         raise ReplayError("an empty schedule has no state at which it starts")
@@ -135,14 +135,14 @@ def _run(system: Any, schedule: Schedule) -> list[tuple[Any, Any]]:
     return run
 
 
-def _shown_violation(system: Any, prop: Property, run: Schedule, loop: int | None = None) -> Broken | None:
+def _confirm_violation(system: Any, prop: Property, run: Schedule, loop: int | None = None) -> Broken | None:
     """Return why the run violates the property; None for a witness.
 
     Raises ``ReplayError`` if it shows neither.
     """
     end = run[-1][1]
     if prop.kind is PropertyKind.TEMPORAL:
-        return _flaw_over_time(system, prop, run, len(run) - 1 if loop is None else loop)
+        return _confirm_lasso(system, prop, run, len(run) - 1 if loop is None else loop)
     if prop.kind is PropertyKind.EVERY_STEP:
         action, after = run[-1]
         violation = prop.judge(run[-2][1], action, after) if len(run) > 1 else prop.judge_start(end)
@@ -163,7 +163,7 @@ def _shown_violation(system: Any, prop: Property, run: Schedule, loop: int | Non
     return violation
 
 
-def _flaw_over_time(system: Any, prop: Property, run: Schedule, loop: int) -> Broken:
+def _confirm_lasso(system: Any, prop: Property, run: Schedule, loop: int) -> Broken:
     """Return why the goal of a promise over time is not met in the loop: the reason that names the fewest nodes."""
     if run[loop][1] != run[-1][1]:
         raise ReplayError("the schedule does not come back to the state at which its loop begins")
@@ -190,8 +190,8 @@ def _lasting_violation(system: Any, prop: Property, state: Any) -> Broken | None
     """
     least = prop.judge(state)
     seen, waiting = {state}, deque([state])
-    while waiting and least is not None and len(seen) < FORWARD_LIMIT:
-        for after in _ways_on(system, prop, waiting.popleft()):
+    while waiting and least is not None and len(seen) < MAX_FORWARD_STATES:
+        for after in _successors(system, prop, waiting.popleft()):
             if after not in seen:
                 seen.add(after)
                 waiting.append(after)
@@ -203,7 +203,7 @@ def _lasting_violation(system: Any, prop: Property, state: Any) -> Broken | None
     return least
 
 
-def _ways_on(system: Any, prop: Property, state: Any) -> Iterable[Any]:
+def _successors(system: Any, prop: Property, state: Any) -> Iterable[Any]:
     for action, after in system.steps(state):
         if getattr(action, "is_fault", False):
             continue

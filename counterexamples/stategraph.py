@@ -27,11 +27,11 @@ from .theme import THEMES, Theme, ThemeName
 if TYPE_CHECKING:
     import graphviz
 
-WHOLE_LIMIT = 200
+MAX_GRAPH_STATES = 200
 """Most states of a graph that is drawn whole; more is a hairball."""
-_LONGEST_ROW = 8
+_MAX_HORIZONTAL_STATES = 8
 """Up to this many states the path runs from left to right, longer ones from top to bottom."""
-_LINE, _LONGEST_PART, _TITLE_LINE = 32, 40, 90
+_LABEL_CHARS, _PART_CHARS, _TITLE_CHARS = 32, 40, 90
 """Characters in a line of an arrow's label, in a component of a state, in a line of the title."""
 
 _ENTITY = re.compile(r"&(?=#?\w+;)")
@@ -109,7 +109,7 @@ def around(
         neighbours: how many successors beside the path are drawn for each of its states, faults last.
         is_violation: whether the end of the path is where a promise is broken.
     """
-    drawing = _Drawing(parts, label, trapped)
+    drawing = _GraphBuilder(parts, label, trapped)
     for position, (action, state) in enumerate(path):
         before = path[position - 1][1] if position else None
         drawing.add_state(state, before, position, is_broken=is_violation and position == len(path) - 1)
@@ -123,18 +123,18 @@ def around(
         for action, after in beside[:neighbours]:
             drawing.add_state(after, state)
             drawing.add_edge(state, action, after)
-        drawing.leave_out(state, len(beside) - neighbours)
+        drawing.omit_steps(state, len(beside) - neighbours)
     for state in list(drawing.keys):
         if state not in spine:
-            drawing.leave_out(state, sum(after != state for _, after in system.steps(state)))
+            drawing.omit_steps(state, sum(after != state for _, after in system.steps(state)))
     return drawing.graph(title, is_violation)
 
 
-def whole(
+def full_graph(
     system: Any,
     parts: Callable[[Any], Parts] = parts_of,
     label: Callable[[Any], str] = str,
-    at_most: int = WHOLE_LIMIT,
+    at_most: int = MAX_GRAPH_STATES,
     *,
     trapped: Trapped = None,
     title: str = "",
@@ -144,10 +144,10 @@ def whole(
     The arguments are those of ``around``; the system's ``initial()`` yields the states it may start in.
     Raises ``TooManyStates``, a ``ValueError``, if it has more than ``at_most`` states.
     """
-    drawing = _Drawing(parts, label, trapped)
+    drawing = _GraphBuilder(parts, label, trapped)
     waiting: deque[Any] = deque()
 
-    def meet(state: Any, is_initial: bool) -> None:
+    def visit(state: Any, is_initial: bool) -> None:
         if drawing.add_state(state, is_initial=is_initial):
             waiting.append(state)
         if len(drawing.keys) > at_most:
@@ -157,17 +157,17 @@ def whole(
             )
 
     for state in system.initial():
-        meet(state, is_initial=True)
+        visit(state, is_initial=True)
     while waiting:
         state = waiting.popleft()
         for action, after in system.steps(state):
-            meet(after, is_initial=False)
+            visit(after, is_initial=False)
             drawing.add_edge(state, action, after)
     return drawing.graph(title or str(system), is_violation=False)
 
 
 @define
-class _Drawing:
+class _GraphBuilder:
     """A state graph that is being put together; each state gets its key when it is first met."""
 
     parts: Callable[[Any], Parts]
@@ -205,7 +205,7 @@ class _Drawing:
     def add_edge(self, before: Any, action: Any, after: Any, step: int | None = None) -> None:
         self.edges.append(GraphEdge(self.keys[before], self.keys[after], self.label(action), step))
 
-    def leave_out(self, state: Any, steps: int) -> None:
+    def omit_steps(self, state: Any, steps: int) -> None:
         """Note how many steps from a state are not drawn."""
         if steps > 0:
             self.more[self.keys[state]] = steps
@@ -225,7 +225,7 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
 
     colours = THEMES["light" if theme == "auto" else theme]
     length = sum(state.position is not None for state in graph.states)
-    runs_right = 0 < length <= _LONGEST_ROW
+    runs_right = 0 < length <= _MAX_HORIZONTAL_STATES
     drawing = graphviz.Digraph(name="states")
     drawing.attr(rankdir="LR" if runs_right else "TB", bgcolor=colours.background)
     drawing.attr(nodesep="0.25", ranksep="0.55", pad="0.25", splines="spline")
@@ -238,13 +238,13 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
     drawing.attr("edge", fontname="Helvetica", fontsize="10.5", arrowsize="0.7")
     for state in graph.states:
         drawing.node(
-            f"s{state.key}", _label(state, graph.more), **_look(state, colours, is_beside=length > 0)
+            f"s{state.key}", _label(state, graph.more), **_node_style(state, colours, is_beside=length > 0)
         )
     for key, number in graph.more.items():
         if graph.states[key].position is None:
             continue  # a box beside the path tells it inside, or these stubs would outnumber the states
-        look = {"shape": "plaintext", "style": "", "fontsize": "9", "margin": "0.03,0.01", "height": "0.2"}
-        drawing.node(f"more{key}", f"… {number} more", fontcolor=colours.soft, **look)
+        style = {"shape": "plaintext", "style": "", "fontsize": "9", "margin": "0.03,0.01", "height": "0.2"}
+        drawing.node(f"more{key}", f"… {number} more", fontcolor=colours.soft, **style)
         drawing.edge(f"s{key}", f"more{key}", color=colours.line, style="dotted", arrowhead="none")
     arrows: dict[tuple[int, int, int | None], list[str]] = {}
     for edge in graph.edges:
@@ -252,16 +252,16 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
         arrows.setdefault((edge.source, edge.target, edge.step), []).append(edge.label)
     introduced = {state.key for state in graph.states if state.position is not None}
     for (source, target, step), labels in arrows.items():
-        look = _edge_look(graph, colours, source, target, step)
+        style = _edge_style(graph, colours, source, target, step)
         if length and step is None and target in introduced:
             # Only the path and the first arrow to a state beside it say where things stand.
-            look["constraint"] = "false"
+            style["constraint"] = "false"
         introduced.add(target)
-        drawing.edge(f"s{source}", f"s{target}", label=_edge_label(labels, step, runs_right), **look)
+        drawing.edge(f"s{source}", f"s{target}", label=_edge_label(labels, step, runs_right), **style)
     return drawing
 
 
-def _plain(lines: Iterable[str], end: str = "") -> str:
+def _literal_label(lines: Iterable[str], end: str = "") -> str:
     """Return lines as a label in which no character has a meaning of its own to Graphviz."""
     import graphviz
 
@@ -274,8 +274,8 @@ def _plain(lines: Iterable[str], end: str = "") -> str:
 def _title(title: str) -> str:
     # Lines that end in \l start at the picture's left edge, however wide the engine takes the font to be. The
     # WebAssembly one takes bold type for narrower than it is; spaces make up for that.
-    lines = [f"{line}      " for line in textwrap.wrap(title, _TITLE_LINE)]
-    return _plain([*lines, " "], end="\\l") if lines else ""
+    lines = [f"{line}      " for line in textwrap.wrap(title, _TITLE_CHARS)]
+    return _literal_label([*lines, " "], end="\\l") if lines else ""
 
 
 def _label(state: GraphState, more: Mapping[int, int]) -> str:
@@ -293,25 +293,27 @@ def _label(state: GraphState, more: Mapping[int, int]) -> str:
     if state.position is None and state.key in more:
         steps = more[state.key]  # a bare number might be taken for one of components
         lines.append(f"… {steps} more step{'' if steps == 1 else 's'}")
-    return _plain([*number, *map(_cut, lines)])
+    return _literal_label([*number, *map(_cut, lines)])
 
 
 def _cut(line: str) -> str:
     line = printable(line)
-    return line if len(line) <= _LONGEST_PART else f"{line[: _LONGEST_PART - 1].rstrip()}…"
+    return line if len(line) <= _PART_CHARS else f"{line[: _PART_CHARS - 1].rstrip()}…"
 
 
 def _edge_label(labels: Sequence[str], step: int | None, runs_right: bool) -> str:
     words = labels if step is None else [f"{step}. {labels[0]}"]
-    lines = [line for label in words for line in _balanced(label)]
+    lines = [line for label in words for line in _wrap_evenly(label)]
     # Room between a label and its arrow, which Graphviz leaves too little of for thick ones.
-    return _plain([*lines, " "] if runs_right and step is not None else [f"  {line}" for line in lines])
+    return _literal_label(
+        [*lines, " "] if runs_right and step is not None else [f"  {line}" for line in lines]
+    )
 
 
-def _balanced(label: str) -> list[str]:
+def _wrap_evenly(label: str) -> list[str]:
     """Return a label in as few lines as it needs, which are about equally long."""
-    lines = textwrap.wrap(label, _LINE, break_on_hyphens=False)
-    for width in range(_LINE - 1, 0, -1):
+    lines = textwrap.wrap(label, _LABEL_CHARS, break_on_hyphens=False)
+    for width in range(_LABEL_CHARS - 1, 0, -1):
         narrower = textwrap.wrap(label, width, break_long_words=False, break_on_hyphens=False)
         if len(narrower) > len(lines) or max(map(len, narrower), default=0) > width:
             break
@@ -319,7 +321,7 @@ def _balanced(label: str) -> list[str]:
     return lines
 
 
-def _look(state: GraphState, colours: Theme, is_beside: bool) -> dict[str, str]:
+def _node_style(state: GraphState, colours: Theme, is_beside: bool) -> dict[str, str]:
     if state.position is None and is_beside:
         return {
             "fillcolor": colours.background,
@@ -328,16 +330,16 @@ def _look(state: GraphState, colours: Theme, is_beside: bool) -> dict[str, str]:
             "fontsize": "9.5",
             "style": "rounded,filled,dashed" if state.is_trapped else "rounded,filled",
         }
-    look = {"fontcolor": colours.ink, "penwidth": "2.4" if state.is_broken or state.is_initial else "1.6"}
+    style = {"fontcolor": colours.ink, "penwidth": "2.4" if state.is_broken or state.is_initial else "1.6"}
     if state.position is not None:
-        look["group"] = "path"
+        style["group"] = "path"
     if state.is_broken or state.is_trapped:
-        return look | {"fillcolor": colours.glow, "color": colours.fault}
+        return style | {"fillcolor": colours.glow, "color": colours.fault}
     shade = colours.tones["wait" if state.position else "idle"]
-    return look | {"fillcolor": shade.fill, "color": shade.edge}
+    return style | {"fillcolor": shade.fill, "color": shade.edge}
 
 
-def _edge_look(
+def _edge_style(
     graph: StateGraph, colours: Theme, source: int, target: int, step: int | None
 ) -> dict[str, str]:
     end, start = graph.states[target], graph.states[source]

@@ -27,18 +27,16 @@ def told(action: Any) -> str:
     envelope, node = action.envelope, action.node
     match action.kind:
         case Kind.CHOICE:
-            words = f"{node}{_and(action.label, first=True)}"
+            words = f"{node}{_verb_phrase(action.label, first=True)}"
         case Kind.DELIVERY if envelope:
             hung_up = ", which no longer waits," if envelope.call is Call.FORGOTTEN else ""
-            words = f"{node} receives {envelope.message} from {envelope.sender}{hung_up}{_and(action.label)}"
+            words = f"{node} receives {envelope.message} from {envelope.sender}{hung_up}{_verb_phrase(action.label)}"
         case Kind.TIMEOUT:
-            words = f"{node} times out{' too soon' if action.is_false else ''}{_and(action.label)}"
+            words = f"{node} times out{' too soon' if action.is_false else ''}{_verb_phrase(action.label)}"
         case Kind.SUSPICION:
-            words = (
-                f"{node}{' wrongly' if action.is_false else ''} suspects {action.about}{_and(action.label)}"
-            )
+            words = f"{node}{' wrongly' if action.is_false else ''} suspects {action.about}{_verb_phrase(action.label)}"
         case Kind.RESTART:
-            words = f"{node} restarts{_and(action.label)}"
+            words = f"{node} restarts{_verb_phrase(action.label)}"
         case Kind.DROP if envelope:
             return f"{envelope.message} from {envelope.sender} arrives at {envelope.to}, which is down"
         case Kind.LOSS | Kind.DUPLICATION if envelope:
@@ -52,12 +50,12 @@ def told(action: Any) -> str:
             words = str(action)
     reason = action.note.removeprefix("timeout: ")
     because = [reason] if reason and reason not in (action.label, "timeout") and reason not in words else []
-    written = [", ".join(map(str, action.writes))] if action.writes else []
+    writes = [", ".join(map(str, action.writes))] if action.writes else []
     if action.outcome and action.sent and action.label == spaced(action.handler):
         # The handler may take several steps, and calls them all the same.
-        written.append(f"sends {enumerated(list(dict.fromkeys(str(one.message) for one in action.sent)))}")
-    if because or written:
-        words += f" ({'; '.join(because + written)})"
+        writes.append(f"sends {enumerated(list(dict.fromkeys(str(one.message) for one in action.sent)))}")
+    if because or writes:
+        words += f" ({'; '.join(because + writes)})"
     if action.crashed:
         words += (
             f", but crashes before sending {action.unsent_description}" if action.unsent else ", and crashes"
@@ -65,23 +63,23 @@ def told(action: Any) -> str:
     return words
 
 
-def _and(label: str, *, first: bool = False) -> str:
+def _verb_phrase(label: str, *, first: bool = False) -> str:
     """Return what a node did as the end of a sentence about it; handlers are named by verbs."""
-    deed = conjugated(label)
-    if not deed:
+    phrase = conjugate(label)
+    if not phrase:
         return ""
-    return f": {label}" if deed == label else f" {deed}" if first else f" and {deed}"
+    return f": {label}" if phrase == label else f" {phrase}" if first else f" and {phrase}"
 
 
-def conjugated(deed: str) -> str:
+def conjugate(phrase: str) -> str:
     """Return what somebody does as it is said of them; as it is if it does not begin with a verb.
 
     >>> conjugated("count vote"), conjugated("try again"), conjugated("be free"), conjugated("it is there already")
     ('counts vote', 'tries again', 'is free', 'it is there already')
     """
-    found = re.fullmatch(r"([a-z]+)((?:[ :].*)?)", deed)
-    if found is None or _NO_VERBS.match(deed):
-        return deed
+    found = re.fullmatch(r"([a-z]+)((?:[ :].*)?)", phrase)
+    if found is None or _NO_VERBS.match(phrase):
+        return phrase
     verb, rest = found.groups()
     irregular = {"be": "is", "have": "has"}
     if re.search(r"[^aeiou]y$", verb):
@@ -106,15 +104,15 @@ def calm(word: str, names: Collection[str] = ()) -> str:
     ('Precommitted', 'Candidate in term 2', 'TM has it')
     """
 
-    def calmed(found: re.Match[str]) -> str:
+    def convert(found: re.Match[str]) -> str:
         if found[0] in names:
             return found[0]
         return found[0].lower() if found.start() else found[0].capitalize()
 
-    return re.sub(r"(?<![A-Za-z])[A-Z]{2,}(?![A-Za-z0-9])", calmed, word)
+    return re.sub(r"(?<![A-Za-z])[A-Z]{2,}(?![A-Za-z0-9])", convert, word)
 
 
-def written(cause: Cause) -> str:
+def describe_write(cause: Cause) -> str:
     """Return what a step wrote, in words: "C's phase is committed", "B's queue is empty", "done[1] = 2"."""
     node, field, value = cause.node, cause.field, cause.value
     if value in ("()", "{}"):

@@ -6,27 +6,27 @@ import itertools
 
 from .canvas import Canvas, escaped
 from .layout import (
-    CHIP,
+    CHIP_HEIGHT,
     CHIP_SIZE,
-    DOT,
+    DOT_RADIUS,
     LABEL_SIZE,
-    LINE,
+    LINE_HEIGHT,
     PAD,
-    ROW,
+    ROW_HEIGHT,
     SMALL_SIZE,
-    SPECIFICATION,
-    STORY,
+    SPECIFICATION_WIDTH,
     STORY_SIZE,
+    STORY_WIDTH,
     Layout,
     Mark,
-    Way,
-    laid_out,
+    Route,
+    lay_out,
 )
 from .metrics import text_width, wrapped
 from .theme import THEMES, ThemeName
 from .trace import Trace
 
-_BEND = 7.0
+_BEND_RADIUS = 7.0
 """The radius with which an arrow turns from its track."""
 
 
@@ -37,7 +37,7 @@ def to_svg(trace: Trace, theme: ThemeName = "light") -> str:
         trace: what to draw.
         theme: ``"light"``, ``"dark"``, or ``"auto"`` to follow the reader's browser.
     """
-    return _Painter(laid_out(trace), theme).paint()
+    return _Painter(lay_out(trace), theme).paint()
 
 
 class _Painter:
@@ -49,23 +49,23 @@ class _Painter:
         self.theme_name: ThemeName = theme
         self.theme = THEMES[theme]
         self.canvas = Canvas(self.theme)
-        self.reach = {mark.row: mark.reach for mark in layout.marks if mark.row}
+        self.half_width = {mark.row: mark.half_width for mark in layout.marks if mark.row}
 
     def paint(self) -> str:
         """Return the document; what is painted later covers what was painted before."""
         self._heading()
-        self._islands()
+        self._partition_sides()
         self._loop()
         self._lifelines()
-        for way in self.layout.ways:
-            self._way(way)
+        for route in self.layout.routes:
+            self._route(route)
         for mark in self.layout.marks:
             self._mark(mark)
-        for way in self.layout.ways:
-            self._label(way)
+        for route in self.layout.routes:
+            self._label(route)
         self._story()
         self._specification()
-        self._left()
+        self._undelivered()
         trace = self.trace
         return self.canvas.page(
             f"{trace.headline}: {trace.subject}",
@@ -102,16 +102,16 @@ class _Painter:
         if self.trace.lifelines or self.trace.shadow:
             canvas.line(PAD, layout.top - 3, layout.width - PAD, layout.top - 3, theme.line, 1)
 
-    def _left(self) -> None:
-        for number, line in enumerate(self.layout.left):
-            y = self.layout.end + 18 + LINE * number
+    def _undelivered(self) -> None:
+        for number, line in enumerate(self.layout.undelivered):
+            y = self.layout.end + 18 + LINE_HEIGHT * number
             self.canvas.text(PAD, y, line, SMALL_SIZE, self.theme.soft, "start")
 
     def _story(self) -> None:
         canvas, theme, layout = self.canvas, self.theme, self.layout
         if layout.changes:
             self._lines(PAD + 34, layout.y(0), ("Start",), theme.soft)
-            self._lines(PAD + STORY, layout.y(0), layout.changes[0], theme.soft)
+            self._lines(PAD + STORY_WIDTH, layout.y(0), layout.changes[0], theme.soft)
         for step in layout.shown():
             if isinstance(step, range):
                 self._lines(PAD + 34, layout.y(step[0]), (f"{len(step)} steps",), theme.soft)
@@ -128,58 +128,60 @@ class _Painter:
                 canvas.text(PAD + 12, y + 15, time, 9.5, theme.soft)
             self._lines(PAD + 34, y, lines, theme.ink, who=step.node or "")
             if layout.changes:
-                self._lines(PAD + STORY, y, layout.changes[step.number], theme.ink, bold=True)
+                self._lines(PAD + STORY_WIDTH, y, layout.changes[step.number], theme.ink, bold=True)
 
     def _lines(
         self, x: float, y: float, lines: tuple[str, ...], colour: str, *, who: str = "", bold: bool = False
     ) -> None:
         """Write lines around a height; the node that they begin with is written in bold type."""
-        y += 4.3 - (len(lines) - 1) * LINE / 2
+        y += 4.3 - (len(lines) - 1) * LINE_HEIGHT / 2
         for number, line in enumerate(lines):
             lead = who if not number and line.startswith(f"{who} ") else ""
-            self.canvas.text(x, y + LINE * number, line, STORY_SIZE, colour, "start", bold=bold, lead=lead)
+            self.canvas.text(
+                x, y + LINE_HEIGHT * number, line, STORY_SIZE, colour, "start", bold=bold, lead=lead
+            )
 
     def _specification(self) -> None:
         """Paint the states of the specification, in a column of their own."""
         canvas, theme, layout, trace = self.canvas, self.theme, self.layout, self.trace
         if not trace.shadow:
             return
-        middle = layout.width - PAD - SPECIFICATION / 2
+        middle = layout.width - PAD - SPECIFICATION_WIDTH / 2
         canvas.text(middle, layout.top - 27, "specification", 13, theme.soft, bold=True)
         canvas.text(middle, layout.top - 12, "what it must look like", SMALL_SIZE, theme.soft)
-        told = [(row, words) for row in range(len(trace.shadow)) if (words := trace.shadow_after(row))]
-        for (above, _), (below, _) in itertools.pairwise(told):
+        texts = [(row, words) for row in range(len(trace.shadow)) if (words := trace.shadow_after(row))]
+        for (above, _), (below, _) in itertools.pairwise(texts):
             dashes = ' stroke-dasharray="3 3"'
             canvas.line(middle, layout.y(above), middle, layout.y(below), theme.line, 1.4, dashes)
-        for row, words in told:
+        for row, words in texts:
             is_wrong = trace.is_violation and row == len(trace.steps)
-            lines = wrapped(words, SMALL_SIZE, SPECIFICATION - 14)[:3]
-            half = LINE * len(lines) / 2 + 3
+            lines = wrapped(words, SMALL_SIZE, SPECIFICATION_WIDTH - 14)[:3]
+            half = LINE_HEIGHT * len(lines) / 2 + 3
             fill, edge = (theme.glow, theme.fault) if is_wrong else (theme.card, theme.line)
-            self._box(middle, layout.y(row), SPECIFICATION / 2, half, 6, fill, edge, 1.4)
+            self._box(middle, layout.y(row), SPECIFICATION_WIDTH / 2, half, 6, fill, edge, 1.4)
             for number, line in enumerate(lines):
-                y = layout.y(row) + 3.8 + LINE * (number - (len(lines) - 1) / 2)
+                y = layout.y(row) + 3.8 + LINE_HEIGHT * (number - (len(lines) - 1) / 2)
                 canvas.text(middle, y, line, SMALL_SIZE, theme.fault if is_wrong else theme.ink)
 
     # Behind the run.
 
-    def _islands(self) -> None:
+    def _partition_sides(self) -> None:
         layout, theme = self.layout, self.theme
         nodes, (first, last) = list(layout.columns), layout.lanes
-        for island in layout.islands:
-            left, right = nodes.index(island.nodes[0]), nodes.index(island.nodes[-1])
+        for area in layout.partition_sides:
+            left, right = nodes.index(area.nodes[0]), nodes.index(area.nodes[-1])
             x0 = (layout.columns[nodes[left - 1]] + layout.columns[nodes[left]]) / 2 + 4 if left else first
             x1 = (
                 (layout.columns[nodes[right]] + layout.columns[nodes[right + 1]]) / 2 - 4
                 if right + 1 < len(nodes)
                 else last
             )
-            y0, y1 = layout.y(island.first - 0.3), layout.y(island.last + 0.5)
+            y0, y1 = layout.y(area.first - 0.3), layout.y(area.last + 0.5)
             self.canvas.add(
                 f'<rect x="{x0:.1f}" y="{y0:.1f}" width="{x1 - x0:.1f}" height="{y1 - y0:.1f}" rx="9" '
                 f'fill="{theme.band}"/>'
             )
-            words = " ".join(island.nodes)
+            words = " ".join(area.nodes)
             self.canvas.text(x0 + 9, y0 + 17, words, SMALL_SIZE, theme.wall, "start", bold=True)
 
     def _loop(self) -> None:
@@ -199,7 +201,7 @@ class _Painter:
 
     def _lifelines(self) -> None:
         layout, theme = self.layout, self.theme
-        for one in layout.stretches:
+        for one in layout.segments:
             x = layout.columns[one.node]
             top = layout.y(one.first) if one.first else layout.top + 4
             bottom = min(layout.y(one.last), layout.end)
@@ -210,68 +212,70 @@ class _Painter:
 
     # Messages.
 
-    def _way(self, way: Way) -> None:
-        layout, theme, message = self.layout, self.theme, way.message
-        x, y = layout.track_x(way), layout.y(way.end)
-        stop, heading = self._stop(way)
-        below = CHIP / 2 if self.reach.get(way.sent, 0) > 10 else DOT
-        start = layout.y(way.sent) + below if way.sent else layout.top
+    def _route(self, route: Route) -> None:
+        layout, theme, message = self.layout, self.theme, route.message
+        x, y = layout.track_x(route), layout.y(route.end)
+        stop, heading = self._stop(route)
+        below = CHIP_HEIGHT / 2 if self.half_width.get(route.sent, 0) > 10 else DOT_RADIUS
+        start = layout.y(route.sent) + below if route.sent else layout.top
         path = f"M{x:.1f} {start:.1f}"
-        if message.sender == message.to and way.sent in self.reach:
-            start = layout.y(way.sent)
-            path = f"M{layout.columns[message.to] + self.reach[way.sent]:.1f} {start:.1f}H{x:.1f}"
-        bend, turn = min(_BEND, max(y - start, 0)), 1 if stop > x else -1
+        if message.sender == message.to and route.sent in self.half_width:
+            start = layout.y(route.sent)
+            path = f"M{layout.columns[message.to] + self.half_width[route.sent]:.1f} {start:.1f}H{x:.1f}"
+        bend, turn = min(_BEND_RADIUS, max(y - start, 0)), 1 if stop > x else -1
         path += f"V{y - bend:.1f}q0 {bend:.1f} {turn * bend:.1f} {bend:.1f}H{stop - turn * 5:.1f}"
-        colour = theme.fault if way.is_lost else theme.arrow
-        dashes = ' stroke-dasharray="5 4"' if way.is_lost or message.copy_of is not None else ""
+        colour = theme.fault if route.is_lost else theme.arrow
+        dashes = ' stroke-dasharray="5 4"' if route.is_lost or message.copy_of is not None else ""
         words = (
-            f"{message.label} from {message.sender} to {message.to}, {message.fate.value} in step {way.end}"
+            f"{message.label} from {message.sender} to {message.to}, {message.fate.value} in step {route.end}"
         )
         self.canvas.add(f"<g><title>{escaped(words)}</title>")
         beyond = x + turn * 16
         if (stop - beyond) * turn > 12:  # lifelines and tracks that it crosses are interrupted
-            self.canvas.line(beyond, y, stop - turn * 9, y, self._ground(way.end), 6)
+            self.canvas.line(beyond, y, stop - turn * 9, y, self._background(route.end), 6)
         self.canvas.add(f'<path d="{path}" fill="none" stroke="{colour}" stroke-width="1.6"{dashes}/>')
-        if way.is_lost:
+        if route.is_lost:
             self.canvas.cross(stop, y, 5, theme.fault)
         else:
             self.canvas.add(f'<path d="M{stop:.1f} {y:.1f}l{-heading * 9:.0f} -4.5v9z" fill="{colour}"/>')
         self.canvas.add("</g>")
 
-    def _stop(self, way: Way) -> tuple[float, int]:
+    def _stop(self, route: Route) -> tuple[float, int]:
         """Return where a message ends, and whether it gets there rightwards (1) or leftwards (-1)."""
-        layout, message = self.layout, way.message
-        x, to = layout.track_x(way), layout.columns[message.to]
-        reach = self.reach.get(way.end, DOT) + 2
+        layout, message = self.layout, route.message
+        x, to = layout.track_x(route), layout.columns[message.to]
+        half_width = self.half_width.get(route.end, DOT_RADIUS) + 2
         if message.sender == message.to:  # around its own chip, and in again from the right
-            return to + reach, -1
+            return to + half_width, -1
         side = 1 if to > x else -1
-        if way.is_lost and self.trace.steps[way.end - 1].node is None and not self._is_down(way):
-            return to - side * (reach + 10 + text_width(way.label, LABEL_SIZE) / 2), side
-        return to - side * reach, side
+        if route.is_lost and self.trace.steps[route.end - 1].node is None and not self._is_down(route):
+            return to - side * (half_width + 10 + text_width(route.label, LABEL_SIZE) / 2), side
+        return to - side * half_width, side
 
-    def _is_down(self, way: Way) -> bool:
+    def _is_down(self, route: Route) -> bool:
         """Return whether a message was lost because it came to a node that was down."""
         return any(
-            not one.is_up and one.node == way.message.to and one.first < way.end < one.last
-            for one in self.layout.stretches
+            not one.is_up and one.node == route.message.to and one.first < route.end < one.last
+            for one in self.layout.segments
         )
 
-    def _ground(self, row: int) -> str:
+    def _background(self, row: int) -> str:
         """Return the colour behind a row."""
-        is_band = row in self.trace.repeated or any(i.first <= row <= i.last for i in self.layout.islands)
+        is_band = row in self.trace.repeated or any(
+            i.first <= row <= i.last for i in self.layout.partition_sides
+        )
         return self.theme.band if is_band else self.theme.background
 
-    def _label(self, way: Way) -> None:
+    def _label(self, route: Route) -> None:
         """Write what a message says above its arrow, in the gap before its receiver."""
-        layout, message = self.layout, way.message
+        layout, message = self.layout, route.message
         to = layout.columns[message.to]
         side = -1 if layout.columns[message.sender] < to else 1
-        words, y = way.label, layout.y(way.end)
-        near = to + side * (self.reach.get(way.end, DOT) + 12)
+        words, y = route.label, layout.y(route.end)
+        near = to + side * (self.half_width.get(route.end, DOT_RADIUS) + 12)
         if message.sender == message.to:
-            near = layout.track_x(way) + 6
-        colour = self.theme.fault if way.is_lost else self.theme.ink
+            near = layout.track_x(route) + 6
+        colour = self.theme.fault if route.is_lost else self.theme.ink
         self.canvas.text(
             near,
             y - 6,
@@ -279,7 +283,7 @@ class _Painter:
             LABEL_SIZE,
             colour,
             "end" if side < 0 else "start",
-            plate=self._ground(way.end),
+            plate=self._background(route.end),
         )
 
     # States.
@@ -289,22 +293,22 @@ class _Painter:
         x, y = layout.columns[mark.node], layout.y(mark.row)
         canvas.add(f"<g><title>{escaped(mark.title)}</title>")
         if not mark.text:
-            rings = [(DOT + 4, theme.fault, 2.6)] if mark.is_blamed else []
-            for radius, edge, width in [*rings, (DOT, theme.arrow, 1.6)]:
+            rings = [(DOT_RADIUS + 4, theme.fault, 2.6)] if mark.is_blamed else []
+            for radius, edge, width in [*rings, (DOT_RADIUS, theme.arrow, 1.6)]:
                 canvas.add(
                     f'<circle cx="{x:.1f}" cy="{y:.1f}" r="{radius}" fill="{theme.background}" stroke="{edge}" '
                     f'stroke-width="{width}"/>'
                 )
             canvas.add("</g>")
             return
-        half = mark.reach - 4 * mark.is_blamed
+        half = mark.half_width - 4 * mark.is_blamed
         shade = theme.tones[mark.tone]
         fill, edge, ink = shade.fill, shade.edge, shade.ink
         if mark.is_crash:
             fill, edge, ink = theme.glow, theme.fault, theme.fault
         if mark.is_blamed:
-            self._box(x, y, half + 4, CHIP / 2 + 4, 10, theme.background, theme.fault, 2.6)
-        self._box(x, y, half, CHIP / 2, 7, fill, edge, 1.4)
+            self._box(x, y, half + 4, CHIP_HEIGHT / 2 + 4, 10, theme.background, theme.fault, 2.6)
+        self._box(x, y, half, CHIP_HEIGHT / 2, 7, fill, edge, 1.4)
         if mark.is_crash:
             canvas.cross(x - text_width(mark.text, CHIP_SIZE, bold=True) / 2 - 1, y, 3.6, ink, 2.2)
         canvas.text(x + 6.5 * mark.is_crash, y + 4.2, mark.text, CHIP_SIZE, ink, bold=True)
@@ -328,4 +332,4 @@ class _Painter:
         )
 
 
-assert ROW > CHIP + LABEL_SIZE  # a label fits between the chips of two rows
+assert ROW_HEIGHT > CHIP_HEIGHT + LABEL_SIZE  # a label fits between the chips of two rows

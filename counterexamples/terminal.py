@@ -21,7 +21,7 @@ from everyway.language.naming import enumerated
 from everyway.language.printable import printable
 
 from .explanation import Explanation
-from .layout import Mark, Way, laid_out
+from .layout import Mark, Route, lay_out
 from .metrics import cut
 from .narration import format_steps
 from .story import calm
@@ -30,13 +30,13 @@ from .trace import Kind, Tone, Trace, TraceStep
 if TYPE_CHECKING:
     from rich.console import Console, ConsoleOptions, RenderResult
 
-NARROWEST = 12
+MIN_COLUMN_GAP = 12
 """Columns closer than this are no diagram any more."""
 _MARGIN = 5
 """Room for the step's number."""
-_PIXELS = 6.5
+_PIXELS_PER_CELL = 6.5
 """So much of the layout's width goes into one column of the terminal, if there is room."""
-_STORY = 34
+_MIN_STORY_WIDTH = 34
 """The least width of the story."""
 _STYLES: dict[Tone, str] = {
     "idle": "",
@@ -237,31 +237,31 @@ class _Painter:
 
     def __init__(self, trace: Trace, width: int, glyphs: Glyphs, explanation: Explanation | None) -> None:
         self.trace, self.glyphs, self.explanation = trace, glyphs, explanation
-        self.layout = layout = laid_out(trace)
+        self.layout = layout = lay_out(trace)
         self.page = max(width, 20)
         times = max((cell_len(glyphs.written(time)) for time in layout.times), default=0)
         self.margin = _MARGIN + (times + 1 if times else 0)
         left, right = layout.lanes
-        self.story = self.page - self.margin - int((right - left) / _PIXELS)
+        self.story = self.page - self.margin - int((right - left) / _PIXELS_PER_CELL)
         """The width of the story; 0 where there is no room for it."""
-        if self.story < _STORY:
+        if self.story < _MIN_STORY_WIDTH:
             self.story = 0
         self.width = self.page - self.margin - self.story
-        scale = min((right - left) / self.width, _PIXELS)
+        scale = min((right - left) / self.width, _PIXELS_PER_CELL)
         gaps = [int((b - a) / scale) for a, b in itertools.pairwise((left, *layout.columns.values(), right))]
         while sum(gaps) > self.width:  # the widest gaps give way first
             gaps[gaps.index(max(gaps))] -= 1
         self.x = dict(zip(layout.columns, itertools.accumulate(gaps), strict=False))
 
     def lines(self) -> Iterator[Text]:
-        yield from self._head()
+        yield from self._header()
         gaps = (right - left for left, right in itertools.pairwise(self.x.values()))
-        is_diagram = self.x and min(gaps, default=NARROWEST) >= NARROWEST
+        is_diagram = self.x and min(gaps, default=MIN_COLUMN_GAP) >= MIN_COLUMN_GAP
         yield from self._diagram() if is_diagram else self._list()
-        if self.layout.left:
+        if self.layout.undelivered:
             yield Text("\n", end="")
-            yield from self._lines_of(" ".join(self.layout.left), "dim", " " * _MARGIN, " " * _MARGIN)
-        yield from self._foot()
+            yield from self._lines_of(" ".join(self.layout.undelivered), "dim", " " * _MARGIN, " " * _MARGIN)
+        yield from self._footer()
 
     # Around the picture.
 
@@ -269,7 +269,7 @@ class _Painter:
         for line in self.glyphs.wrapped(words, self.page, indent, hanging):
             yield Text(f"{line}\n", style, end="")
 
-    def _head(self) -> Iterator[Text]:
+    def _header(self) -> Iterator[Text]:
         is_bad = self.trace.is_violation
         mark, style = (self.glyphs.cross, "bold red") if is_bad else (self.glyphs.good, "bold green")
         yield from self._lines_of(f"{mark} {self.trace.title}", style)
@@ -277,14 +277,14 @@ class _Painter:
         yield from self._lines_of(f"{self.trace.subject} · {self.trace.summary}", "dim", "  ")
         yield Text("\n", end="")
 
-    def _foot(self) -> Iterator[Text]:
+    def _footer(self) -> Iterator[Text]:
         """Yield why the promise was broken, each fact with its heading before it."""
         facts = list(self.explanation.facts(self.trace)) if self.explanation is not None else []
         if facts:
             yield Text("\n", end="")
         size = max((cell_len(heading) for heading, _ in facts), default=0) + 2
-        for heading, told in facts:
-            for number, words in enumerate(told):
+        for heading, texts in facts:
+            for number, words in enumerate(texts):
                 lead = f"{'' if number else self.glyphs.written(heading):<{size}}"
                 for line, text in enumerate(self.glyphs.wrapped(words, max(self.page - size, 20), "", "  ")):
                     yield Text.assemble((" " * size if line else lead, "dim"), f"{text}\n", end="")
@@ -294,7 +294,7 @@ class _Painter:
         the specification's state where the step changed it."""
         repeated = self.trace.repeated
         if repeated and number == repeated[0]:
-            yield self._ruled(f"for ever: {format_steps(number, repeated[-1])}")
+            yield self._rule(f"for ever: {format_steps(number, repeated[-1])}")
         stamp = f"{number:>3}  " if number else " " * _MARGIN
         time = self.glyphs.written(self.layout.times[number - 1]) if number else ""
         for line in lines:
@@ -308,9 +308,9 @@ class _Painter:
             indent = " " * self.margin
             yield from self._lines_of(f"{mark} specification: {specified}", style, indent, f"{indent}    ")
         if repeated and number == repeated[-1]:
-            yield self._ruled(f"and again from step {repeated[0]}")
+            yield self._rule(f"and again from step {repeated[0]}")
 
-    def _ruled(self, words: str) -> Text:
+    def _rule(self, words: str) -> Text:
         """Return a line across the picture with words in it."""
         line = _Line(self.page)
         line.put(_MARGIN, self.glyphs.dash * (self.page - _MARGIN), "dim")
@@ -329,23 +329,23 @@ class _Painter:
         yield from self._row(0, (Text.assemble(" " * self.story, line.as_text(), end="") for line in heads))
         for step in self.layout.shown():
             if isinstance(step, range):
-                yield self._ruled(f"{len(step)} steps")
+                yield self._rule(f"{len(step)} steps")
             else:
                 yield from self._row(step.number, self._step(step))
 
     def _step(self, step: TraceStep) -> Iterator[Text]:
         """Yield a line, and more if the words take more; there the lifelines and the tracks go on."""
         if self.story:
-            told = list(self.glyphs.wrapped(step.story or step.text, self.story - 2))
+            texts = list(self.glyphs.wrapped(step.story or step.text, self.story - 2))
             style = "red" if step.is_fault else ""
-            for number, words in enumerate(told):
+            for number, words in enumerate(texts):
                 lead = words + " " * (self.story - cell_len(words))
-                line, *_ = self._lanes(step.number + number / len(told))
+                line, *_ = self._lanes(step.number + number / len(texts))
                 yield Text.assemble((lead, style), line.as_text(), end="")
             return
         line, low, high = self._lanes(step.number)
         below, *_ = self._lanes(step.number + 0.5)
-        is_beside = self._tell(line, below, step, low, high)
+        is_beside = self._annotate(line, below, step, low, high)
         yield line.as_text()
         if not is_beside:
             yield below.as_text()
@@ -356,35 +356,42 @@ class _Painter:
         If it is no whole number, it is the picture of what is between two rows.
         """
         line, layout, glyphs = _Line(self.width), self.layout, self.glyphs
-        for one in layout.stretches:
+        for one in layout.segments:
             if one.first <= row < one.last:
                 glyph, style = (glyphs.lifeline, _STYLES[one.tone]) if one.is_up else (glyphs.dead, "dim")
                 line.put(self.x[one.node], glyph, style)
-        for left, right in itertools.pairwise(layout.islands):
+        for left, right in itertools.pairwise(layout.partition_sides):
             if left.first == right.first and left.first <= row < left.last + 1:
                 line.put((self.x[left.nodes[-1]] + self.x[right.nodes[0]]) // 2, glyphs.wall, "magenta")
-        for way in layout.ways:
-            if way.sent < row < way.end:
-                line.put(self._track(way), glyphs.track, "dim")
+        for route in layout.routes:
+            if route.sent < row < route.end:
+                line.put(self._track(route), glyphs.track, "dim")
         marked = {mark.node: self._mark(line, mark) for mark in layout.marks if mark.row == row}
         low, high = next(iter(marked.values()), (0, 0))
         edge = high
-        for way in layout.ways:
-            if way.end == row:
-                first, last = self._way(line, way, *marked.get(way.message.to, (0, 0)))
+        for route in layout.routes:
+            if route.end == row:
+                first, last = self._route(line, route, *marked.get(route.message.to, (0, 0)))
                 low, high = min(low, first), max(high, last)
-            elif way.sent == row and way.message.sender == way.message.to and marked and high < self.width:
-                high = max(high, line.put(edge, glyphs.dash * (self._track(way) - edge) + glyphs.own_turn)[1])
+            elif (
+                route.sent == row
+                and route.message.sender == route.message.to
+                and marked
+                and high < self.width
+            ):
+                high = max(
+                    high, line.put(edge, glyphs.dash * (self._track(route) - edge) + glyphs.own_turn)[1]
+                )
         return line, low, high
 
-    def _room(self, node: str) -> int:
+    def _max_state_width(self, node: str) -> int:
         """Return how wide a node's state may be, so that the arrows to it have room, too."""
         gaps = (abs(x - self.x[node]) for other, x in self.x.items() if other != node)
         return min(gaps, default=self.width // 2) - 1
 
     def _centred(self, line: _Line, node: str, words: str, style: str) -> tuple[int, int]:
         """Write words on a node's column."""
-        words = self.glyphs.cut(words, self._room(node))
+        words = self.glyphs.cut(words, self._max_state_width(node))
         return line.put(self.x[node] - cell_len(words) // 2, words, style)
 
     def _mark(self, line: _Line, mark: Mark) -> tuple[int, int]:
@@ -395,43 +402,43 @@ class _Painter:
         earlier = (one for one in self.layout.marks if one.node == mark.node and one.row < mark.row)
         before = [one.text for one in earlier if one.text and not one.is_crash]
         words = f"{self.glyphs.cross} {mark.text}" if mark.is_crash else mark.text
-        words = self.glyphs.cut(words, self._room(mark.node) - 2, before[-1] if before else "")
+        words = self.glyphs.cut(words, self._max_state_width(mark.node) - 2, before[-1] if before else "")
         return self._centred(line, mark.node, f"[{words}]", style)
 
-    def _track(self, way: Way) -> int:
+    def _track(self, route: Route) -> int:
         """Return the column in which a message waits; one to its own sender goes around the states."""
-        node, room = way.message.sender, self._room(way.message.sender)
-        if node == way.message.to:
+        node, room = route.message.sender, self._max_state_width(route.message.sender)
+        if node == route.message.to:
             widest = max((cell_len(mark.text) for mark in self.layout.marks if mark.node == node), default=0)
-            return self.x[node] + min(widest + 2, room) // 2 + 2 + way.track
-        return self.x[node] + way.side * (1 + min(way.track, room // 3))
+            return self.x[node] + min(widest + 2, room) // 2 + 2 + route.track
+        return self.x[node] + route.side * (1 + min(route.track, room // 3))
 
-    def _way(self, line: _Line, way: Way, low: int, high: int) -> tuple[int, int]:
+    def _route(self, line: _Line, route: Route, low: int, high: int) -> tuple[int, int]:
         """Draw a message that crosses over to its receiver, or is lost on the way."""
-        glyphs, track = self.glyphs, self._track(way)
-        style = "red" if way.is_lost else ""
+        glyphs, track = self.glyphs, self._track(route)
+        style = "red" if route.is_lost else ""
         if not high:  # no mark: the network lost it, or the receiver is down
-            low, high = self.x[way.message.to], self.x[way.message.to] + 1
-        if way.message.sender == way.message.to:
-            head = glyphs.cross if way.is_lost else glyphs.left
-            words = f"{head}{glyphs.dash * (track - high - 1)}{glyphs.left_turn} {way.label}"
+            low, high = self.x[route.message.to], self.x[route.message.to] + 1
+        if route.message.sender == route.message.to:
+            head = glyphs.cross if route.is_lost else glyphs.left
+            words = f"{head}{glyphs.dash * (track - high - 1)}{glyphs.left_turn} {route.label}"
             return low, line.put(high, glyphs.cut(words, self.width - high), style)[1]
-        size = (low - track if way.side > 0 else track + 1 - high) - 2  # without the turn and the head
-        if way.is_lost and self.trace.steps[way.end - 1].kind is Kind.LOSS:
+        size = (low - track if route.side > 0 else track + 1 - high) - 2  # without the turn and the head
+        if route.is_lost and self.trace.steps[route.end - 1].kind is Kind.LOSS:
             size -= min(4, size // 4)
-        words = glyphs.cut(way.label, size, way.akin)
+        words = glyphs.cut(route.label, size, route.shared_prefix)
         words = f" {words} " if cell_len(words) + 2 <= size else words
-        dashes = (glyphs.lost if way.is_lost else glyphs.dash) * (size - cell_len(words))
+        dashes = (glyphs.lost if route.is_lost else glyphs.dash) * (size - cell_len(words))
         near, far = dashes[:1], dashes[1:]
-        if way.side > 0:
-            arrow = glyphs.right_turn + far + words + near + (glyphs.cross if way.is_lost else glyphs.right)
+        if route.side > 0:
+            arrow = glyphs.right_turn + far + words + near + (glyphs.cross if route.is_lost else glyphs.right)
             line.put(track, arrow, style)
             return 0, high
-        arrow = (glyphs.cross if way.is_lost else glyphs.left) + near + words + far + glyphs.left_turn
+        arrow = (glyphs.cross if route.is_lost else glyphs.left) + near + words + far + glyphs.left_turn
         line.put(track + 1 - cell_len(arrow), arrow, style)
         return low, self.width
 
-    def _tell(self, line: _Line, below: _Line, step: TraceStep, low: int, high: int) -> bool:
+    def _annotate(self, line: _Line, below: _Line, step: TraceStep, low: int, high: int) -> bool:
         """Write what no arrow tells beside a mark, or on the line below it; return whether it is beside it."""
         words, style = step.story or step.text, "italic red" if step.is_fault else "italic"
         if not high:  # a step of the network
@@ -482,6 +489,6 @@ class _Painter:
             yield from self._row(0, lines(*rows[0]))
         for shown in self.layout.shown():
             if isinstance(shown, range):
-                yield self._ruled(f"{len(shown)} steps")
+                yield self._rule(f"{len(shown)} steps")
             else:
                 yield from self._row(shown.number, lines(*rows[shown.number]))

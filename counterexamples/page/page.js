@@ -69,7 +69,7 @@ async function writeTest() {
 /** Look at a moment of the run. */
 function go(to, isAsking = false, isQuiet = false) {
   position = Math.max(0, Math.min(taken.length, to))
-  isLong = false
+  showsAllOptions = false
   show(isQuiet)
   if (isAsking && isNarrow()) $('side').classList.add('open')
 }
@@ -83,15 +83,15 @@ function move(by) {
 /** Take one of the steps that are possible where the reader looks; what came later is forgotten. */
 async function take(edge) {
   if (taken[position] === edge) return go(position + 1)
-  const here = walked().visited[position]
-  await fetched(here.number)
-  await fetched(data.states[here.number][5][edge][1])
+  const here = currentRun().visited[position]
+  await fetchSteps(here.number)
+  await fetchSteps(data.states[here.number][5][edge][1])
   taken = [...taken.slice(0, position), edge]
   go(taken.length)
 }
 
 /** Return to the run that was found. */
-function back(to = leftAfter()) {
+function back(to = commonSteps()) {
   taken = [...promise().taken]
   go(to)
 }
@@ -99,7 +99,7 @@ function back(to = leftAfter()) {
 function choose(number) {
   tab = number
   taken = [...promise().taken]
-  drawAround()
+  drawFrame()
   go(taken.length, false, true)
 }
 
@@ -109,7 +109,7 @@ function changeTheme() {
   root.dataset.theme = isDark ? 'light' : 'dark'
 }
 
-function drawAround() {
+function drawFrame() {
   drawPromises()
   drawHead()
   drawCaveats()
@@ -118,14 +118,14 @@ function drawAround() {
 }
 
 function show(isQuiet) {
-  const { visited, steps } = walked()
-  const isLost = isAway() && promise().taken.length > 0
-  $('walk').replaceChildren(...(isLost ? [el('span', {}, leftAfter() ? `You left the run after step ${leftAfter()}.` : 'You walk by yourself.'), el('button', { class: 'more', onclick: () => back() }, leftAfter() ? 'Back to it' : 'Show the run that was found')] : []))
+  const { visited, steps } = currentRun()
+  const isLost = isOffTrace() && promise().taken.length > 0
+  $('walk').replaceChildren(...(isLost ? [el('span', {}, commonSteps() ? `You left the run after step ${commonSteps()}.` : 'You walk by yourself.'), el('button', { class: 'more', onclick: () => back() }, commonSteps() ? 'Back to it' : 'Show the run that was found')] : []))
   drawPicture(visited, steps)
   drawStory(visited, steps)
   drawDetail(visited, steps)
   drawDock()
-  const path = isAway() ? `~${taken.join('.')}` : ''
+  const path = isOffTrace() ? `~${taken.join('.')}` : ''
   // In the frame of a notebook the page has no address.
   if (location.protocol !== 'about:') history.replaceState(null, '', `${location.search}#${encodeURIComponent(promise().name)}/${position}${path}`)
   if (isQuiet) return
@@ -136,7 +136,7 @@ function show(isQuiet) {
 const KEYS = {
   ArrowRight: () => move(1), l: () => move(1), j: () => move(1),
   ArrowLeft: () => move(-1), h: () => move(-1), k: () => move(-1),
-  Home: () => go(0), End: () => go(taken.length), Escape: () => isAway() && back(), t: changeTheme,
+  Home: () => go(0), End: () => go(taken.length), Escape: () => isOffTrace() && back(), t: changeTheme,
 }
 
 addEventListener('keydown', (event) => {
@@ -154,8 +154,8 @@ addEventListener('hashchange', () => location.reload())
 const [, asked, moment, path] = location.hash.match(/^#([^/]*)\/(\d+)(?:~([\d.]+))?$/) ?? []
 tab = Math.max(0, asked === undefined ? data.chosen : data.tabs.findIndex((one) => one.name === decodeURIComponent(asked)))
 taken = path && !data.live ? path.split('.').map(Number) : data.live && !moment ? [] : [...promise().taken]
-await fetched(promise().start)
+await fetchSteps(promise().start)
 position = moment === undefined ? taken.length : Math.min(Number(moment), taken.length)
 if (location.hash === '#picture') document.documentElement.classList.add('as-picture')
-drawAround()
+drawFrame()
 show(true)

@@ -1,7 +1,7 @@
 // What the reader can learn about one step: the story beside the picture, and the panel with everything about one moment.
 
 /** Return a step as a sentence, the node's name in bold type. */
-function told(step) {
+function storyOf(step) {
   const { node, story } = step
   return node && story.startsWith(`${node} `) ? [el('b', {}, node), story.slice(node.length)] : [story]
 }
@@ -22,7 +22,7 @@ function changesOf(step) {
 
 function drawStory(visited, steps) {
   const { exit, times, specification } = promise()
-  const isFound = !isAway()
+  const isFound = !isOffTrace()
   $('story').replaceChildren(...steps.map((step, at) => {
     const fold = foldAt(step.number)
     if (fold) return fold[0] === step.number ? foldedRow(...fold) : ''
@@ -32,7 +32,7 @@ function drawStory(visited, steps) {
     return el('li', { class: classes.join(' ') },
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),
-        el('span', { class: 'say' }, told(step)),
+        el('span', { class: 'say' }, storyOf(step)),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now))))),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),
@@ -53,22 +53,22 @@ function foldedRow(first, last) {
 
 function verdictOn(end) {
   const { kind, title, outcome, name } = promise()
-  if (!isAway() && taken.length) return el('p', { class: outcome === 'violated' ? 'end bad' : 'end good' }, icon(outcome === 'violated' ? 'cross' : 'tick'), title)
-  if (end.danger === 0) return el('p', { class: 'end bad' }, icon('cross'), end.reason || `“${name}” is broken.`)
-  if (end.danger === NEVER && outcome === 'violated') return el('p', { class: 'end good' }, icon('tick'), `Saved: from here “${name}” can never break.`)
+  if (!isOffTrace() && taken.length) return el('p', { class: outcome === 'violated' ? 'end bad' : 'end good' }, icon(outcome === 'violated' ? 'cross' : 'tick'), title)
+  if (end.distance === 0) return el('p', { class: 'end bad' }, icon('cross'), end.reason || `“${name}” is broken.`)
+  if (end.distance === NEVER && outcome === 'violated') return el('p', { class: 'end good' }, icon('tick'), `Saved: from here “${name}” can never break.`)
   if (end.next && !end.next.length) return el('p', { class: 'end' }, 'The run ends here.')
   return el('p', { class: 'end' }, kind === 'over time' ? 'Go on: choose what happens next.' : 'Choose what happens next.')
 }
 
 /** Return how things stand at the moment that the reader looks at. */
-function fateOf(state) {
+function statusOf(state) {
   const { kind, loop, outcome, title } = promise()
-  const isFound = !isAway() && taken.length > 0, isEnd = isFound && position === taken.length
+  const isFound = !isOffTrace() && taken.length > 0, isEnd = isFound && position === taken.length
   const left = counted(taken.length - position, 'step')
   const say = (mark, words, tone = '') => el('p', { class: `fate ${tone}` }, icon(mark), words)
-  if (state.danger === 0 || (isEnd && loop === null && outcome === 'violated')) return say('cross', state.reason || title, 'bad')
-  if (state.danger === NEVER) return say('tick', outcome === 'violated' ? 'Safe: from here it can never break' : 'It holds on every way from here', 'good')
-  if (state.danger !== UNKNOWN) return say('clock', `Not broken yet; it can be, in ${counted(state.danger, 'step')}`)
+  if (state.distance === 0 || (isEnd && loop === null && outcome === 'violated')) return say('cross', state.reason || title, 'bad')
+  if (state.distance === NEVER) return say('tick', outcome === 'violated' ? 'Safe: from here it can never break' : 'It holds on every way from here', 'good')
+  if (state.distance !== UNKNOWN) return say('clock', `Not broken yet; it can be, in ${counted(state.distance, 'step')}`)
   if (isFound && kind === 'possible') return isEnd ? say('tick', 'Reached', 'good') : say('clock', `Reached in ${left}`)
   if (isFound && loop === taken.length) return say('clock', isEnd ? 'The run may end here' : `The run may end in ${left}`)
   if (isFound && loop !== null) return say('clock', position > loop ? `Repeats for ever: after step ${taken.length} comes step ${loop + 1}` : 'On the way into the loop')
@@ -77,51 +77,51 @@ function fateOf(state) {
 }
 
 function badgeOf(step) {
-  const { danger, isFault } = step
-  if (danger === NEVER && isSpending(step)) return el('span', { class: 'badge' }, isFault ? 'fault spent' : 'message lost')
-  if (danger === NEVER) return el('span', { class: 'badge good' }, 'saves it')
-  if (danger === 0) return el('span', { class: 'badge bad' }, 'breaks it')
-  return danger === UNKNOWN ? null : el('span', { class: 'badge' }, `can break in ${danger}`)
+  const { distance, isFault } = step
+  if (distance === NEVER && consumesFault(step)) return el('span', { class: 'badge' }, isFault ? 'fault spent' : 'message lost')
+  if (distance === NEVER) return el('span', { class: 'badge good' }, 'saves it')
+  if (distance === 0) return el('span', { class: 'badge bad' }, 'breaks it')
+  return distance === UNKNOWN ? null : el('span', { class: 'badge' }, `can break in ${distance}`)
 }
 
-const MOST = 6
-let isLong = false
+const MAX_OPTIONS = 6
+let showsAllOptions = false
 
 /** Return the steps that are possible in a state, the one that was taken first, and how many change nothing. */
 function optionsIn(here) {
   const own = taken[position]
-  const all = (here.next || []).map((step, edge) => ({ ...actionOf(step[0]), target: step[1], edge, danger: dangerOf(step) }))
+  const all = (here.next || []).map((step, edge) => ({ ...actionOf(step[0]), target: step[1], edge, distance: distanceAfter(step) }))
   const options = all.filter((one) => one.target !== here.number || one.edge === own)
-  const rank = (one) => (one.edge === own ? -9 : isSpending(one) ? 5 : one.danger === NEVER ? -1 : one.danger === 0 ? 0 : 1)
+  const rank = (one) => (one.edge === own ? -9 : consumesFault(one) ? 5 : one.distance === NEVER ? -1 : one.distance === 0 ? 0 : 1)
   return { options: options.sort((a, b) => rank(a) - rank(b)), idle: all.length - options.length }
 }
 
 function drawOptions(here) {
-  const isBroken = here.danger === 0 || (!isAway() && promise().outcome === 'violated')
+  const isBroken = here.distance === 0 || (!isOffTrace() && promise().outcome === 'violated')
   const isOver = isBroken && taken.length > 0 && position === taken.length && promise().kind !== 'over time'
   if (isOver) return []
   const { options, idle } = optionsIn(here)
-  const saving = here.danger > 0 ? options.filter((one) => one.danger === NEVER && !isSpending(one)).length : 0
+  const saving = here.distance > 0 ? options.filter((one) => one.distance === NEVER && !consumesFault(one)).length : 0
   const parts = [el('h3', {}, position < taken.length ? 'What could happen next' : 'What can happen next', saving > 0 && el('span', { class: 'badge good' }, `${counted(saving, 'way')} out`))]
   if (!here.next) parts.push(el('p', { class: 'small' }, 'This page holds no more from here on. ', el('code', {}, 'everyway explore'), ' goes on.'))
   else if (!options.length) parts.push(el('p', { class: 'small' }, 'Nothing: the run ends here.'))
-  const shown = isLong ? options : options.slice(0, MOST)
+  const shown = showsAllOptions ? options : options.slice(0, MAX_OPTIONS)
   shown.forEach((one, at) => parts.push(el('button', { class: one.edge === taken[position] ? 'next own' : 'next', onclick: () => take(one.edge) },
     el('kbd', { 'aria-hidden': 'true' }, String(at + 1)),
-    el('span', { class: 'what' }, told(one), one.isFault && el('span', { class: 'tag' }, 'fault'), one.edge === taken[position] && el('span', { class: 'small' }, isAway() ? ' · in your run' : ' · what happened')),
-    here.danger > 0 && badgeOf(one))))
-  const words = isAway() ? [] : promise().ways[position] ?? []
+    el('span', { class: 'what' }, storyOf(one), one.isFault && el('span', { class: 'tag' }, 'fault'), one.edge === taken[position] && el('span', { class: 'small' }, isOffTrace() ? ' · in your run' : ' · what happened')),
+    here.distance > 0 && badgeOf(one))))
+  const words = isOffTrace() ? [] : promise().ways[position] ?? []
   words.forEach((story) => parts.push(el('div', { class: 'next' }, el('span', { class: 'what' }, story), el('span', { class: 'badge good' }, 'saves it'))))
-  if (options.length > shown.length) parts.push(el('button', { class: 'more', onclick: () => { isLong = true; show(true) } }, `${options.length - shown.length} more`))
+  if (options.length > shown.length) parts.push(el('button', { class: 'more', onclick: () => { showsAllOptions = true; show(true) } }, `${options.length - shown.length} more`))
   if (idle) parts.push(el('p', { class: 'small' }, `${idle} more would change nothing.`))
   return parts
 }
 
 function drawDetail(visited, steps) {
   const here = visited[position], step = steps[position - 1]
-  const parts = [el('h2', {}, step ? told(step) : 'The start'), fateOf(here)]
+  const parts = [el('h2', {}, step ? storyOf(step) : 'The start'), statusOf(here)]
   if (data.tabs.length > 1) {
-    const judged = data.tabs.map((one, at) => [one, data.fates[data.states[here.number][3]][at]]).filter(([one]) => ['always', 'never'].includes(one.kind))
+    const judged = data.tabs.map((one, at) => [one, data.distances[data.states[here.number][3]][at]]).filter(([one]) => ['always', 'never'].includes(one.kind))
     parts.push(el('ul', { class: 'kept', 'aria-label': 'Promises at this moment' }, judged.map(([one, fate]) => el('li', { class: fate === 0 && 'broken' }, fate === 0 ? '✕ ' : '✓ ', one.name))))
   }
   if (step) {
@@ -129,17 +129,17 @@ function drawDetail(visited, steps) {
     parts.push(el('h3', {}, 'What changed'), changes.length
       ? el('table', { class: 'diff' }, changes.map(([node, field, then, now]) => el('tr', {}, names.length > 0 && el('th', { scope: 'row' }, node), el('td', { class: 'field' }, field), el('td', {}, el('s', {}, then), ' ', el('mark', {}, now)))))
       : el('p', { class: 'small' }, names.length ? 'No field and no variable.' : 'Nothing.'))
-    const isRepeated = promise().loop !== null && !isAway() && position > promise().loop
-    const sent = lettersOf(steps).filter((letter) => letter.sent === position && !letter.isCopy)
+    const isRepeated = promise().loop !== null && !isOffTrace() && position > promise().loop
+    const sent = messagesIn(steps).filter((item) => item.sent === position && !item.isCopy)
     if (sent.length) {
-      parts.push(el('h3', {}, 'What it sent'), el('table', {}, sent.map((letter) => {
-        const [, to, words] = data.messages[letter.message]
-        const end = letter.end ? el('button', { class: 'more', onclick: () => go(letter.end) }, `${letter.isLate ? 'too late since' : letter.isLost ? 'lost in' : 'arrives in'} step ${letter.end}`) : isRepeated ? 'arrives next time round' : 'does not arrive'
+      parts.push(el('h3', {}, 'What it sent'), el('table', {}, sent.map((item) => {
+        const [, to, words] = data.messages[item.message]
+        const end = item.end ? el('button', { class: 'more', onclick: () => go(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : isRepeated ? 'arrives next time round' : 'does not arrive'
         return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `to ${to}`), el('td', {}, end))
       })))
     }
   }
-  const specified = isAway() ? undefined : promise().specification.slice(0, position + 1).findLast(Boolean)
+  const specified = isOffTrace() ? undefined : promise().specification.slice(0, position + 1).findLast(Boolean)
   if (specified) parts.push(el('h3', {}, 'The specification'), el('p', { class: 'small' }, specified))
   parts.push(...drawOptions(here), el('h3', {}, position ? `Everything after step ${position}` : 'Everything at the start'), tableOf(here, step))
   if (names.length) {

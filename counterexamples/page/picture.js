@@ -31,7 +31,7 @@ function widthOf(text, size, weight = 400) {
 }
 
 /** Return words that fit into a width; what is cut is in the middle, as values mostly differ at their ends. */
-function fitted(words, width, size, weight) {
+function shorten(words, width, size, weight) {
   if (widthOf(words, size, weight) <= width) return words
   for (let kept = words.length - 1; kept > 4; kept--) {
     const head = Math.ceil(kept * 0.5), shorter = `${words.slice(0, head)}…${words.slice(head - kept)}`
@@ -41,11 +41,11 @@ function fitted(words, width, size, weight) {
 }
 
 /** Return where everything goes on a screen of this width. */
-function measured(steps, hasWaysOut) {
+function gridOf(steps, hasWaysOut) {
   const narrow = isNarrow(), available = $('run').clientWidth
   const height = narrow ? 47 : steps.length > 12 ? 44 : 48
-  const margin = hasWaysOut ? (narrow ? 30 : 56) : promise().loop !== null && !isAway() ? 22 : 6
-  const right = margin + (!narrow && !isAway() && promise().specification.some(Boolean) ? 156 : 0)
+  const margin = hasWaysOut ? (narrow ? 30 : 56) : promise().loop !== null && !isOffTrace() ? 22 : 6
+  const right = margin + (!narrow && !isOffTrace() && promise().specification.some(Boolean) ? 156 : 0)
   // Where there are many nodes, the story is the first to give way; then the picture scrolls sideways.
   const least = narrow ? 47 : 82, wanted = Math.min(330, available * 0.36)
   const text = narrow ? 34 : Math.max(200, Math.min(wanted, available - right - least * names.length))
@@ -63,7 +63,7 @@ function measured(steps, hasWaysOut) {
 
 function drawPicture(visited, steps) {
   const hasWaysOut = steps.some((_, at) => waysOut(visited, at).length > 0)
-  const grid = measured(steps, hasWaysOut)
+  const grid = gridOf(steps, hasWaysOut)
   const root = document.documentElement.style
   root.setProperty('--row', `${grid.height}px`)
   root.setProperty('--text', `${grid.text}px`)
@@ -81,7 +81,7 @@ function drawPicture(visited, steps) {
   const shown = steps.filter((step) => !foldAt(step.number))
   const marks = marksOf(shown, grid, reach)
   $('picture').replaceChildren(
-    ...islandsOf(steps, grid), ...loopOf(steps, grid), ...lifelinesOf(visited, steps, grid),
+    ...partitionSidesOf(steps, grid), ...loopOf(steps, grid), ...lifelinesOf(visited, steps, grid),
     ...messagesOf(steps, grid, reach), ...marks, ...notesOf(shown, grid),
     ...(position < steps.length
       ? [el('rect', { class: 'veil', x: grid.text - 5, y: grid.below(position), width: grid.width - grid.text - grid.right + 9, height: grid.bottom - grid.below(position) + 2 })]
@@ -89,7 +89,7 @@ function drawPicture(visited, steps) {
 }
 
 /** Where the network is split there is an island for each side, from the split to its end. */
-function islandsOf(steps, grid) {
+function partitionSidesOf(steps, grid) {
   const found = []
   for (let first = 0, last; first < steps.length; first = last) {
     const { sides } = steps[first].after
@@ -112,7 +112,7 @@ function islandsOf(steps, grid) {
 /** What repeats for ever stands in a dashed box, with the way back to its first step. */
 function loopOf(steps, grid) {
   const { loop } = promise()
-  if (loop === null || loop >= steps.length || isAway()) return []
+  if (loop === null || loop >= steps.length || isOffTrace()) return []
   const top = grid.below(loop) + 2, x = grid.width - grid.right
   return [
     el('rect', { class: 'loop', x: grid.text + 2, width: x - grid.text - 2, y: top, height: grid.bottom - top, rx: 10 }),
@@ -144,7 +144,7 @@ function lifelinesOf(visited, steps, grid) {
   return found
 }
 
-const isBlamed = (step) => !isAway() && promise().rings.some(([row, who]) => row === step.number && who === step.node)
+const isBlamed = (step) => !isOffTrace() && promise().rings.some(([row, who]) => row === step.number && who === step.node)
 
 /** A chip is a new state, a circle a step that left the node's word as it was; what broke the promise has a ring. */
 function marksOf(steps, grid, reach) {
@@ -161,7 +161,7 @@ function marksOf(steps, grid, reach) {
       continue
     }
     const around = grid.narrow ? 12 : 20
-    const label = fitted(step.crashed ? '✕ crashed' : now.word, grid.column * 1.6 - around, grid.size, 650)
+    const label = shorten(step.crashed ? '✕ crashed' : now.word, grid.column * 1.6 - around, grid.size, 650)
     const width = widthOf(label, grid.size, 650) + around
     const box = (more, attributes) => el('rect', { x: x - width / 2 - more, y: y - 12 - more, width: width + 2 * more, height: 24 + 2 * more, rx: 7 + more, ...attributes })
     reach[step.number] = width / 2 + (isRinged ? 5 : 0)
@@ -176,42 +176,42 @@ function marksOf(steps, grid, reach) {
 /** Messages wait on their tracks, and cross over in the rows in which they arrive. */
 function messagesOf(steps, grid, reach) {
   const lines = [], labels = []
-  for (const letter of withTracks(lettersOf(steps)).filter((one) => !foldAt(one.end) && one.end !== one.sent)) {
-    const [from, to, words] = data.messages[letter.message]
+  for (const item of withTracks(messagesIn(steps)).filter((one) => !foldAt(one.end) && one.end !== one.sent)) {
+    const [from, to, words] = data.messages[item.message]
     const sender = place[from], receiver = place[to]
-    if (!letter.end) {
+    if (!item.end) {
       // In a loop, what is still on its way is what the next round receives.
-      const side = receiver >= sender ? 1 : -1, isRepeated = promise().loop !== null && !isAway() && letter.sent > promise().loop
-      if (isRepeated) lines.push(el('path', { class: 'track waits', d: `M${grid.x(sender) + side * 7} ${grid.y(letter.sent) + 12}V${grid.bottom - 4}` }))
+      const side = receiver >= sender ? 1 : -1, isRepeated = promise().loop !== null && !isOffTrace() && item.sent > promise().loop
+      if (isRepeated) lines.push(el('path', { class: 'track waits', d: `M${grid.x(sender) + side * 7} ${grid.y(item.sent) + 12}V${grid.bottom - 4}` }))
       continue
     }
     const step = grid.narrow ? 3 : 5, isOwn = sender === receiver
-    const track = Math.min(letter.track, grid.narrow ? 3 : 7)
-    const x = grid.x(sender) + letter.side * ((isOwn ? grid.column * 0.36 : grid.narrow ? 5 : 7) + step * track)
-    const top = letter.sent ? grid.y(letter.sent) + (reach[letter.sent] > 11 ? 12 : 5) : 0
-    const y = grid.y(letter.end), bend = Math.min(7, Math.max(0, y - top))
-    const turn = isOwn ? -1 : letter.side
-    const near = grid.x(receiver) - turn * ((reach[letter.end] ?? 6) + 2)
-    const isOnTheWay = letter.isLost && steps[letter.end - 1].kind === 'loss'
+    const track = Math.min(item.track, grid.narrow ? 3 : 7)
+    const x = grid.x(sender) + item.side * ((isOwn ? grid.column * 0.36 : grid.narrow ? 5 : 7) + step * track)
+    const top = item.sent ? grid.y(item.sent) + (reach[item.sent] > 11 ? 12 : 5) : 0
+    const y = grid.y(item.end), bend = Math.min(7, Math.max(0, y - top))
+    const turn = isOwn ? -1 : item.side
+    const near = grid.x(receiver) - turn * ((reach[item.end] ?? 6) + 2)
+    const isOnTheWay = item.isLost && steps[item.end - 1].kind === 'loss'
     const stop = isOnTheWay ? near - turn * grid.column * 0.3 : near
-    const start = isOwn && letter.sent ? `M${grid.x(sender) + (reach[letter.sent] ?? 6)} ${grid.y(letter.sent)}H${x}` : `M${x} ${top}`
-    const kind = letter.isLost ? 'track lost' : letter.isCopy ? 'track copy' : 'track'
+    const start = isOwn && item.sent ? `M${grid.x(sender) + (reach[item.sent] ?? 6)} ${grid.y(item.sent)}H${x}` : `M${x} ${top}`
+    const kind = item.isLost ? 'track lost' : item.isCopy ? 'track copy' : 'track'
     lines.push(
       el('path', { class: 'halo', d: `M${x + turn * 16} ${y}H${stop - turn * 10}` }),
-      el('path', { class: kind, 'data-track': `${letter.sent} ${letter.end} ${letter.side} ${letter.track}`, d: `${start}V${y - bend}q0 ${bend} ${turn * bend} ${bend}H${stop - (letter.isLost ? 0 : turn * 6)}` }),
-      letter.isLost
+      el('path', { class: kind, 'data-track': `${item.sent} ${item.end} ${item.side} ${item.track}`, d: `${start}V${y - bend}q0 ${bend} ${turn * bend} ${bend}H${stop - (item.isLost ? 0 : turn * 6)}` }),
+      item.isLost
         ? el('path', { class: 'stop', d: `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` })
         : el('path', { class: 'tip', d: `M${stop} ${y}l${-turn * 9} -4.5v9z` }))
-    labels.push(labelOf(letter.isLate ? `${words} too late` : letter.isLost ? `${words} lost` : words, letter, near - turn * 12, turn, grid))
+    labels.push(labelOf(item.isLate ? `${words} too late` : item.isLost ? `${words} lost` : words, item, near - turn * 12, turn, grid))
   }
   return [...lines, ...labels]
 }
 
 /** A label stands right above its arrow, before the receiver; where the column is too narrow for it, above the row. */
-function labelOf(words, letter, near, turn, grid) {
-  const size = grid.narrow ? 11 : 12, width = widthOf(words, size), y = grid.y(letter.end)
-  const kind = letter.isLost ? 'label lost' : 'label'
-  const room = grid.column - Math.abs(grid.x(place[data.messages[letter.message][1]]) - near) - 8
+function labelOf(words, item, near, turn, grid) {
+  const size = grid.narrow ? 11 : 12, width = widthOf(words, size), y = grid.y(item.end)
+  const kind = item.isLost ? 'label lost' : 'label'
+  const room = grid.column - Math.abs(grid.x(place[data.messages[item.message][1]]) - near) - 8
   if (width < room) return el('text', { class: kind, x: near, y: y - 6, 'text-anchor': turn > 0 ? 'end' : 'start' }, words)
   const middle = near - turn * Math.min(width / 2, grid.column / 2)
   const x = Math.max(grid.text + width / 2, Math.min(grid.width - grid.right - width / 2, middle))

@@ -22,12 +22,12 @@ let position = 0
 const promise = () => data.tabs[tab]
 
 /** Return how many steps a state is from breaking the promise at least, NEVER or UNKNOWN. */
-const danger = (number) => data.fates[data.states[number][3]][tab]
+const distance = (number) => data.distances[data.states[number][3]][tab]
 
 function stateOf(number) {
   const [locals, up, flying, , sides, next, reasons] = data.states[number]
   const reason = reasons && reasons[tab] !== undefined ? data.strings[reasons[tab]] : ''
-  return { number, locals, up, flying, sides, next, reason, danger: danger(number) }
+  return { number, locals, up, flying, sides, next, reason, distance: distance(number) }
 }
 
 function actionOf(number) {
@@ -42,13 +42,13 @@ function localOf(state, at) {
 }
 
 /** Return the states that the reader's run visits, and its steps. */
-function walked() {
+function currentRun() {
   let here = stateOf(promise().start)
   const visited = [here], steps = []
   for (const edge of taken) {
     const [action, target, breaks] = here.next[edge]
     const after = stateOf(target)
-    if (breaks?.includes(tab)) after.danger = 0
+    if (breaks?.includes(tab)) after.distance = 0
     steps.push({ ...actionOf(action), number: steps.length + 1, before: here, after })
     visited.push(after)
     here = after
@@ -56,10 +56,10 @@ function walked() {
   return { visited, steps }
 }
 
-const isAway = () => taken.length !== promise().taken.length || taken.some((edge, at) => edge !== promise().taken[at])
+const isOffTrace = () => taken.length !== promise().taken.length || taken.some((edge, at) => edge !== promise().taken[at])
 
 /** Return after how many steps the reader left the run that was found. */
-function leftAfter() {
+function commonSteps() {
   const found = promise().taken
   let same = 0
   while (same < taken.length && taken[same] === found[same]) same++
@@ -71,7 +71,7 @@ const unfolded = new Set()
 
 /** Return the stretches of a long run that take one row together, as their first and last steps. One that the reader looks into
  * is open, and so is everything on ways of the reader's own. */
-const folds = () => (isAway() ? [] : promise().folds.filter(([first, last]) => !unfolded.has(first) && (position < first || position >= last)))
+const folds = () => (isOffTrace() ? [] : promise().folds.filter(([first, last]) => !unfolded.has(first) && (position < first || position >= last)))
 
 const foldAt = (number) => folds().find(([first, last]) => first <= number && number <= last)
 
@@ -83,29 +83,29 @@ function rowsOf(steps) {
 }
 
 /** Return how near the promise is to breaking after a step; a promise about steps may be broken by the step itself. */
-const dangerOf = ([, target, breaks]) => (breaks?.includes(tab) ? 0 : danger(target))
+const distanceAfter = ([, target, breaks]) => (breaks?.includes(tab) ? 0 : distance(target))
 
 /** A way out: a step after which the promise can never break. Faults, and messages that come to a node that is down, are
  * none: they save it only by being spent. */
-const isWayOut = (step) => dangerOf(step) === NEVER && !isSpending(actionOf(step[0]))
-const isSpending = ({ kind, isFault }) => isFault || kind === 'drop'
+const isWayOut = (step) => distanceAfter(step) === NEVER && !consumesFault(actionOf(step[0]))
+const consumesFault = ({ kind, isFault }) => isFault || kind === 'drop'
 
 /** Return the ways out before a step of the run, other than the step that was taken. Under time bounds these are words. */
 function waysOut(visited, at) {
-  if (promise().ways.length) return isAway() ? [] : promise().ways[at]
+  if (promise().ways.length) return isOffTrace() ? [] : promise().ways[at]
   const here = visited[at]
-  if (here.danger === NEVER || !here.next) return []
+  if (here.distance === NEVER || !here.next) return []
   return here.next.filter((step, edge) => edge !== taken[at] && step[1] !== here.number && isWayOut(step))
 }
 
 /** Find for each message of a run the step that sent it and the one that ended it. */
-function lettersOf(steps) {
+function messagesIn(steps) {
   const waiting = new Map(), found = []
   const send = (message, sent, isCopy) => {
-    const letter = { message, sent, isCopy, end: 0, isLost: false, isLate: false }
-    found.push(letter)
-    waiting.set(message, [...(waiting.get(message) ?? []), letter])
-    return letter
+    const item = { message, sent, isCopy, end: 0, isLost: false, isLate: false }
+    found.push(item)
+    waiting.set(message, [...(waiting.get(message) ?? []), item])
+    return item
   }
   for (const message of steps[0]?.before.flying ?? []) send(message, 0, false)
   for (const step of steps) {
@@ -113,14 +113,14 @@ function lettersOf(steps) {
     else if (step.message >= 0) {
       const queue = waiting.get(step.message) ?? []
       // On a network that forgets nothing a message may arrive again; then it is a copy of the first.
-      const letter = queue.find((one) => !one.end) ?? send(step.message, queue[0]?.sent ?? 0, queue.length > 0)
-      letter.end = step.number
-      letter.isLost = step.kind === 'loss' || step.kind === 'drop'
+      const item = queue.find((one) => !one.end) ?? send(step.message, queue[0]?.sent ?? 0, queue.length > 0)
+      item.end = step.number
+      item.isLost = step.kind === 'loss' || step.kind === 'drop'
     }
     for (const message of step.sent) send(message, step.number, false)
-    for (const letter of found) {
+    for (const item of found) {
       // An answer is gone when its caller has hung up.
-      if (!letter.end && !step.after.flying.includes(letter.message)) Object.assign(letter, { end: step.number, isLost: true, isLate: true })
+      if (!item.end && !step.after.flying.includes(item.message)) Object.assign(item, { end: step.number, isLost: true, isLate: true })
     }
   }
   return found
@@ -130,25 +130,25 @@ function lettersOf(steps) {
  * Give each message that ended a track beside its sender's lifeline, as `layout.py` does: of those that wait at the same
  * side, the one that arrives first has the outermost track, so that it crosses none of the others.
  */
-function withTracks(letters) {
+function withTracks(messages) {
   const busy = {}
-  for (const letter of letters.filter((one) => one.end > one.sent).sort((a, b) => b.end - a.end)) {
-    const [from, to] = data.messages[letter.message]
-    letter.side = place[to] >= place[from] ? 1 : -1
-    const beside = (busy[`${from} ${letter.side}`] ??= [])
-    letter.track = 0
-    while (beside.some((one) => one.track === letter.track && one.sent < letter.end && letter.sent < one.end)) letter.track++
-    beside.push(letter)
+  for (const item of messages.filter((one) => one.end > one.sent).sort((a, b) => b.end - a.end)) {
+    const [from, to] = data.messages[item.message]
+    item.side = place[to] >= place[from] ? 1 : -1
+    const beside = (busy[`${from} ${item.side}`] ??= [])
+    item.track = 0
+    while (beside.some((one) => one.track === item.track && one.sent < item.end && item.sent < one.end)) item.track++
+    beside.push(item)
   }
-  return letters
+  return messages
 }
 
 /** Ask the engine for the steps out of a state that the page does not hold. */
-async function fetched(number) {
+async function fetchSteps(number) {
   if (!data.live || data.states[number]?.[5]) return
   const answer = await fetch(`/more?token=${data.live}&state=${number}`)
   const more = await answer.json()
-  for (const table of ['strings', 'messages', 'actions', 'fates']) data[table].push(...more[table])
+  for (const table of ['strings', 'messages', 'actions', 'distances']) data[table].push(...more[table])
   more.locals.forEach((states, at) => data.locals[at].states.push(...states))
   Object.assign(data.states, more.states)
 }

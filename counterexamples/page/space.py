@@ -19,7 +19,7 @@ from everyway.language.action import Action
 from everyway.language.naming import shown
 from everyway.language.world import World
 
-Fates = Callable[[Sequence[Any]], Sequence[tuple[int, ...]]]
+Distances = Callable[[Sequence[Any]], Sequence[tuple[int, ...]]]
 """Returns for each of some states how near it is to breaking each promise."""
 Reasons = Callable[[Any, tuple[int, ...]], dict[int, str]]
 """Returns for a state that breaks promises why it breaks each of them."""
@@ -48,24 +48,29 @@ class Space:
         tones: the tone of each state word.
     """
 
-    TABLES = ("strings", "messages", "actions", "fates")
+    TABLES = ("strings", "messages", "actions", "distances")
 
     def __init__(
         self,
         steps: Callable[[Any], Iterable[tuple[Any, Any]]],
-        fates: Fates,
+        distances: Distances,
         reasons: Reasons,
         breaks: Breaks,
         tones: dict[str, str],
     ) -> None:
-        self._steps, self._fates, self._reasons, self._breaks = steps, fates, reasons, breaks
+        self._steps, self._distances, self._reasons, self._breaks = steps, distances, reasons, breaks
         self._tones = tones
         self.states: list[Any] = []
         self.edges: dict[int, list[tuple[Any, int]]] = {}
         """For each state whose steps are known these steps, as actions and the numbers of the states after them."""
         self._number: dict[Any, int] = {}
-        self._known_fates: dict[int, tuple[int, ...]] = {}
-        self.strings, self.messages, self.actions, self.fates = Interned(), Interned(), Interned(), Interned()
+        self._known_distances: dict[int, tuple[int, ...]] = {}
+        self.strings, self.messages, self.actions, self.distances = (
+            Interned(),
+            Interned(),
+            Interned(),
+            Interned(),
+        )
         self.locals: list[Interned] = []
 
     def add(self, state: Any) -> int:
@@ -83,12 +88,12 @@ class Space:
             ]
         return self.edges[number]
 
-    def explore(self, most: int, seconds: float) -> None:
+    def explore(self, max_states: int, seconds: float) -> None:
         """Find the steps out of the states nearest to those that are there."""
         until = time.monotonic() + seconds
         waiting = deque(range(len(self.states)))
         seen = set(waiting)
-        while waiting and len(self.edges) < most and time.monotonic() < until:
+        while waiting and len(self.edges) < max_states and time.monotonic() < until:
             for _, after in self.expand(waiting.popleft()):
                 if after not in seen:
                     seen.add(after)
@@ -112,24 +117,24 @@ class Space:
         """Return some states: the local states, who is up, what is in flight, the fate, the sides of a partition, the
         steps (0 if they are not known), and why it breaks promises."""
         numbers = list(numbers)
-        lacking = [number for number in numbers if number not in self._known_fates]
-        fates = self._fates([self.states[number] for number in lacking])
-        self._known_fates.update(zip(lacking, fates, strict=True))
+        lacking = [number for number in numbers if number not in self._known_distances]
+        distances = self._distances([self.states[number] for number in lacking])
+        self._known_distances.update(zip(lacking, distances, strict=True))
         return [self._row(number) for number in numbers]
 
     def _row(self, number: int) -> list[Any]:
-        state, fate = self.states[number], self._known_fates[number]
+        state, distance = self.states[number], self._known_distances[number]
         is_world = isinstance(state, World)
         places = [*state.states, *([state.cells] if state.cells else [])] if is_world else [state]
         while len(self.locals) < len(places):
             self.locals.append(Interned())
         edges = self.edges.get(number)
-        reasons = self._reasons(state, fate) if 0 in fate else {}
+        reasons = self._reasons(state, distance) if 0 in distance else {}
         return [
             [self.locals[place](one) for place, one in enumerate(places)],
             "".join("1" if up else "0" for up in state.up) if is_world else "1",
             [self._message(envelope) for envelope in state.in_flight()] if is_world else [],
-            self.fates(fate),
+            self.distances(distance),
             "|".join(" ".join(side) for side in state.sides) if is_world else "",
             0 if edges is None else [self._edge(state, *edge) for edge in edges],
             {tab: self.strings(words) for tab, words in reasons.items()} or 0,

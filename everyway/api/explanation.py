@@ -29,10 +29,10 @@ from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol,
 if TYPE_CHECKING:
     from everyway.explorer.timed.search import TimedSearch
 
-MOST_STATES = 2_000_000
+MAX_STATES = 2_000_000
 UNLIMITED_SLACK_SECONDS = 10.0
 """By how much a part of an explanation may exceed its time if the check has no time limit."""
-_WORDS = {
+_FAULT_NAMES = {
     "losses": "a lost message",
     "duplicates": "a message that came twice",
     "crashes": "a crash",
@@ -43,12 +43,12 @@ _WORDS = {
 }
 
 
-_ONE_MORE = ("losses", "crashes", "duplicates", "partitions")
+_MARGIN_FAULTS = ("losses", "crashes", "duplicates", "partitions")
 """The faults of which one more is tried on promises that hold."""
 
 
 def explain(
-    check: Check, verdict: Verdict, trace: Trace, dangers: ViolationDistances, seconds: float
+    check: Check, verdict: Verdict, trace: Trace, distances: ViolationDistances, seconds: float
 ) -> Explanation:
     """Return why a run broke its promise.
 
@@ -59,17 +59,17 @@ def explain(
         dangers: what the search knows of the states; see ``everyway.explorer.distance``.
         seconds: how long the further checks may take.
     """
-    mistake, is_wrong = _mistake(getattr(check.system, "protocol", check.system))
+    mistake, is_wrong = _describe_variant(getattr(check.system, "protocol", check.system))
     if not trace.is_violation:
         return Explanation(mistake, is_wrong)
     return Explanation(
         mistake,
         is_wrong,
         tuple(_needs(check, verdict, trace, seconds)),
-        _ways_out(check, verdict, trace, dangers, seconds)
+        _ways_out(check, verdict, trace, distances, seconds)
         if check.timing is None
         else try_until(
-            _deadline(check, 2 * seconds), lambda: _timed_ways_out(verdict, dangers.search, 2 * seconds)
+            _deadline(check, 2 * seconds), lambda: _timed_ways_out(verdict, distances.search, 2 * seconds)
         ),
     )
 
@@ -90,7 +90,7 @@ def _decide(check: Check, seconds: float) -> tuple[tuple[Verdict, ...], Statisti
     return try_until(_deadline(check, seconds), run)
 
 
-def _mistake(model: Any) -> tuple[str, bool]:
+def _describe_variant(model: Any) -> tuple[str, bool]:
     """Return what a variant does otherwise, and whether it is known to be wrong."""
     if not isinstance(model, Model) or not type(model).variant:
         return "", False
@@ -100,10 +100,10 @@ def _mistake(model: Any) -> tuple[str, bool]:
 
 
 def _ways_out(
-    check: Check, verdict: Verdict, trace: Trace, dangers: ViolationDistances, seconds: float
+    check: Check, verdict: Verdict, trace: Trace, distances: ViolationDistances, seconds: float
 ) -> tuple[tuple[str, ...], ...] | None:
     """Return the other steps that would have saved the run, before each of its steps."""
-    if trace.loop is not None or UNKNOWN in dangers.of(verdict, trace.states):
+    if trace.loop is not None or UNKNOWN in distances.of(verdict, trace.states):
         return None
     found, deadline = [], _deadline(check, seconds)
     for before, after in zip(trace.states, trace.states[1:], strict=False):
@@ -115,13 +115,15 @@ def _ways_out(
             (action, state)
             for action, state in steps
             if state not in (before, after)
-            and not _is_spending(action)
+            and not _only_consumes_a_fault(action)
             and not is_broken_by(verdict.property, before, action, state)
         ]
-        fates = dangers.of(verdict, [state for _, state in others])
-        if UNKNOWN in fates:
+        found_distances = distances.of(verdict, [state for _, state in others])
+        if UNKNOWN in found_distances:
             return None
-        saving = [action for (action, _), danger in zip(others, fates, strict=True) if danger == NEVER]
+        saving = [
+            action for (action, _), distance in zip(others, found_distances, strict=True) if distance == NEVER
+        ]
         found.append(tuple(dict.fromkeys(told(action) for action in saving)))
     return tuple(found)
 
@@ -140,7 +142,7 @@ def _timed_ways_out(
     return None if found is None else tuple(tuple(dict.fromkeys(map(told, ways))) for ways in found)
 
 
-def _is_spending(action: Any) -> bool:
+def _only_consumes_a_fault(action: Any) -> bool:
     """Return whether a step could save a run only by being spent: a fault, or a message to a node that is down."""
     return bool(getattr(action, "is_fault", False)) or getattr(action, "kind", None) is Kind.DROP
 
@@ -155,19 +157,21 @@ def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
 
 def _limits(check: Check, seconds: float) -> Limits:
     """Return the limits of a check that explains another."""
-    return Limits(max_states=MOST_STATES, max_seconds=seconds, max_memory=check.limits.max_memory)
+    return Limits(max_states=MAX_STATES, max_seconds=seconds, max_memory=check.limits.max_memory)
 
 
 def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iterator[Need]:
     """Yield what happens without each fault of the run, without early timeouts, and with the rule that was changed."""
-    asked = list(_questions(check, verdict, trace))
+    experiments = list(_experiments(check, verdict, trace))
     until, overtime = time.monotonic() + seconds, _deadline(check, seconds)
-    for number, (what, without, ask) in enumerate(asked):
-        left = max((until - time.monotonic()) / (len(asked) - number), 0.05)
+    for number, (what, without, make_check) in enumerate(experiments):
+        left = max((until - time.monotonic()) / (len(experiments) - number), 0.05)
         is_late = time.monotonic() > overtime
         try:
             found = (
-                None if is_late else _decide(evolve(ask(), limits=check.limits, stop_when_decided=True), left)
+                None
+                if is_late
+                else _decide(evolve(make_check(), limits=check.limits, stop_when_decided=True), left)
             )
         except (
             EverywayError
@@ -180,7 +184,7 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iter
             yield Need(what, without, decided.outcome.value, statistics.states, decided.length)
 
 
-def margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[str, list[Need]]:
+def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[str, list[Need]]:
     """Return how far promises that hold are from breaking: what one more fault of each kind does to them.
 
     Only what was worked out in time is returned, by the name of the promise.
@@ -192,8 +196,8 @@ def margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[s
     if not kept or check.timing is not None or not isinstance(system, System):
         return found
     until = time.monotonic() + seconds
-    for number, kind in enumerate(_ONE_MORE):
-        left = (until - time.monotonic()) / (len(_ONE_MORE) - number)
+    for number, kind in enumerate(_MARGIN_FAULTS):
+        left = (until - time.monotonic()) / (len(_MARGIN_FAULTS) - number)
         if left <= 0:
             break
         budget = getattr(system.faults, kind)
@@ -216,12 +220,14 @@ def margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[s
         without = "with one more" if budget.count else "with one"
         for verdict in verdicts:
             if verdict.outcome is Outcome.VIOLATED or (verdict.outcome is Outcome.HOLDS and has_struck):
-                need = Need(_WORDS[kind], without, verdict.outcome.value, statistics.states, verdict.length)
+                need = Need(
+                    _FAULT_NAMES[kind], without, verdict.outcome.value, statistics.states, verdict.length
+                )
                 found[verdict.property.name].append(need)
     return found
 
 
-def _questions(
+def _experiments(
     check: Check, verdict: Verdict, trace: Trace
 ) -> Iterator[tuple[str, str, Callable[[], Check]]]:
     """Yield what may be taken away, how that is said, and what makes the check without it."""
@@ -241,10 +247,10 @@ def _questions(
         spent = zip(FAULT_KINDS, trace.states[0].left, trace.states[-1].left, strict=True)
         for kind, first, last in spent:
             budget = getattr(system.faults, kind)
-            if kind in _WORDS and first != last and budget is not None:
+            if kind in _FAULT_NAMES and first != last and budget is not None:
                 fewer = evolve(system.faults, **{kind: evolve(budget, count=first - last - 1)})
                 without = "without one" if first - last == 1 else "with one fewer"
-                yield _WORDS[kind], without, partial(checked, faults=fewer)
+                yield _FAULT_NAMES[kind], without, partial(checked, faults=fewer)
         fired = any(step.kind is Kind.TIMEOUT for step in trace.steps)
         if fired and system.timeouts is Timeouts.EARLY and check.timing is None:
             yield (
@@ -254,10 +260,10 @@ def _questions(
             )
     model = getattr(system, "protocol", system)
     if isinstance(model, Model) and type(model).variant:
-        yield "the changed rule", "with the original one", lambda: _with_textbook(check, model, prop.name)
+        yield "the changed rule", "with the original one", lambda: _check_of_original(check, model, prop.name)
 
 
-def _with_textbook(check: Check, model: Model, name: str) -> Check:
+def _check_of_original(check: Check, model: Model, name: str) -> Check:
     """Return the same check of the protocol that a model is a variant of, in the same size."""
     kind = type(model).textbook()
     own = {field.name: field.default for field in attrs.fields(type(model))}

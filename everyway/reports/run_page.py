@@ -12,9 +12,9 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.api.explanation import is_broken_by, margins
+from everyway.api.explanation import fault_margins, is_broken_by
 from everyway.api.report import Report
-from everyway.counterexamples.explanation import Explanation, Need, broke
+from everyway.counterexamples.explanation import Explanation, Need, blamed_steps
 from everyway.counterexamples.folding import folds
 from everyway.counterexamples.page import Space, as_html
 from everyway.counterexamples.story import capitalized, told
@@ -30,10 +30,10 @@ from everyway.language.duration import fitting_unit, format_time
 from .regression import as_test
 from .wording import describe_verdict, docstring
 
-MOST_EXPANDED = 800
+MAX_EXPANDED_STATES = 800
 """So many of the states nearest to the runs have their steps in the page."""
-_OF_STATES = (PropertyKind.ALWAYS, PropertyKind.NEVER)
-_NOTHING = Verdict(
+_STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
+_NO_PROMISE = Verdict(
     always(lambda state: True, name="no promise"), Outcome.UNKNOWN, why="the model promises nothing"
 )
 """Stands in the page for the verdicts of a model without promises, which can be walked through all the same."""
@@ -59,7 +59,7 @@ def framed(report: Report) -> str:
 
 def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Space]:
     """Return what the page reads, and the states that it shows."""
-    runs = [_Run.of(report, verdict) for verdict in report.verdicts] or [_Run(_NOTHING, None, None)]
+    runs = [_Run.of(report, verdict) for verdict in report.verdicts] or [_Run(_NO_PROMISE, None, None)]
     space = _space(report, runs)
     start = space.add(next(iter(report.system.initial())))
     for run in runs:
@@ -69,9 +69,10 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
     if report.check.timing is None:
         seconds = 0.25 * report.patience
         try_until(
-            time.monotonic() + seconds + ABORT_AFTER_SECONDS, lambda: space.explore(MOST_EXPANDED, seconds)
+            time.monotonic() + seconds + ABORT_AFTER_SECONDS,
+            lambda: space.explore(MAX_EXPANDED_STATES, seconds),
         )
-    spare = margins(report.check, report.verdicts, 0.15 * report.patience)
+    spare = fault_margins(report.check, report.verdicts, 0.15 * report.patience)
     tabs = [run.tab(report, space, start, spare.get(run.verdict.property.name, ())) for run in runs]
     shown = report.shown()
     model = getattr(report.system, "protocol", report.system)
@@ -113,23 +114,23 @@ def _space(report: Report, runs: Sequence[_Run]) -> Space:
             tones.setdefault(word, tone)
     names = report.system.roster.names if isinstance(report.system, System) else ()
 
-    def fates(states: Sequence[Any]) -> list[tuple[int, ...]]:
+    def distances(states: Sequence[Any]) -> list[tuple[int, ...]]:
         columns = []
         for run in runs:
             known = report.dangers.of(run.verdict, states)
             # Whatever may come, the promise can be judged now.
             columns.append(
                 [
-                    0 if fate == UNKNOWN and _is_broken_in(run.verdict.property, state) else fate
-                    for fate, state in zip(known, states, strict=True)
+                    0 if distance == UNKNOWN and _is_broken_in(run.verdict.property, state) else distance
+                    for distance, state in zip(known, states, strict=True)
                 ]
             )
         return list(zip(*columns, strict=True))
 
-    def reasons(state: Any, fate: tuple[int, ...]) -> dict[int, str]:
+    def reasons(state: Any, distance: tuple[int, ...]) -> dict[int, str]:
         found = {}
         for tab, run in enumerate(runs):
-            if fate[tab] == 0 and run.verdict.property.kind in _OF_STATES:
+            if distance[tab] == 0 and run.verdict.property.kind in _STATE_KINDS:
                 violation = run.verdict.property.judge(state)
                 if violation is not None and violation.reason:
                     found[tab] = capitalized(violation.reason, names)
@@ -147,12 +148,12 @@ def _space(report: Report, runs: Sequence[_Run]) -> Space:
     def steps(state: Any) -> Any:
         return report.system.steps(state) if report.check.timing is None else ()
 
-    return Space(steps, fates, reasons, breaks, tones)
+    return Space(steps, distances, reasons, breaks, tones)
 
 
 def _is_broken_in(prop: Property, state: Any) -> bool:
     """Return whether a state breaks a promise about states."""
-    if prop.kind not in _OF_STATES:
+    if prop.kind not in _STATE_KINDS:
         return False
     try:
         return prop.is_premise_met(state) and prop.judge(state) is not None
@@ -225,9 +226,9 @@ class _Run:
             return {}
         heading = "The mistake" if explanation.is_wrong else "The variant"
         return {
-            "causes": [list(cause) for cause in broke(trace)],
+            "causes": [list(cause) for cause in blamed_steps(trace)],
             "mistake": [heading, explanation.mistake] if explanation.mistake else None,
-            "needs": [[need.outcome == "holds", *_parted(str(need))] for need in explanation.needs],
+            "needs": [[need.outcome == "holds", *_split_at_colon(str(need))] for need in explanation.needs],
             "exit": self._exit(report, space, explanation),
             "test": self._test(report),
             # Only under time bounds; otherwise the page finds them among the states that it holds.
@@ -252,8 +253,10 @@ class _Run:
         if report.check.timing is not None:
             return [number, None, words]
         steps = space.expand(space.add(self.trace.states[number - 1]))
-        fates = report.dangers.of(self.verdict, [space.states[after] for _, after in steps])
-        ways = (at for at, (action, _) in enumerate(steps) if told(action) == words and fates[at] == NEVER)
+        distances = report.dangers.of(self.verdict, [space.states[after] for _, after in steps])
+        ways = (
+            at for at, (action, _) in enumerate(steps) if told(action) == words and distances[at] == NEVER
+        )
         return [number, next(ways), words]
 
 
@@ -268,7 +271,7 @@ def _margin(need: Need) -> list[Any]:
     ]
 
 
-def _parted(words: str) -> tuple[str, str]:
+def _split_at_colon(words: str) -> tuple[str, str]:
     lead, colon, rest = words.partition(":")
     return capitalized(lead), colon + rest
 

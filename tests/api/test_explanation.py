@@ -5,8 +5,8 @@ from __future__ import annotations
 from patience import patience  # noqa: F401
 
 from everyway import check
-from everyway.api.explanation import margins
-from everyway.counterexamples.explanation import Explanation, broke
+from everyway.api.explanation import fault_margins
+from everyway.counterexamples.explanation import Explanation, blamed_steps
 from everyway.counterexamples.trace import Trace
 from everyway.models.catalogue import model
 from everyway.models.lease_lock import LeaseLock
@@ -22,7 +22,7 @@ def explained(subject: object, promise: str, **faults: int) -> tuple[Trace, Expl
 
 def test_a_partition_is_needed_and_healing_it_was_the_last_way_out() -> None:
     trace, explanation = explained(ThreePhaseCommit(), "agreement", partitions=1)
-    assert list(broke(trace)) == [(7, "C's phase is committed"), (10, "P1's phase is aborted")]
+    assert list(blamed_steps(trace)) == [(7, "C's phase is committed"), (10, "P1's phase is aborted")]
     assert [str(need) for need in explanation.needs] == [
         "a partition: without one the promise holds in all 68 states"
     ]
@@ -40,7 +40,7 @@ def test_a_mistake_is_told_in_the_words_of_its_variant() -> None:
     trace, explanation = explained(LeaseLock.variants()["no-fencing"](), "no stale write")
     assert explanation.mistake.startswith("The storage does not look at the tokens")
     assert explanation.is_wrong
-    assert [number for number, _ in broke(trace)] == [3, 7, 10, 11]
+    assert [number for number, _ in blamed_steps(trace)] == [3, 7, 10, 11]
 
 
 def test_a_fault_that_is_spent_is_no_way_out() -> None:
@@ -52,7 +52,7 @@ def test_a_fault_that_is_spent_is_no_way_out() -> None:
 
 def test_of_what_holds_it_is_said_which_fault_would_break_it() -> None:
     report = check(TwoPhaseCommit(), ["agreement", "non-blocking"])
-    found = margins(report.check, report.verdicts, 60)
+    found = fault_margins(report.check, report.verdicts, 60)
     assert [(need.what, need.outcome, need.length) for need in found["non-blocking"]] == [
         ("a lost message", "holds", None),
         ("a crash", "violated", 2),

@@ -4,8 +4,8 @@ import pytest
 from attrs import evolve
 from sample_traces import crowd, three_phase_commit
 
-from everyway.counterexamples.folding import MOST_ROWS, folds
-from everyway.counterexamples.layout import laid_out
+from everyway.counterexamples.folding import MAX_ROWS, folds
+from everyway.counterexamples.layout import lay_out
 from everyway.counterexamples.svg import to_svg
 from everyway.counterexamples.terminal import to_text
 from everyway.counterexamples.trace import Cause
@@ -13,7 +13,7 @@ from everyway.counterexamples.trace import Cause
 
 def test_short_runs_do_not_fold():
     assert folds(three_phase_commit()) == ()
-    assert folds(crowd(5, MOST_ROWS, 1)) == ()
+    assert folds(crowd(5, MAX_ROWS, 1)) == ()
 
 
 def test_steps_to_blame_never_fold():
@@ -32,9 +32,9 @@ def test_what_is_sent_or_arrives_within_a_fold_can_be_painted(seed):
 
 
 def test_a_folded_run_has_a_row_for_each_fold():
-    layout = laid_out(crowd(nodes=6, steps=200, seed=3))
+    layout = lay_out(crowd(nodes=6, steps=200, seed=3))
     shown = list(layout.shown())
-    assert len(shown) <= MOST_ROWS
+    assert len(shown) <= MAX_ROWS
     assert [layout.rows[one[0] if isinstance(one, range) else one.number] for one in shown] == list(
         range(1, len(shown) + 1)
     )

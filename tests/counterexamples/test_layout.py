@@ -17,7 +17,7 @@ from sample_traces import (
 )
 from script import Script
 
-from everyway.counterexamples.layout import CHIP, ROW, Way, laid_out, ways
+from everyway.counterexamples.layout import CHIP_HEIGHT, ROW_HEIGHT, Route, lay_out, routes
 from everyway.counterexamples.metrics import text_width
 from everyway.counterexamples.svg import to_svg
 from everyway.counterexamples.trace import Trace
@@ -52,7 +52,7 @@ def chips_of(picture: ElementTree.Element) -> list[Box]:
     found = []
     for chip in picture.iter(f"{SVG}rect"):
         x, y, width, height = (float(chip.get(name, 0)) for name in ("x", "y", "width", "height"))
-        if height == CHIP:
+        if height == CHIP_HEIGHT:
             found.append(Box(x, y, x + width, y + height))
     return found
 
@@ -88,16 +88,16 @@ def test_everything_lies_within_the_picture(name: str) -> None:
 @pytest.mark.parametrize("name", SAMPLES)
 def test_every_step_has_a_row_of_its_own_in_the_order_in_which_it_happened(name: str) -> None:
     trace = SAMPLES[name]()
-    layout = laid_out(trace)
+    layout = lay_out(trace)
     heights = [layout.y(step.number) for step in trace.steps]
-    assert all(below - above == ROW for above, below in itertools.pairwise(heights))
-    ends = [way.end for way in layout.ways]
+    assert all(below - above == ROW_HEIGHT for above, below in itertools.pairwise(heights))
+    ends = [route.end for route in layout.routes]
     assert len(ends) == len(set(ends))
 
 
-def ways_of(trace: Trace) -> dict[str, Way]:
+def routes_of(trace: Trace) -> dict[str, Route]:
     nodes = [lifeline.node for lifeline in trace.lifelines]
-    return {f"{way.message.label} {way.message.to}": way for way in ways(trace.messages, nodes)}
+    return {f"{route.message.label} {route.message.to}": route for route in routes(trace.messages, nodes)}
 
 
 def test_what_arrives_first_has_the_outermost_track() -> None:
@@ -106,8 +106,8 @@ def test_what_arrives_first_has_the_outermost_track() -> None:
     script.choose("C", "WAITING", *((name, name, "prepare") for name in names[1:]))
     for name in ("P2", "P1", "P3"):
         script.deliver(name, "PREPARED")
-    found = ways_of(script.trace("Told", "a broadcast", "All know.", "All can know."))
-    assert {name: (way.sent, way.end, way.track) for name, way in found.items()} == {
+    found = routes_of(script.trace("Told", "a broadcast", "All know.", "All can know."))
+    assert {name: (route.sent, route.end, route.track) for name, route in found.items()} == {
         "prepare P2": (1, 2, 2),
         "prepare P1": (1, 3, 1),
         "prepare P3": (1, 4, 0),
@@ -117,27 +117,27 @@ def test_what_arrives_first_has_the_outermost_track() -> None:
 @pytest.mark.parametrize("seed", range(5))
 def test_no_two_messages_share_a_track_at_the_same_time(seed: int) -> None:
     trace = crowd(nodes=4, steps=40, seed=seed)
-    for one, other in itertools.combinations(ways_of(trace).values(), 2):
+    for one, other in itertools.combinations(routes_of(trace).values(), 2):
         place = (one.message.sender, one.side, one.track)
         if place == (other.message.sender, other.side, other.track):
             assert one.end <= other.sent or other.end <= one.sent
 
 
 def test_a_lifeline_is_dotted_from_crash_to_restart() -> None:
-    layout = laid_out(crash_while_sending())
-    assert [(s.node, s.first, s.last) for s in layout.stretches if not s.is_up] == [("C", 5, 12)]
+    layout = lay_out(crash_while_sending())
+    assert [(s.node, s.first, s.last) for s in layout.segments if not s.is_up] == [("C", 5, 12)]
 
 
 def test_a_partition_is_an_island_for_each_side_until_it_heals() -> None:
-    islands = laid_out(election()).islands
-    assert [(island.nodes, island.first, island.last) for island in islands] == [
+    partition_sides = lay_out(election()).partition_sides
+    assert [(area.nodes, area.first, area.last) for area in partition_sides] == [
         (("A",), 5, 9),
         (("B", "C"), 5, 9),
     ]
 
 
 def test_the_states_of_a_run_without_steps_are_shown() -> None:
-    layout = laid_out(broken_at_the_start())
+    layout = lay_out(broken_at_the_start())
     assert [(mark.node, mark.text, mark.is_blamed) for mark in layout.marks] == [
         ("C", "Committed", True),
         ("P1", "Init", False),
@@ -147,8 +147,8 @@ def test_the_states_of_a_run_without_steps_are_shown() -> None:
 
 
 def test_what_broke_the_promise_has_a_ring() -> None:
-    assert {mark.row for mark in laid_out(three_phase_commit()).marks if mark.is_blamed} == {14, 16, 17, 18}
-    assert not any(mark.is_blamed for mark in laid_out(SAMPLES["witness"]()).marks)
+    assert {mark.row for mark in lay_out(three_phase_commit()).marks if mark.is_blamed} == {14, 16, 17, 18}
+    assert not any(mark.is_blamed for mark in lay_out(SAMPLES["witness"]()).marks)
 
 
 def test_of_long_words_that_is_cut_in_which_they_do_not_differ() -> None:
@@ -158,6 +158,6 @@ def test_of_long_words_that_is_cut_in_which_they_do_not_differ() -> None:
     script.deliver("one")
     script.deliver("two")
     script.choose("A", f"{common} 2")
-    layout = laid_out(script.trace("Odd", "a test", "Odd.", "Odd."))
-    assert layout.ways[1].label.endswith("…to 2")
+    layout = lay_out(script.trace("Odd", "a test", "Odd.", "Odd."))
+    assert layout.routes[1].label.endswith("…to 2")
     assert layout.marks[-1].text.endswith("…to 2")

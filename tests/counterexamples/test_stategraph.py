@@ -8,14 +8,14 @@ import pytest
 from attrs import evolve
 
 from everyway.counterexamples.stategraph import (
-    WHOLE_LIMIT,
+    MAX_GRAPH_STATES,
     GraphEdge,
     GraphState,
     StateGraph,
     around,
+    full_graph,
     save_graph,
     to_graphviz,
-    whole,
 )
 
 DOOR = {
@@ -107,7 +107,7 @@ def test_the_end_of_a_witness_is_not_broken():
 
 
 def test_a_whole_graph():
-    drawn = whole(Door(), parts, str.upper, trapped=TRAPS, title="A door")
+    drawn = full_graph(Door(), parts, str.upper, trapped=TRAPS, title="A door")
     assert drawn.states == (
         state(0, "open", is_initial=True),
         state(1, "closed"),
@@ -130,20 +130,20 @@ def test_a_whole_graph():
 @pytest.mark.parametrize("at_most", [1, 4])
 def test_a_graph_too_large_to_be_read_is_refused(at_most):
     with pytest.raises(ValueError, match=f"more than {at_most} states.*\n.*around a counterexample instead"):
-        whole(Door(), parts, at_most=at_most)
-    assert len(whole(Door(), parts, at_most=5).states) == 5
+        full_graph(Door(), parts, at_most=at_most)
+    assert len(full_graph(Door(), parts, at_most=5).states) == 5
 
 
 def test_more_initial_states_than_can_be_read_are_refused_too():
     class Many:
         def initial(self):
-            return range(WHOLE_LIMIT + 1)
+            return range(MAX_GRAPH_STATES + 1)
 
         def steps(self, state):
             return []
 
-    with pytest.raises(ValueError, match=f"more than {WHOLE_LIMIT} states"):
-        whole(Many())
+    with pytest.raises(ValueError, match=f"more than {MAX_GRAPH_STATES} states"):
+        full_graph(Many())
 
 
 def test_the_path_is_a_thick_spine_of_numbered_steps():
@@ -174,7 +174,7 @@ def test_what_changed_and_what_is_lost_is_told_in_words_too():
     assert 's4 [label="● door rusty\\nkey lost\\nno way back"' in source
     assert 's0 [label="(0)\\ndoor open\\nkey here"' in source
     assert "broken here" in to_graphviz(around(Door(), PATH, parts)).source
-    assert "(start)" in to_graphviz(whole(Door(), parts)).source
+    assert "(start)" in to_graphviz(full_graph(Door(), parts)).source
 
 
 def test_the_step_that_breaks_the_promise_is_red():

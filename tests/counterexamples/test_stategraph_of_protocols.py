@@ -3,7 +3,7 @@
 import pytest
 
 from everyway import Faults, System, UsageError
-from everyway.counterexamples.stategraph import around, save_graph, to_graphviz, whole
+from everyway.counterexamples.stategraph import around, full_graph, save_graph, to_graphviz
 from everyway.explorer import Exploration
 from everyway.invariants.atomic_commit import non_blocking
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -68,14 +68,14 @@ def test_a_component_that_changed_is_marked():
 
 
 def test_the_whole_of_a_small_system():
-    drawn = whole(Counter())
+    drawn = full_graph(Counter())
     assert len(drawn.states) == 6
     assert len(drawn.edges) == 5 + 2 + 6
 
 
 def test_the_whole_of_a_large_one_is_refused():
     with pytest.raises(UsageError, match="more than 50 states"):
-        whole(Counter(bound=100), at_most=50)
+        full_graph(Counter(bound=100), at_most=50)
 
 
 @pytest.mark.parametrize("suffix", [".svg", ".png", ".pdf", ".gv"])

@@ -2,7 +2,7 @@
 
 from everyway import Faults, System
 from everyway.counterexamples.replay import replayed
-from everyway.counterexamples.story import written
+from everyway.counterexamples.story import describe_write
 from everyway.counterexamples.trace import Cause
 from everyway.explorer import Exploration
 from everyway.invariants.atomic_commit import agreement, non_blocking
@@ -33,7 +33,7 @@ def test_partitions_and_timeouts_are_told():
 
 
 def test_what_a_step_wrote_is_said_without_brackets():
-    assert written(Cause(1, "B", "queue", "()")) == "B's queue is empty"
-    assert written(Cause(1, "S", "times", "2")) == "S's times = 2"
-    assert written(Cause(1, "B", "queue", "(1)")) == "B's queue holds 1"
-    assert written(Cause(1, "A", "accepted", "(1, v1)")) == "A's accepted is (1, v1)"
+    assert describe_write(Cause(1, "B", "queue", "()")) == "B's queue is empty"
+    assert describe_write(Cause(1, "S", "times", "2")) == "S's times = 2"
+    assert describe_write(Cause(1, "B", "queue", "(1)")) == "B's queue holds 1"
+    assert describe_write(Cause(1, "A", "accepted", "(1, v1)")) == "A's accepted is (1, v1)"

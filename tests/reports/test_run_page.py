@@ -11,7 +11,7 @@ from browser import PROGRAM, Browser
 from patience import patience  # noqa: F401
 
 from everyway import Node, Protocol, Report, Steps, always, check, choice
-from everyway.counterexamples.layout import ways
+from everyway.counterexamples.layout import routes
 from everyway.models.catalogue import model
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.reports.run_page import run_page
@@ -115,7 +115,7 @@ def test_the_page_has_the_layout_of_all_other_pictures(browser: Browser, report:
     found = browser("[...document.querySelectorAll('[data-track]')].map((one) => one.dataset.track)")
     nodes = [lifeline.node for lifeline in trace.lifelines]
     assert sorted(found) == sorted(
-        f"{way.sent} {way.end} {way.side} {way.track}" for way in ways(trace.messages, nodes)
+        f"{route.sent} {route.end} {route.side} {route.track}" for route in routes(trace.messages, nodes)
     )
 
 
