@@ -1,9 +1,9 @@
-"""Counterexamples, from the schedule that an engine found to what a reader sees.
+"""Counterexamples: from the schedule that an engine found to the picture that a user sees.
 
-``replay.py`` runs a schedule again under the plain semantics and makes a trace of it (``trace.py``, ``recording.py``).
-``blame.py`` and ``explanation.py`` say why the promise broke, ``story.py`` and ``narration.py`` find the words.
+``replay.py`` runs a schedule under the reference semantics and builds a trace (``trace.py``, ``recording.py``).
+``blame.py`` and ``explanation.py`` find the cause of the violation; ``story.py`` and ``narration.py`` write the text.
 
-``layout.py`` places a run, one row a step; of a long one ``folding.py`` finds what needs no rows. ``svg.py`` paints
-that, and ``render.py`` saves it. ``terminal.py`` paints it as text, and ``page/`` makes the HTML page to step through.
-``stategraph.py`` and ``digraph.py`` draw graphs.
+``layout.py`` positions the elements of a space-time diagram, and ``folding.py`` collapses parts of long runs.
+``svg.py`` and ``terminal.py`` draw the diagram, ``render.py`` saves it, and ``page/`` is the interactive HTML page.
+``stategraph.py`` and ``digraph.py`` draw graphs with Graphviz.
 """

@@ -1,7 +1,7 @@
-"""Blame: the steps of a run without which its promise would have been kept.
+"""Blame: finds the steps of a run that caused its violation.
 
-Every value at the end of the run is put back, one at a time, to what it was earlier. If that alone keeps the promise,
-the step that wrote the value is to blame: it is a but-for cause (Halpern & Pearl, "Causes and explanations", 2005).
+Each value of the final state is reset in turn to the values that it had earlier. If this alone satisfies the property,
+the step that wrote the value is a but-for cause (Halpern & Pearl, "Causes and explanations", 2005).
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 def causes(
     prop: Property, violation: Broken, states: Sequence[Any], steps: Sequence[TraceStep]
 ) -> tuple[Cause, ...]:
-    """Return what broke a property at the end of a run, in the order in which it happened.
+    """Return the steps that caused a violation at the end of a run, in order.
 
-    If observers remembered what counts, these are the steps that they noted, and the last one. Otherwise they are the
-    steps that wrote the fields without which the promise would hold; of nodes that the predicate names, at least the
-    last change. If nothing else is known it is the last step.
+    If the property depends on an observer, these are the steps that the observer recorded, and the last step. Otherwise
+    they are the steps that wrote the decisive fields, including the last change of each node that the predicate names.
+    The fallback is the last step.
     """
     end = states[-1]
     named = [node for node in violation.nodes if isinstance(end, World) and node in end.roster.position]
@@ -49,7 +49,7 @@ def causes(
 
 
 def _satisfies(prop: Property, state: Any) -> bool:
-    """Return whether a state satisfies a property; not if the predicate was never meant for such a state."""
+    """Return whether a state satisfies a property. The state may be unreachable, so an error counts as False."""
     try:
         return not prop.is_premise_met(state) or prop.judge(state) is None
     except EverywayError:
@@ -57,7 +57,7 @@ def _satisfies(prop: Property, state: Any) -> bool:
 
 
 def _observed_steps(prop: Property, states: Sequence[Any], steps: Sequence[TraceStep]) -> Iterator[Cause]:
-    """Yield the steps that an observer noted, if the promise would hold had it noted less."""
+    """Yield the steps that changed an observer, if an earlier state of that observer would satisfy the property."""
     end = states[-1]
     noted: set[int] = set()
     for place in range(len(end.memory) if isinstance(end, World) else 0):
@@ -75,7 +75,7 @@ def _observed_steps(prop: Property, states: Sequence[Any], steps: Sequence[Trace
 
 
 def _decisive_writes(prop: Property, states: Sequence[Any], among: Iterable[str]) -> Iterator[Cause]:
-    """Yield what wrote each value that alone broke the promise; of a collection, all that made it grow."""
+    """Yield the last write of each value that is a but-for cause; for a collection, all its writes."""
     chosen = set(among)
     history = [{(node, field): value for node, field, value, _ in _values(state)} for state in states]
     for node, field, now, replace in _values(states[-1]):
@@ -95,7 +95,9 @@ def _decisive_writes(prop: Property, states: Sequence[Any], among: Iterable[str]
 
 
 def _values(state: Any) -> Iterator[tuple[str, str, Any, Callable[[Any], Any]]]:
-    """Yield the node, the field and the value of all that a state holds, each with what puts another value there."""
+    """Yield the node, field and value of each part of a state, with a function that returns the state with another
+    value there.
+    """
     if isinstance(state, World):
         for place, node in enumerate(state.states):
             for field in attrs.fields(type(node)):
@@ -133,7 +135,7 @@ def _with_cell(world: World, place: int, value: Any) -> World:
 
 
 def _last_change(states: Sequence[World], steps: Sequence[TraceStep], node: str) -> Cause:
-    """Return the step that brought a node into the state in which it ended; 0 if it was always in it."""
+    """Return the step that gave a node its final state label; step 0 if the label never changed."""
     words = [str(state[node]) for state in states]
     number = len(steps)
     while number and words[number - 1] == words[-1]:
@@ -148,7 +150,7 @@ def _nodes_read(prop: Property, end: World) -> list[str]:
 
 
 class _RecordingWorld:
-    """A world that remembers which nodes were looked at."""
+    """A proxy for a world that records which nodes a predicate reads."""
 
     def __init__(self, world: World) -> None:
         self._world = world
@@ -167,11 +169,11 @@ class _RecordingWorld:
         return len(self._world)
 
     def nodes(self, *kind: type) -> Any:
-        """Return the nodes of a class, noting them as read."""
+        """Return the nodes of a class, and record them as read."""
         return self._record(self._world.nodes(*kind))
 
     def live(self, *kind: type) -> Any:
-        """Return the nodes of a class that are up, noting them as read."""
+        """Return the nodes of a class that are up, and record them as read."""
         return self._record(self._world.live(*kind))
 
     def _record(self, nodes: Any) -> Any:

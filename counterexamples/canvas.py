@@ -1,4 +1,4 @@
-"""The canvas: elements of an SVG document; marks are paths, for fonts lack the characters."""
+"""Builds SVG documents. Symbols are drawn as paths, because many fonts lack those characters."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ from typing import Literal
 
 from everyway.language.printable import printable
 
-from .metrics import text_width
+from .metrics import pinned_width, text_width
 from .theme import Theme, ThemeName, style_sheet
 
 PAD = 28.0
-"""Between the edge of a picture and what is in it."""
+"""The margin around a picture, in pixels."""
 
 FONTS = "Helvetica, Arial, 'Liberation Sans', sans-serif"
 Anchor = Literal["start", "middle", "end"]
 
 
 def escaped(text: str) -> str:
-    """Return text as it may stand in an SVG or HTML document, between tags or in quotes."""
+    """Escape text for use in SVG or HTML, as element content or as an attribute value."""
     return html.escape(printable(text))
 
 
@@ -30,7 +30,7 @@ class Canvas:
         self.elements: list[str] = []
 
     def add(self, element: str) -> None:
-        """Paint an element over what is there."""
+        """Add an element on top of the existing ones."""
         self.elements.append(element)
 
     def text(
@@ -47,9 +47,9 @@ class Canvas:
         plate: str | None = None,
         lead: str = "",
     ) -> None:
-        """Write a line of text on its baseline.
+        """Write a line of text with its baseline at ``y``.
 
-        ``plate`` is the colour of a small ground behind it, and ``lead`` what it begins with in bold type.
+        ``plate`` is the colour of a background rectangle, and ``lead`` a prefix of the text that is set in bold.
         """
         if plate:
             width = text_width(words, size, bold=bold) + 4
@@ -59,10 +59,14 @@ class Canvas:
                 f'rx="3" fill="{plate}" opacity=".92"/>'
             )
         style = (' font-weight="bold"' if bold else "") + (' font-style="italic"' if italic else "")
+        rest = words[len(lead) :]
+        style += pinned_width(
+            text_width(lead, size, bold=True) + text_width(" ".join(f".{rest}".split())[1:], size, bold=bold)
+        )
         bold_lead = f'<tspan font-weight="bold">{escaped(lead)}</tspan>' if lead else ""
         self.add(
             f'<text x="{x:.1f}" y="{y:.1f}" font-size="{size}" fill="{colour or self.theme.ink}" '
-            f'text-anchor="{anchor}"{style}>{bold_lead}{escaped(words[len(lead) :])}</text>'
+            f'text-anchor="{anchor}"{style}>{bold_lead}{escaped(rest)}</text>'
         )
 
     def line(
@@ -75,7 +79,7 @@ class Canvas:
         )
 
     def cross(self, x: float, y: float, radius: float, colour: str, width: float = 2.6) -> None:
-        """Draw a cross: a fault, a crash, a violation."""
+        """Draw a cross, the symbol for faults and violations."""
         r = radius
         self.add(
             f'<path d="M{x - r:.1f} {y - r:.1f}l{2 * r} {2 * r}M{x + r:.1f} {y - r:.1f}l{-2 * r} {2 * r}" '
@@ -83,7 +87,7 @@ class Canvas:
         )
 
     def tick(self, x: float, y: float, radius: float, colour: str, width: float = 3) -> None:
-        """Draw a check mark: something good was reached."""
+        """Draw a check mark, the symbol for a goal that was reached."""
         r = radius
         self.add(
             f'<path d="M{x - r:.1f} {y:.1f}l{r * 0.7:.1f} {r * 0.8:.1f}l{r * 1.3:.1f} {-r * 1.7:.1f}" '
@@ -91,7 +95,7 @@ class Canvas:
         )
 
     def title(self, headline: str, subject: str, summary: tuple[str, ...], *, is_violation: bool) -> None:
-        """Write a headline with its mark, what it is about, and lines below."""
+        """Write a headline with its symbol, its subject beside it, and the summary lines below."""
         colour = self.theme.fault if is_violation else self.theme.success
         if is_violation:
             self.cross(PAD + 6, 29, 5, colour, 3)
@@ -114,7 +118,7 @@ class Canvas:
         *,
         is_violation: bool,
     ) -> None:
-        """Write lines in bold, and others below them, in a box with a mark."""
+        """Draw a box with a symbol, the bold lines of ``sentence``, and the lines ``below``."""
         colour, ground = (
             (self.theme.fault, self.theme.glow)
             if is_violation
@@ -140,7 +144,7 @@ class Canvas:
     def page(
         self, title: str, sentence: str, summary: str, width: float, height: float, theme: ThemeName
     ) -> str:
-        """Return the whole document; title, sentence and summary are for who cannot see it."""
+        """Return the SVG document. ``title``, ``sentence`` and ``summary`` are for screen readers."""
         sheet = f"<style>{style_sheet()}</style>" if theme == "auto" else ""
         heads = "".join(
             f'<marker id="{name}" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="7" markerHeight="7" '

@@ -1,7 +1,6 @@
-"""The run as a graph in the DOT language: one node a step, one edge for what directly came before it.
+"""Exports a trace in the DOT language, with a node for each step and an edge for each direct happened-before relation.
 
-Steps stand where they stand in the picture, so ``neato -n2`` draws it as read from top to bottom; other engines of
-Graphviz are free to lay it out as they like.
+Nodes have the positions of the SVG picture, which ``neato -n2`` keeps. Other Graphviz engines choose their own layout.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
-    """Return a run as a graph with fixed places."""
+    """Return a trace as a graph with fixed node positions."""
     import graphviz
 
     layout, colours = lay_out(trace, is_folded=False), THEMES["light" if theme == "auto" else theme]
@@ -52,9 +51,9 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
 
 
 def _escaped(text: str) -> str:
-    """Return text that Graphviz shows as it is: no HTML-like label, no escapes, no entities."""
+    """Escape text so that Graphviz does not interpret HTML-like labels, backslashes or entities in it."""
     import graphviz
 
-    # The value's own class keeps "<idle>" from being taken for a label in HTML; str() would lose it.
+    # The result is a str subclass that keeps "<idle>" from being parsed as an HTML-like label; str() would lose that.
     escaped: str = graphviz.escape(printable(text).replace("&", "&amp;"))
     return escaped

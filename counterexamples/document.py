@@ -1,4 +1,4 @@
-"""A plain page around diagrams: what the page of a frontier and that of the claims have in common."""
+"""The HTML skeleton shared by the frontier page and the claims page."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ summary { cursor: pointer } .picture { overflow-x: auto } img { margin: .6rem 0 
 
 
 def document(title: str, style: str, lines: Iterable[str]) -> str:
-    """Return an HTML page that needs nothing else.
+    """Return a self-contained HTML page.
 
     Args:
-        title: its title, as text.
-        style: CSS for what is special about it.
-        lines: what it shows, as HTML.
+        title: the page's title, as plain text.
+        style: additional CSS.
+        lines: the body, as HTML.
     """
     return "\n".join(
         [

@@ -1,4 +1,4 @@
-"""Why a run broke its promise, as a value that every report shows: the terminal, pytest, JSON and the page."""
+"""``Explanation``: why a run violates its property, as shown in the terminal, pytest, JSON and the run page."""
 
 from __future__ import annotations
 
@@ -6,79 +6,88 @@ from collections.abc import Iterator
 
 from attrs import frozen
 
-from everyway.language.naming import enumerated
+from everyway.language.naming import counted, enumerated
 
 from .story import describe_write
 from .trace import Trace
 
 MAX_CAUSES = 6
-"""Of more steps that broke a promise, the last ones are listed."""
+"""The maximum number of blamed steps that are listed; the last ones are kept."""
+HEADINGS = {
+    "what broke it": "caused by",
+    "the mistake": "variant's bug",
+    "the variant": "variant",
+    "what it took": "needs",
+    "last way out": "avoidable",
+}
+"""The heading shown for each section of ``Explanation.facts``. The section names are keys of the brief JSON."""
 
 
 @frozen
 class Need:
-    """One thing that happened in the run, and whether the promise can break without it."""
+    """A fault or rule that the run used, and the outcome of the check without it."""
 
     what: str
-    """E.g. "a crash"."""
+    """Its name, e.g. "a crash"."""
     without: str
-    """E.g. "without one"."""
+    """The phrase for its absence, e.g. "without one"."""
     outcome: str
-    """What the promise does without it: "holds", "violated", or "unknown" if there was no time to decide it."""
+    """The outcome without it: "holds", "violated", or "unknown" if the check ran out of time."""
     states: int
-    """How many states that check visited."""
+    """The number of states that this check visited."""
     length: int | None = None
-    """If the promise breaks without it as well: in how many steps."""
+    """If the outcome is "violated": the length of that counterexample."""
 
     def __str__(self) -> str:
         if self.outcome == "holds":
             return f"{self.what}: {self.without} the promise holds in all {self.states:,} states"
         if self.outcome == "violated":
-            return f"not {self.what}: {self.without} the promise breaks too, in {self.length} steps"
-        return f"{self.what}: whether the promise breaks {self.without} was not worked out"
+            steps = "" if self.length is None else f", in {counted(self.length, 'step')}"
+            return f"{self.what} is not needed: {self.without} the promise is violated too{steps}"
+        return f"{self.what} may be needed: the check {self.without.rstrip(',')} did not finish"
 
 
 @frozen
 class Explanation:
-    """Why a run broke its promise."""
+    """Why a run violates its property."""
 
     mistake: str = ""
-    """What the variant that was checked does otherwise than its protocol; empty if it is none."""
+    """How the checked variant differs from its protocol; empty if the model is not a variant."""
     is_wrong: bool = False
     """Whether the variant is known to be wrong."""
     needs: tuple[Need, ...] = ()
     ways_out: tuple[tuple[str, ...], ...] | None = None
-    """Before each step the other steps after which the promise could never have been broken, under the bounds of the
-    check; None if that was not worked out. Faults do not count: they would save it only by being spent."""
+    """For each step, the alternatives after which no violation is reachable under the bounds of the check; None if they
+    were not computed. Faults do not count, because they help only by using up the fault budget."""
 
     @property
     def last_way_out(self) -> tuple[int, str] | None:
-        """The last step before which there was a way out, by its number, and that way."""
+        """The number of the last step that has a safe alternative, and that alternative."""
         found = [(number, ways[0]) for number, ways in enumerate(self.ways_out or (), 1) if ways]
         return found[-1] if found else None
 
     def facts(self, trace: Trace) -> Iterator[tuple[str, list[str]]]:
-        """Yield everything as lines of text, each list below a heading."""
+        """Yield the name and the lines of each section of the explanation."""
         if trace.blame:
-            told = [
-                f"step {number}: {words}" if number else f"at the start: {words}"
-                for number, words in blamed_steps(trace)
+            lines = [
+                f"step {number}: {text}" if number else f"at the start: {text}"
+                for number, text in blamed_steps(trace)
             ]
-            yield "what broke it", told
+            yield "what broke it", lines
         if self.mistake:
             yield "the mistake" if self.is_wrong else "the variant", [self.mistake]
         if self.needs:
             yield "what it took", [str(need) for need in self.needs]
         if self.last_way_out is not None:
             number, way = self.last_way_out
-            yield "last way out", [f"before step {number}: {way}"]
+            yield "last way out", [f"until step {number}, if instead: {way}"]
         elif trace.is_violation and trace.loop is None and trace.steps:
-            none = "none: after every other step the promise could still have been broken later"
-            yield "last way out", ["not worked out" if self.ways_out is None else none]
+            none = "no: a violation stays possible after every alternative step"
+            yield "last way out", ["not computed" if self.ways_out is None else none]
 
 
 def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
-    """Yield the steps that broke a run's promise, each with what it wrote or did; 0 is the start."""
+    """Yield the number of each blamed step, with the values that it wrote or else its description. 0 is the start."""
     steps = sorted({cause.step for cause in trace.blame})
     for number in steps[-MAX_CAUSES:]:
         wrote = [describe_write(cause) for cause in trace.blame if cause.step == number and cause.value]

@@ -1,4 +1,4 @@
-"""Folding: long runs show what led to the broken promise, and one row for each stretch of other steps."""
+"""Folding: collapses the steps of a long run that are not relevant to its violation."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from .trace import Trace
 MAX_ROWS = 60
 """Longer runs are folded."""
 _MAX_KEPT_STEPS = 30
-"""So many steps keep their rows, so that those and the stretches between them are no more rows than ``MOST_ROWS``."""
+"""Maximum number of unfolded steps. With the folds between them they need at most ``MAX_ROWS`` rows."""
 _MIN_FOLD_STEPS = 3
 """Fewer steps than this are not worth folding."""
 
 
 def folds(trace: Trace) -> tuple[range, ...]:
-    """Return the stretches of steps that take one row together, by the steps' numbers.
+    """Return the ranges of step numbers that are collapsed into one row each.
 
-    The steps that broke the promise keep their rows. So do the last faults, and of the steps that happened before those
-    to blame (Lamport 1978) the nearest.
+    The blamed steps stay visible, as do the last faults and the nearest predecessors of blamed steps in the
+    happened-before order.
     """
     steps = trace.steps
     if len(steps) <= MAX_ROWS:
@@ -31,15 +31,15 @@ def folds(trace: Trace) -> tuple[range, ...]:
         if len(kept) >= _MAX_KEPT_STEPS:
             break
         kept.add(number)
-    segments = (list(same) for _, same in itertools.groupby(range(1, len(steps) + 1), kept.__contains__))
-    found = (range(one[0], one[-1] + 1) for one in segments if one[0] not in kept)
+    groups = (list(same) for _, same in itertools.groupby(range(1, len(steps) + 1), kept.__contains__))
+    found = (range(one[0], one[-1] + 1) for one in groups if one[0] not in kept)
     return tuple(one for one in found if len(one) >= _MIN_FOLD_STEPS)
 
 
 def _before(trace: Trace, numbers: list[int]) -> Iterator[int]:
-    """Yield the steps that happened before some others, those with the fewest steps between first."""
+    """Yield the happened-before predecessors of some steps, in breadth-first order."""
     seen = set(numbers)
-    for number in numbers:  # grows on the way
+    for number in numbers:  # the list is also the queue
         for cause in trace.steps[number - 1].causes:
             if cause and cause not in seen:
                 seen.add(cause)

@@ -1,11 +1,11 @@
-"""The layout of a run: one row a step, in the order in which it happened, and one column a node.
+"""The layout of a space-time diagram: one row per step, and one column per node.
 
-A message leaves its sender on a track beside the lifeline, waits there, and crosses over in the row in which it
-arrives. So no two arrows share a row, every label has a place of its own above its arrow, and a late message is seen
-as a long track. Of the messages that wait at the same side of a lifeline, the one that arrives first has the outermost
-track, so that it crosses none of the others.
+A message runs down a track beside its sender's lifeline, and crosses to the receiver in the row of its delivery. So no
+two arrows share a row, every label has room above its arrow, and a delayed message has a long track. Among the messages
+on one side of a lifeline, the first to arrive gets the outermost track, so that it crosses no other.
 
-Sizes are in pixels. The page lays out runs that its reader chooses, so ``page/picture.js`` does the same in JavaScript.
+A *chip* is the box that shows a node's new state label. Sizes are in pixels. ``page/picture.js`` repeats this layout in
+JavaScript, because the reader of the run page can choose other runs.
 """
 
 from __future__ import annotations
@@ -29,39 +29,39 @@ PAD = 24.0
 ROW_HEIGHT = 44.0
 """The height of a row."""
 STORY_WIDTH = 286.0
-"""The width of the column in which each step is told."""
+"""The width of the column of step descriptions."""
 CHIP_SIZE, LABEL_SIZE, STORY_SIZE, SMALL_SIZE = 12.0, 11.5, 12.5, 11.0
 CHIP_HEIGHT = 22.0
 """The height of a chip."""
 DOT_RADIUS = 5.0
-"""The radius of the circle of a step that leaves its node's word as it was."""
+"""The radius of the dot for a step that does not change its node's label."""
 TRACK_SPACING = 5.0
 """From one track to the next."""
 SPECIFICATION_WIDTH = 190.0
 """The width of the column of the specification's states."""
 CHANGES_WIDTH = 470.0
-"""The width of the column of changed fields, where there are no nodes."""
+"""The width of the column of changed fields, in systems without nodes."""
 MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 170.0, 160.0
 MIN_COLUMN_GAP = 104.0
 MIN_WIDTH = 560.0
-"""The least width of a picture, so that its headings have room."""
+"""The minimum width of a picture, which leaves room for its headings."""
 LINE_HEIGHT = 14.0
 """The height of a line of small text."""
 _MAX_ROW_LINES = 3
-"""So many lines have room in a row."""
+"""The number of text lines that fit into a row."""
 _MAX_UNDELIVERED = 6
-"""More messages on their way than this are counted, not listed."""
+"""The maximum number of undelivered messages that are listed; the rest are counted."""
 
 
 @frozen
 class Mark:
-    """What a step did to its node: a chip with the node's new state, or a small circle."""
+    """The symbol of a step on its node's lifeline: a chip with the new state, or a dot."""
 
     row: int
-    """The row of its step; 0 for a state at the start."""
+    """The row of its step; 0 for an initial state."""
     node: str
     text: str
-    """Empty for a circle."""
+    """Empty for a dot."""
     tone: Tone
     title: str
     is_crash: bool = False
@@ -77,21 +77,21 @@ class Mark:
 
 @frozen
 class Route:
-    """A message's way: down a track beside its sender's lifeline, then across to its receiver."""
+    """The path of a message: down a track beside its sender's lifeline, then across to its receiver."""
 
     message: TraceMessage
     sent: int
-    """The row in which it left; 0 if it was in flight at the start."""
+    """The row in which it was sent; 0 if it was in flight at the start."""
     end: int
     """The row in which it arrived or was lost."""
     side: Literal[-1, 1]
-    """On which side of the sender's lifeline it waits: 1 is right."""
+    """The side of the sender's lifeline that its track is on: -1 is left, 1 is right."""
     track: int
     """0 is the track next to the lifeline."""
     label: str = ""
-    """What stands on the arrow."""
+    """The text on the arrow."""
     shared_prefix: str = ""
-    """The beginning that it shares with another message: of long labels this is cut first."""
+    """The longest prefix that its label shares with another message's. A long label loses this part first."""
 
     @property
     def is_lost(self) -> bool:
@@ -124,7 +124,7 @@ class PartitionSide:
 
 @frozen
 class Layout:
-    """Where everything of a run goes."""
+    """The positions and texts of all elements of a diagram."""
 
     trace: Trace
     width: float
@@ -136,18 +136,18 @@ class Layout:
     story: tuple[tuple[str, ...], ...]
     """Each step as a sentence, in lines."""
     times: tuple[str, ...]
-    """When each step happened; empty where that is no later than the one before, or not known."""
+    """The time of each step; empty if it is unknown or equal to that of the previous step."""
     changes: tuple[tuple[str, ...], ...]
-    """Where there are no nodes: what the run began with, and what each step changed, in lines."""
+    """In a system without nodes: the initial state, then the changes of each step, in lines."""
     sentence: tuple[str, ...]
     promise: tuple[str, ...]
     summary: tuple[str, ...]
     undelivered: tuple[str, ...]
-    """What was still on its way in the end, in lines."""
+    """The messages still in flight at the end, in lines."""
     folds: tuple[range, ...] = ()
-    """Stretches of steps that take one row each; see ``folding.py``."""
+    """The ranges of steps that are collapsed into one row each; see ``folding.py``."""
     rows: tuple[int, ...] = field(init=False)
-    """Where each step stands, by its number."""
+    """The row of each step, by step number."""
 
     @rows.default
     def _count_rows(self) -> tuple[int, ...]:
@@ -156,7 +156,7 @@ class Layout:
         return tuple(itertools.accumulate((number not in folded for number in numbers), initial=0))
 
     def shown(self) -> Iterator[TraceStep | range]:
-        """Yield what has a row: the steps, and the folds in place of theirs."""
+        """Yield the content of each row: a step, or the range of a fold."""
         first = {fold[0]: fold for fold in self.folds}
         for step in self.trace.steps:
             if step.number in first:
@@ -166,7 +166,7 @@ class Layout:
 
     @property
     def top(self) -> float:
-        """Where the rows begin; above them are the names of the columns."""
+        """The y coordinate of the top of the first row, below the column headings."""
         head = 24 * len(self.sentence) + 17 * len(self.promise) + 16 * len(self.summary)
         names = 48.0 if self.columns or self.trace.shadow else 0.0
         return PAD + 10 + head + names
@@ -177,13 +177,13 @@ class Layout:
         return any(mark.row == 0 for mark in self.marks) or bool(self.changes) or bool(self.trace.shadow)
 
     def y(self, row: float) -> float:
-        """Return the middle of a step's row; the start is row 0, and from one row to the next it is 1."""
+        """Return the y coordinate of the middle of a step's row. The start is step 0; fractions lie between rows."""
         near = round(row)
         return self.top + ROW_HEIGHT * (self.rows[near] + row - near - 0.5 + self.has_start)
 
     @property
     def end(self) -> float:
-        """Where the rows end."""
+        """The y coordinate of the bottom of the last row."""
         return self.y(len(self.trace.steps) + 0.5)
 
     @property
@@ -193,12 +193,12 @@ class Layout:
 
     @property
     def lanes(self) -> tuple[float, float]:
-        """Where the nodes' columns begin and end."""
+        """The left and right edge of the area with the nodes' columns."""
         right = self.width - PAD - (SPECIFICATION_WIDTH + PAD if self.trace.shadow else 0)
         return PAD + STORY_WIDTH, right
 
     def track_x(self, route: Route) -> float:
-        """Return where a message waits; one to its own sender goes around the chips."""
+        """Return the x coordinate of a message's track. A message to its own sender is routed around the chips."""
         node = route.message.sender
         inner = 7.0
         if node == route.message.to:
@@ -207,7 +207,7 @@ class Layout:
 
 
 def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
-    """Return where everything of a run goes; a long one may be folded."""
+    """Return the layout of a trace. If ``is_folded``, a long run is folded."""
     folded = folds(trace) if is_folded else ()
     hidden = {number for fold in folded for number in fold}
     nodes = [lifeline.node for lifeline in trace.lifelines]
@@ -237,14 +237,14 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
 
 
 def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Route, ...]:
-    """Return the ways of all messages whose end is in the run."""
+    """Return the routes of all messages that are delivered or lost during the run."""
     place = {node: position for position, node in enumerate(nodes)}
     busy: dict[tuple[str, int], list[tuple[int, int, int]]] = {}
     found = []
     ended = [(message.delivered_by or message.lost_by or 0, message) for message in messages]
     for end, message in sorted(ended, key=lambda one: -one[0]):
         sent = message.copied_by or message.sent_by
-        if not end or end == sent:  # an answer for which nobody waits is never on its way
+        if not end or end == sent:  # an answer that nobody waits for is never in flight
             continue
         side: Literal[-1, 1] = 1 if place[message.to] >= place[message.sender] else -1
         taken = busy.setdefault((message.sender, side), [])
@@ -259,7 +259,7 @@ def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Rout
 
 
 def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
-    """Yield ways with their labels; of long ones that is cut what they have in common with others."""
+    """Yield the routes with their labels. A long label loses the prefix that it shares with another."""
     labels = dict.fromkeys(route.message.label for route in found)
     for route in found:
         words = route.message.label
@@ -274,7 +274,7 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
 
 
 def _marks(trace: Trace) -> list[Mark]:
-    """Return a mark for each step of a node, and for the initial states that matter, all without places."""
+    """Return a mark for each step of a node, and for initial states that are blamed or are all there is to show."""
     blamed = trace.rings
     chips = {step.node for step in trace.steps if step.chip or step.crashed}
     marks = []
@@ -327,7 +327,9 @@ def _mark(
 def _columns(
     trace: Trace, nodes: Sequence[str], marks: Sequence[Mark], found: Sequence[Route]
 ) -> tuple[dict[str, float], float]:
-    """Return each node's x, and where the last column ends: every label fits between two lifelines."""
+    """Return each node's x coordinate and the right edge of the last column, so that every label fits between two
+    lifelines.
+    """
     if not nodes:
         return {}, PAD + STORY_WIDTH
     heading = {
@@ -419,7 +421,7 @@ def _changes(trace: Trace) -> Iterator[tuple[str, ...]]:
 
 
 def _lines(words: str, width: float) -> tuple[str, ...]:
-    """Return words in as many lines as a row has room for; what is left is cut."""
+    """Wrap text into the lines of one row, truncating the rest."""
     lines = wrapped(words, STORY_SIZE, width)
     if len(lines) <= _MAX_ROW_LINES:
         return tuple(lines)
@@ -428,9 +430,9 @@ def _lines(words: str, width: float) -> tuple[str, ...]:
 
 
 def _undelivered(trace: Trace) -> str:
-    """Return what was on its way when the run ended, in words."""
+    """Describe the messages that were still in flight at the end of the run."""
     parts = []
-    for fate, where in ((Fate.IN_FLIGHT, "Still on the way"), (Fate.CUT_OFF, "Cut off by the partition")):
+    for fate, where in ((Fate.IN_FLIGHT, "Still in flight"), (Fate.CUT_OFF, "Cut off by the partition")):
         names = [f"{m.label} from {m.sender} to {m.to}" for m in trace.messages if m.fate is fate]
         more = [f"{len(names) - _MAX_UNDELIVERED} more"] if len(names) > _MAX_UNDELIVERED else []
         if names:

@@ -1,4 +1,4 @@
-"""Widths of text as a picture shows it, close enough for every renderer tried: those of Helvetica."""
+"""Measures, wraps and shortens text, using the metrics of Helvetica."""
 
 from __future__ import annotations
 
@@ -15,9 +15,16 @@ _WIDTHS = (
     556, 500, 556, 556, 278, 556, 556, 222, 222, 500, 222, 833, 556, 556, 556, 556, 333, 500, 278, 556, 500, 722,
     500, 500, 500, 334, 260, 334, 584,
 )  # fmt: skip
-_OTHER = 600
-_WIDE = 1000
-_BOLDER = 1.07
+_BOLD_WIDTHS = (
+    278, 333, 474, 556, 556, 889, 722, 238, 333, 333, 389, 584, 278, 333, 278, 278, 556, 556, 556, 556, 556, 556,
+    556, 556, 556, 556, 333, 333, 584, 584, 584, 611, 975, 722, 722, 722, 722, 667, 611, 778, 722, 278, 556, 722,
+    611, 833, 722, 778, 667, 778, 722, 667, 611, 722, 667, 944, 667, 667, 611, 333, 278, 333, 584, 556, 333, 556,
+    611, 556, 611, 556, 333, 611, 611, 278, 278, 556, 278, 889, 611, 611, 611, 611, 389, 556, 333, 611, 556, 778,
+    556, 556, 500, 389, 280, 389, 584,
+)  # fmt: skip
+_SYMBOL_WIDTHS = {"…": 1000, "→": 1000, "·": 278, "’": 222, "\N{NO-BREAK SPACE}": 278}
+_DEFAULT_WIDTH = 600
+_EAST_ASIAN_WIDTH = 1000
 
 
 def text_width(text: str, size: float, *, bold: bool = False) -> float:
@@ -26,22 +33,30 @@ def text_width(text: str, size: float, *, bold: bool = False) -> float:
     for character in printable(text):
         code = ord(character)
         if 32 <= code < 127:
-            total += _WIDTHS[code - 32]
+            total += (_BOLD_WIDTHS if bold else _WIDTHS)[code - 32]
         else:
-            total += _WIDE if code >= 0x2E80 else _OTHER
-    return total / 1000 * size * (_BOLDER if bold else 1.0)
+            total += _SYMBOL_WIDTHS.get(character, _EAST_ASIAN_WIDTH if code >= 0x2E80 else _DEFAULT_WIDTH)
+    return total / 1000 * size
+
+
+def pinned_width(width: float) -> str:
+    """Return the attributes that make an SVG text element ``width`` pixels wide in any font.
+
+    A viewer without Helvetica or Arial substitutes a font that may be much wider, such as DejaVu Sans.
+    """
+    return f' textLength="{width:.1f}" lengthAdjust="spacingAndGlyphs"' if width else ""
 
 
 def shorten(text: str, size: float, width: float, *, bold: bool = False, beside: str = "") -> str:
-    """Return the text, cut with an ellipsis so that it fits into a width; see ``cut``."""
+    """Shorten text with an ellipsis to fit a width in pixels; see ``cut``."""
     return cut(printable(text), lambda words: text_width(words, size, bold=bold) <= width, printable(beside))
 
 
 def cut(text: str, fits: Callable[[str], bool], beside: str = "", ellipsis: str = "…") -> str:
-    """Return the text, cut so that it fits.
+    """Shorten text with an ellipsis until ``fits`` accepts it.
 
-    Of what it has in common with the beginning of a text ``beside`` it more is cut, so that the difference stays, with
-    the word before it if there is room: "append…term 2".
+    The prefix that it shares with ``beside`` is cut first, so that the difference stays visible, with the preceding
+    word if there is room: "append…term 2".
     """
     if fits(text):
         return text
@@ -58,7 +73,7 @@ def cut(text: str, fits: Callable[[str], bool], beside: str = "", ellipsis: str 
 
 
 def common_prefix(text: str, other: str) -> str:
-    """Return what two texts begin with."""
+    """Return the longest common prefix of two texts."""
     pairs = itertools.takewhile(lambda pair: pair[0] == pair[1], zip(text, other, strict=False))
     return "".join(character for character, _ in pairs)
 

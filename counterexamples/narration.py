@@ -1,4 +1,4 @@
-"""Narration: the words around a picture: what was promised, what went wrong, under which bounds."""
+"""The text around a diagram: the headline, the property, and the conditions of the check."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.action import Kind
 from everyway.language.fairness import describe_fairness
-from everyway.language.naming import enumerated
+from everyway.language.naming import counted, enumerated
 from everyway.language.system import System
 from everyway.language.timing import Timing
 from everyway.language.world import World
@@ -21,7 +21,7 @@ from .trace import Cause
 
 
 def headline(prop: Property, is_violation: bool) -> str:
-    """Return what the picture shows, e.g. "Agreement violated"."""
+    """Return the short title of a trace, e.g. "Agreement violated"."""
     if prop.kind is PropertyKind.NO_DEADLOCK:
         return "Deadlock"
     name = capitalized(prop.name)
@@ -43,11 +43,11 @@ def summary(
     loop: int | None = None,
     timing: Timing | None = None,
 ) -> str:
-    """Return length, faults and bounds, e.g. "18 steps · 2 messages lost · shortest under losses ≤ 2"."""
+    """Return a run's length, faults and conditions, e.g. "18 steps · 1 crash · shortest run · crashes ≤ 1"."""
     kinds = Counter(step.kind for step in recording.steps)
     crashes = sum(step.crashed for step in recording.steps)
     wrong = Counter(step.kind for step in recording.steps if getattr(step.action, "is_false", False))
-    counted = (
+    counts = (
         (len(recording.steps), "step"),
         (kinds[Kind.LOSS], "message lost|messages lost"),
         (kinds[Kind.DUPLICATION], "duplicate"),
@@ -58,13 +58,13 @@ def summary(
         (wrong[Kind.TIMEOUT], "premature timeout"),
         (wrong[Kind.SUSPICION], "false suspicion"),
     )
-    parts = [_counted(number, word) for number, word in counted if number or word == "step"]
+    parts = [counted(number, *word.split("|")) for number, word in counts if number or word == "step"]
     if loop is not None:
-        bounds = f"under {system.bounds}; " if isinstance(system, System) else ""
+        bounds = f"{system.conditions}; " if isinstance(system, System) else ""
         return " · ".join([*parts, f"{bounds}{describe_fairness(system)}"])
-    shortest = "shortest" if is_shortest else "may not be the shortest"
+    shortest = "shortest run" if is_shortest else "may not be the shortest run"
     if isinstance(system, System):
-        shortest += f" under {system.bounds}" + (f"; {timing}" if timing else "")
+        shortest += f" · {system.conditions}" + (f"; {timing}" if timing else "")
     return " · ".join([*parts, shortest])
 
 
@@ -78,7 +78,7 @@ def sentence(
     blame: Sequence[Cause] = (),
     story: str = "",
 ) -> str:
-    """Return what went wrong in one sentence, or what was reached."""
+    """Return one sentence that says what went wrong, or which goal was reached."""
     if loop is not None:
         return _describe_lasso(violation, end, loop, steps)
     if violation is not None and violation.reason:
@@ -87,47 +87,47 @@ def sentence(
     if last:
         return _full_stop(capitalized(enumerated(list(last.values())), _names(end)))
     if prop.kind is PropertyKind.EVERY_STEP and story:
-        return _full_stop(f"This step breaks it: {story}")
+        return _full_stop(f"This step violates it: {story}")
     if not is_violation:
         return f"Reached: {_describe(end)}."
     if prop.kind is PropertyKind.NO_DEADLOCK:
-        return f"Nothing can happen any more, and the protocol is not done: {_describe(end)}."
+        return f"No step is possible, but the protocol has not finished: {_describe(end)}."
     lead = {
-        PropertyKind.NEVER: "This must never be",
-        PropertyKind.RECOVERABLE: "No way back from here",
-    }.get(prop.kind, "Broken in this state")
+        PropertyKind.NEVER: "Forbidden state reached",
+        PropertyKind.RECOVERABLE: "The goal is unreachable from here",
+    }.get(prop.kind, "Violated in this state")
     return f"{lead}: {_describe(end)}."
 
 
 def _describe_lasso(violation: Broken | None, end: Any, loop: int, steps: int) -> str:
-    """Return how a promise over time is broken: by what repeats for ever, or by the run's end."""
+    """Describe the violation of a liveness property: the loop, or the state in which the run stops."""
     if loop == steps:
-        when = f"after step {steps} nothing more need happen" if steps else "nothing need ever happen"
+        when = f"the run can stop after step {steps}" if steps else "the run can stop at the start"
     else:
         when = f"{format_steps(loop + 1, steps)} for ever"
     if violation is not None and violation.reason:
         return _full_stop(f"{capitalized(violation.reason, _names(end))}: {when}")
-    rest = f", and the run may stay like this: {_describe(end)}" if loop == steps else ""
+    rest = f", in this state: {_describe(end)}" if loop == steps else ""
     return _full_stop(f"{capitalized(when)}{rest}")
 
 
 def format_steps(first: int, last: int) -> str:
-    """Return steps that repeat in words, e.g. "steps 5 to 8 repeat"."""
+    """Describe a loop, e.g. "steps 5 to 8 repeat"."""
     return f"step {first} repeats" if first == last else f"steps {first} to {last} repeat"
 
 
 def promise(prop: Property, steps: int, is_violation: bool, remark: str, loop: int | None = None) -> str:
-    """Return the property in words, and the step that first broke it."""
+    """Return the property's description, and the step that first violated it."""
     words = _full_stop(prop.promise or f"'{prop.name}' {prop.kind.value}")
     if loop is not None:
-        when = "The run is fair: it puts nothing off for ever that it must not."
+        when = "This run satisfies the fairness assumptions."
     elif not is_violation:
-        when = f"Reached by step {steps}." if steps else "So from the start."
+        when = f"Reached by step {steps}." if steps else "True in the initial state."
     elif prop.kind is PropertyKind.RECOVERABLE:
-        when = f"After step {steps} no way leads there any more" if steps else "No way leads there"
+        when = f"Unreachable after step {steps}" if steps else "Unreachable from the start"
         when += f" ({remark})." if remark else "."
     else:
-        when = f"First broken by step {steps}." if steps else "Broken from the start."
+        when = f"First violated by step {steps}." if steps else "Violated in the initial state."
     return f"{capitalized(prop.name)}: {words} {when}"
 
 
@@ -137,17 +137,12 @@ def _describe(state: Any) -> str:
         for node in state:
             label, is_down = str(node), not state.is_up(node)
             label = "" if label == "-" else label
-            if label or is_down:  # else there is nothing to tell of it
+            if label or is_down:  # skip nodes without a label
                 words = " ".join([node.id, *filter(None, [label, "(down)" if is_down else ""])])
                 nodes.append(calm(words, state.roster.names))
         return ", ".join([*nodes, *(f"{name} = {value}" for name, value in variables_of(state))])
     text = str(state)
     return text if len(text) <= 120 else text[:117] + "..."
-
-
-def _counted(number: int, words: str) -> str:
-    one, _, many = words.partition("|")
-    return f"{number} {one if number == 1 else many or one + 's'}"
 
 
 def _names(state: Any) -> Collection[str]:

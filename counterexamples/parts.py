@@ -1,4 +1,4 @@
-"""Parts: the components of a state in words, of whatever kind the state is."""
+"""Splits a state of any type into named components, as text."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from everyway.language.naming import shown
 from everyway.language.world import World
 
 Parts = tuple[tuple[str, str], ...]
-"""A state's components: name and value in words."""
+"""The name and the value of each component, as text."""
 
 
 def variables_of(world: World) -> Parts:
-    """Return the variables that nodes share, in words."""
+    """Return the shared variables of a world."""
     return tuple(
         (name, shown(value)) for name, value in zip(world.roster.layout.names, world.cells, strict=True)
     )
 
 
 def parts_of(state: Any) -> Parts:
-    """Return a state's components in words: of a world the nodes and variables, of a class its fields."""
+    """Return the nodes and variables of a world, the items of a mapping, or the fields of an attrs class."""
     if isinstance(state, World):
         nodes = ((node.id, f"{node}{'' if state.is_up(node) else ' (down)'}") for node in state)
         return (*nodes, *variables_of(state))

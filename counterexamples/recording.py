@@ -1,4 +1,4 @@
-"""Recording: what happened in a run, step by step and message by message."""
+"""Converts a replayed run into the steps and messages of a trace."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ _TONE_PATTERNS = {
         r"\b(chosen|committed|completed?|confirmed|decided|done|elected|finished|leader|leads|paid)\b", re.I
     ),
 }
-"""The tones of words whose meaning is plain: a state called FAILED is never green."""
+"""Patterns that choose a tone from the meaning of a state label, so that FAILED is never green."""
 
 
 @frozen
 class Recording:
-    """The parts of a trace that follow from the run alone."""
+    """The parts of a trace that do not depend on the property."""
 
     lifelines: tuple[Lifeline, ...]
     initial: Mapping[str, str]
@@ -43,7 +43,7 @@ class Recording:
 
 
 def record(system: Any, run: Sequence[tuple[Any, Any]]) -> Recording:
-    """Return what happened in a run: pairs of an action and the state it led to, the first action None."""
+    """Return the recording of a run, given as pairs of an action and its resulting state; the first action is None."""
     if not isinstance(system, System):
         return _record_transition_system(run)
     log = _MessageLog(system.is_kept)
@@ -72,10 +72,10 @@ def record(system: Any, run: Sequence[tuple[Any, Any]]) -> Recording:
 
 @define
 class _MessageLog:
-    """The messages of the run, and which of them are in flight."""
+    """Tracks the messages of a run from sending to delivery or loss."""
 
     is_kept: Callable[[Envelope], bool]
-    """Tells whether a message stays on its way when it is delivered."""
+    """Returns whether a message remains in flight after delivery, as on a ``set`` network."""
     messages: list[TraceMessage] = field(factory=list)
     waiting: dict[Envelope, list[int]] = field(factory=dict)
     """The numbers of equal messages in flight, oldest first."""
@@ -101,16 +101,16 @@ class _MessageLog:
         return number
 
     def _equal(self, envelope: Envelope) -> list[int]:
-        """Return the messages in flight that are equal to one."""
+        """Return the numbers of the messages in flight that equal this one."""
         return self.waiting.setdefault(_as_sent(envelope), [])
 
     def deliver(self, envelope: Envelope, step: int) -> int:
         numbers = self._equal(envelope)
-        if envelope.call is Call.REQUEST:  # the open call is the latest
+        if envelope.call is Call.REQUEST:  # among equal requests, the open call is the latest
             numbers.insert(0, numbers.pop())
         number = numbers[0]
         if self.messages[number].delivered_by is not None:
-            # On a set network the message is still there: this is one more copy of it.
+            # A set network delivers a message any number of times; record each further delivery as a copy.
             original = self.messages[number].copy_of
             number = self.send(envelope, step, copy_of=number if original is None else original)
             numbers.remove(number)
@@ -128,9 +128,9 @@ class _MessageLog:
         return number
 
     def record_vanished(self, after: World, step: int) -> None:
-        """Note what is gone after a step though it was neither delivered nor lost by itself.
+        """Record the messages that disappeared in a step without being delivered or explicitly lost.
 
-        This may be an answer whose caller has hung up, or what followed a message over a connection that broke off.
+        These are answers whose caller stopped waiting, and messages queued on a connection that broke.
         """
         left = Counter(map(_as_sent, after.in_flight()))
         for envelope, numbers in self.waiting.items():
@@ -153,7 +153,7 @@ class _MessageLog:
 
 
 def _as_sent(envelope: Envelope) -> Envelope:
-    """Return a message as it was sent: that a caller hangs up, in this or another call, does not change it."""
+    """Return a message without the call status and number, which change when a caller stops waiting."""
     call = Call.REQUEST if envelope.call is Call.FORGOTTEN else envelope.call
     return evolve(envelope, call=call, number=None)
 
@@ -180,7 +180,7 @@ def _step(
     if message is not None and log.messages[message].sent_by:
         causes.add(log.messages[message].sent_by)
     if action.kind is Kind.SUSPICION and action.about is not None and not action.is_false:
-        causes.add(last[action.about])  # the crash of the node that is rightly suspected
+        causes.add(last[action.about])  # the crash of the suspected node
     chip = _chip(system, action, before, after)
     return TraceStep(
         number=number,
@@ -203,12 +203,12 @@ def _step(
 
 
 def _chip(system: System, action: Action, before: World, after: World) -> str | None:
-    """Return the node's new state in a word or two, if the word changed; always after a restart."""
+    """Return the node's new state label if it changed or the node restarted, otherwise None."""
     if action.node is None or action.kind is Kind.CRASH:
         return None
     now = str(after[action.node])
     if action.crashed:
-        # What the crash left is not what the step wrote; the step without the crash tells.
+        # The crash reset volatile fields, so take the label from the same step without the crash.
         if not action.wrote:
             return None
         whole = evolve(action, crashed=False, sent=(), unsent=())
@@ -293,7 +293,7 @@ def _record_transition_system(run: Sequence[tuple[Any, Any]]) -> Recording:
 
 
 def _tones(words: Sequence[str], first: set[str], chosen: Mapping[str, str]) -> dict[str, Tone]:
-    """Return a tone for every state word: the protocol's, or what the word means, or one by order of appearance."""
+    """Return a tone for each state label: the protocol's choice, else by meaning, else by order of appearance."""
     others = cycle(("wait", "near"))
     tones: dict[str, Tone] = {}
     for word in dict.fromkeys(words):

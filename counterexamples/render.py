@@ -1,4 +1,4 @@
-"""Rendering: saves the picture of a trace in the format that the file's name asks for."""
+"""Saves the picture of a trace in the format that the file's suffix selects."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ FORMATS = (".svg", ".png", ".pdf", ".gv", ".dot")
 
 
 class UnknownFormat(UsageError, ValueError):
-    """A file's name asks for a format that no picture is made in."""
+    """A file's suffix is not a supported picture format."""
 
 
 def save(trace: Trace, path: str | Path, theme: ThemeName = "light") -> Path:
-    """Save a trace's space-time diagram; the folder is made if it is not there.
+    """Save a trace's space-time diagram; create the folder if needed, and return the path.
 
     Args:
-        trace: what to draw.
-        path: where; ``.svg``, ``.png``, ``.pdf``, ``.gv`` or ``.dot`` chooses the format.
+        trace: the run to draw.
+        path: the file to write. Its suffix selects the format: ``.svg``, ``.png``, ``.pdf``, ``.gv`` or ``.dot``.
         theme: ``"light"``, ``"dark"``, or for SVG ``"auto"`` to follow the reader's browser.
 
     Raises:
@@ -34,7 +34,7 @@ def save(trace: Trace, path: str | Path, theme: ThemeName = "light") -> Path:
     """
     path = Path(path)
     suffix = checked_suffix(path)
-    fixed: ThemeName = "light" if theme == "auto" else theme  # only browsers know CSS variables
+    fixed: ThemeName = "light" if theme == "auto" else theme  # only browsers support CSS variables
     if suffix == ".svg":
         content = to_svg(trace, theme).encode()
     elif suffix == ".png":
@@ -49,11 +49,11 @@ def save(trace: Trace, path: str | Path, theme: ThemeName = "light") -> Path:
 
 
 def checked_suffix(path: Path) -> str:
-    """Return the format that a file's name asks for, or explain which there are."""
+    """Return a path's suffix in lower case. Raises ``UnknownFormat`` if it is not supported."""
     suffix = path.suffix.lower()
     if suffix not in FORMATS:
-        asked = f"'{path.suffix}'" if path.suffix else "a name without an ending"
+        asked = f"'{path.suffix}'" if path.suffix else "a name without a suffix"
         raise UnknownFormat(
-            f"cannot draw {path.name}: {asked} is no picture format. Use one of {', '.join(FORMATS)}."
+            f"cannot draw {path.name}: {asked} is not a picture format. Use one of {', '.join(FORMATS)}."
         )
     return suffix

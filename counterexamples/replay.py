@@ -1,7 +1,7 @@
-"""Replay: a schedule that an engine found is run again by the plain-Python semantics and becomes a trace.
+"""Replay: runs a schedule that an engine found under the reference semantics, and turns it into a trace.
 
-An engine may be fast and wrong; what a user is shown has happened in the reference semantics, step by step,
-and breaks the promise there.
+This guards against bugs in the fast engines: every counterexample that a user sees has been executed step by step, and
+violates its property.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ Schedule = Sequence[tuple[Any, Any]]
 """Pairs of an action and the state it led to; the first action is None."""
 
 MAX_FORWARD_STATES = 200_000
-"""Most states to visit when making sure that a trapped state really is trapped."""
+"""Maximum number of states visited to confirm that the goal of ``recoverable`` is unreachable."""
 
 
 class ReplayError(EverywayError):
-    """A schedule that an engine reported does not happen, or does not break the promise: a bug in the engine."""
+    """An engine reported a schedule that cannot be executed, or that does not violate its property."""
 
 
 def replayed(
@@ -52,18 +52,18 @@ def replayed(
     """Run a schedule again and return it as a trace.
 
     Args:
-        system: the system that was searched; a ``System`` is built afresh, with nothing remembered.
-        prop: the property that the schedule violates, or whose witness it is.
+        system: the system that was searched; a ``System`` is rebuilt, with empty caches.
+        prop: the property that the schedule violates or witnesses.
         schedule: the actions and states, as the engine found them.
         is_violation: False for the witness of ``possible``.
-        is_shortest: whether no shorter schedule shows the same.
-        loop: for a promise over time, the position from which the schedule repeats for ever.
-        remark: one more thing to say, such as how many states are trapped.
+        is_shortest: whether the schedule is known to be a shortest one.
+        loop: for a liveness property, the number of steps before the loop.
+        remark: an addition to the description, such as the number of trapped states.
         timing: the time bounds, if there are any.
-        times: when each state of the schedule is reached under them, in seconds.
+        times: in a timed check, the time at which each state is reached, in seconds.
 
     Raises:
-        ReplayError: if the schedule does not happen, or does not show what it should.
+        ReplayError: if the schedule cannot be executed, or does not violate or witness the property.
     """
     fresh = system.again() if isinstance(system, System) else system
     run = _execute(fresh, schedule)
@@ -105,25 +105,25 @@ def replayed(
 
 
 def _check_timing(system: System, timing: Timing, run: Schedule, times: Sequence[Fraction]) -> None:
-    """See that a run keeps to the time bounds, by the reference semantics of time."""
+    """Raise ``ReplayError`` if the reference semantics of time rejects a run."""
     timed = TimedSystem(system, timing)
     ticks = [time / timed.bounds.tick for time in times]
     late = (
-        "its times are no whole ticks"
+        "its times are not multiples of the tick"
         if any(tick.denominator != 1 for tick in ticks)
         else timed.rejects(run, [int(tick) for tick in ticks])
     )
     if late:
-        raise ReplayError(f"the schedule does not keep to its time bounds: {late}")
+        raise ReplayError(f"the schedule violates its time bounds: {late}")
 
 
 def _execute(system: Any, schedule: Schedule) -> list[tuple[Any, Any]]:
-    """Take each step of the schedule in the system."""
+    """Execute a schedule. Raises ``ReplayError`` if the system does not allow one of its steps."""
     if not schedule:
-        raise ReplayError("an empty schedule has no state at which it starts")
+        raise ReplayError("the schedule is empty, but needs at least an initial state")
     start = schedule[0][1]
     if start not in list(system.initial()):
-        raise ReplayError(f"the schedule starts at {start}, which is no initial state")
+        raise ReplayError(f"the schedule starts at {start}, which is not an initial state")
     run: list[tuple[Any, Any]] = [(None, start)]
     for number, (action, expected) in enumerate(schedule[1:], 1):
         if not any(taken == action and after == expected for taken, after in system.steps(run[-1][1])):
@@ -138,7 +138,7 @@ def _execute(system: Any, schedule: Schedule) -> list[tuple[Any, Any]]:
 def _confirm_violation(system: Any, prop: Property, run: Schedule, loop: int | None = None) -> Broken | None:
     """Return why the run violates the property; None for a witness.
 
-    Raises ``ReplayError`` if it shows neither.
+    Raises ``ReplayError`` if the run is neither a counterexample nor a witness.
     """
     end = run[-1][1]
     if prop.kind is PropertyKind.TEMPORAL:
@@ -150,28 +150,28 @@ def _confirm_violation(system: Any, prop: Property, run: Schedule, loop: int | N
         violation = prop.judge(end)
     if prop.kind is PropertyKind.POSSIBLE:
         if violation is not None:
-            raise ReplayError(f"the run that was to show '{prop.name}' does not")
+            raise ReplayError(f"the reported witness does not reach '{prop.name}'")
         return None
     if violation is None:
-        raise ReplayError(f"the run that was to violate '{prop.name}' does not")
+        raise ReplayError(f"the reported counterexample does not violate '{prop.name}'")
     if prop.kind is PropertyKind.NO_DEADLOCK and not _is_stuck(system, end):
-        raise ReplayError(f"the run that was to end in a deadlock can go on from {end}")
+        raise ReplayError(f"the reported deadlock has an enabled step: {end}")
     if prop.kind is PropertyKind.RECOVERABLE and not prop.is_premise_met(end):
-        raise ReplayError(f"'{prop.name}' says nothing of {end}")
+        raise ReplayError(f"the premise of '{prop.name}' is false in {end}")
     if prop.kind is PropertyKind.RECOVERABLE and _lasting_violation(system, prop, end) is None:
         raise ReplayError(f"'{prop.name}' can still be reached from {end}")
     return violation
 
 
 def _confirm_lasso(system: Any, prop: Property, run: Schedule, loop: int) -> Broken:
-    """Return why the goal of a promise over time is not met in the loop: the reason that names the fewest nodes."""
+    """Confirm that a lasso is fair and violates a liveness property; return the reason that names the fewest nodes."""
     if run[loop][1] != run[-1][1]:
         raise ReplayError("the schedule does not come back to the state at which its loop begins")
     unfair = unfairness(system, run, loop, fairness_classes(system))
     if unfair:
-        raise ReplayError(f"the run that was to violate '{prop.name}' is not fair: {unfair}")
+        raise ReplayError(f"the reported counterexample to '{prop.name}' is not fair: {unfair}")
     if lasso_satisfies(prop.formula, run, loop):
-        raise ReplayError(f"the run that was to violate '{prop.name}' does not")
+        raise ReplayError(f"the reported counterexample does not violate '{prop.name}'")
     violations = [violation for _, state in run[loop:] if (violation := prop.judge(state)) is not None]
     return min(
         violations, key=lambda violation: (not violation.reason, len(violation.nodes)), default=Broken()
@@ -183,10 +183,10 @@ def _is_stuck(system: Any, state: Any) -> bool:
 
 
 def _lasting_violation(system: Any, prop: Property, state: Any) -> Broken | None:
-    """Look forward from a state for one that satisfies the property; the search for trapped states goes backward.
+    """Search forward from a state for the goal of ``recoverable``, to cross-check the engine's backward search.
 
-    Return None if there is one. If there is none, return the flaw that names the fewest nodes: those are the
-    ones that are stuck whatever happens, while others may still come to an end.
+    Return None if the goal is reachable. Otherwise return the reason that names the fewest nodes: these are blocked on
+    every path, while the others may still finish.
     """
     least = prop.judge(state)
     seen, waiting = {state}, deque([state])

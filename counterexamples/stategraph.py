@@ -1,7 +1,7 @@
-"""The state graph: states as boxes, steps as arrows, around a counterexample or of a whole small system.
+"""Draws state graphs: the neighbourhood of a counterexample, or all states of a small system.
 
-Laid out by Graphviz: the program ``dot`` where there is one, its WebAssembly twin where not. Labels are plain,
-for the latter draws no HTML-like ones; a changed component is marked with a dot instead of bold type.
+Graphviz does the layout. Its WebAssembly build does not support HTML-like labels, so labels are plain text, and a
+changed component is marked with a dot instead of bold type.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ import attrs
 from attrs import define, field, frozen
 
 from everyway.language.errors import UsageError
+from everyway.language.naming import counted
 from everyway.language.printable import printable
 
 from .engines import graphviz_svg, svg_to_pdf, svg_to_png
@@ -28,21 +29,21 @@ if TYPE_CHECKING:
     import graphviz
 
 MAX_GRAPH_STATES = 200
-"""Most states of a graph that is drawn whole; more is a hairball."""
+"""The maximum number of states in a full graph; a larger one is unreadable."""
 _MAX_HORIZONTAL_STATES = 8
-"""Up to this many states the path runs from left to right, longer ones from top to bottom."""
+"""A path of up to this many states runs from left to right, a longer one from top to bottom."""
 _LABEL_CHARS, _PART_CHARS, _TITLE_CHARS = 32, 40, 90
-"""Characters in a line of an arrow's label, in a component of a state, in a line of the title."""
+"""Maximum characters per line of an edge label, a state's component, and the title."""
 
 _ENTITY = re.compile(r"&(?=#?\w+;)")
-"""What Graphviz takes for the beginning of a character's name, as in HTML."""
+"""Matches an ampersand that Graphviz would parse as the start of an HTML entity."""
 
 Trapped = Container[Hashable] | Callable[[Any], bool] | None
-"""The states from which a goal cannot be reached any more: all of them, or what tells of one; None for no goal."""
+"""The states from which the goal is unreachable, as a container or a predicate; None if there is no goal."""
 
 
 class TooManyStates(UsageError, ValueError):
-    """A system has more states than a drawing of all of them can show."""
+    """A system has too many states to draw its full graph."""
 
 
 @frozen
@@ -54,13 +55,13 @@ class GraphState:
     changed: frozenset[str] = frozenset()
     """Names of the components that differ from the state before."""
     position: int | None = None
-    """Its number on the path; None beside it."""
+    """Its index on the path; None if it is off the path."""
     is_broken: bool = False
-    """The end of a counterexample."""
+    """Whether the counterexample ends here."""
     is_trapped: bool = False
-    """The goal cannot be reached from here any more."""
+    """Whether the goal is unreachable from here."""
     is_initial: bool = False
-    """The system may start here."""
+    """Whether it is an initial state."""
 
 
 @frozen
@@ -71,7 +72,7 @@ class GraphEdge:
     target: int
     label: str
     step: int | None = None
-    """Its number on the path; None beside it."""
+    """Its step number on the path; None if it is off the path."""
 
 
 @frozen
@@ -82,7 +83,7 @@ class StateGraph:
     states: tuple[GraphState, ...]
     edges: tuple[GraphEdge, ...]
     more: Mapping[int, int]
-    """How many further steps from a state are not drawn."""
+    """For each state, the number of its outgoing steps that are not drawn."""
     is_violation: bool = True
 
 
@@ -97,17 +98,17 @@ def around(
     neighbours: int = 3,
     is_violation: bool = True,
 ) -> StateGraph:
-    """Return the path of a counterexample with a few of the states beside it.
+    """Return the path of a counterexample, with a few successors of each of its states.
 
     Args:
         system: any object with ``steps(state)``, which yields pairs of an action and the state it leads to.
         path: pairs of an action and the state it led to; the first action is None.
         parts: returns the components of a state that the picture shows.
-        label: returns an action in words.
-        trapped: the states from which a goal cannot be reached any more, or what tells of one whether it is such.
-        title: what the picture shows.
-        neighbours: how many successors beside the path are drawn for each of its states, faults last.
-        is_violation: whether the end of the path is where a promise is broken.
+        label: returns the text for an action.
+        trapped: the states from which the goal is unreachable, as a container or a predicate.
+        title: the picture's title.
+        neighbours: the number of off-path successors drawn for each state; faults are chosen last.
+        is_violation: whether the last state of the path violates a property.
     """
     drawing = _GraphBuilder(parts, label, trapped)
     for position, (action, state) in enumerate(path):
@@ -116,7 +117,7 @@ def around(
         if position:
             drawing.add_edge(before, action, state, position)
     spine = frozenset(state for _, state in path)
-    for state in dict.fromkeys(state for _, state in path):  # it may pass one several times
+    for state in dict.fromkeys(state for _, state in path):  # the path may visit a state several times
         onwards = [path[i + 1] for i in range(len(path) - 1) if path[i][1] == state]
         beside = [step for step in system.steps(state) if step not in onwards and step[1] != state]
         beside.sort(key=lambda step: getattr(step[0], "is_fault", False))
@@ -152,7 +153,7 @@ def full_graph(
             waiting.append(state)
         if len(drawing.keys) > at_most:
             raise TooManyStates(
-                f"the state graph has more than {at_most} states, which nobody can read.\n"
+                f"the state graph has more than {at_most} states, which is too many to draw.\n"
                 f"Draw it around a counterexample instead, or make the model smaller."
             )
 
@@ -168,7 +169,7 @@ def full_graph(
 
 @define
 class _GraphBuilder:
-    """A state graph that is being put together; each state gets its key when it is first met."""
+    """Builds a state graph, numbering the states in the order in which they are added."""
 
     parts: Callable[[Any], Parts]
     label: Callable[[Any], str]
@@ -187,9 +188,9 @@ class _GraphBuilder:
         is_broken: bool = False,
         is_initial: bool = False,
     ) -> bool:
-        """Add a state unless it is there; return whether it was not."""
+        """Add a state if it is new; return whether it was."""
         if state in self.keys:
-            if is_broken:  # the path ends where it has been before
+            if is_broken:  # the path ends in a state that it visited before
                 known = self.keys[state]
                 self.states[known] = attrs.evolve(self.states[known], is_broken=True)
             return False
@@ -206,7 +207,7 @@ class _GraphBuilder:
         self.edges.append(GraphEdge(self.keys[before], self.keys[after], self.label(action), step))
 
     def omit_steps(self, state: Any, steps: int) -> None:
-        """Note how many steps from a state are not drawn."""
+        """Record the number of steps from a state that are not drawn."""
         if steps > 0:
             self.more[self.keys[state]] = steps
 
@@ -220,7 +221,7 @@ class _GraphBuilder:
 
 
 def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digraph:
-    """Return a state graph as a ``graphviz.Digraph``: the path a thick spine, what lies beside it pale."""
+    """Return a state graph as a ``graphviz.Digraph``, with the path in thick lines and other states pale."""
     import graphviz
 
     colours = THEMES["light" if theme == "auto" else theme]
@@ -242,19 +243,19 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
         )
     for key, number in graph.more.items():
         if graph.states[key].position is None:
-            continue  # a box beside the path tells it inside, or these stubs would outnumber the states
+            continue  # an off-path state has the count in its label, to keep the graph small
         style = {"shape": "plaintext", "style": "", "fontsize": "9", "margin": "0.03,0.01", "height": "0.2"}
         drawing.node(f"more{key}", f"… {number} more", fontcolor=colours.soft, **style)
         drawing.edge(f"s{key}", f"more{key}", color=colours.line, style="dotted", arrowhead="none")
     arrows: dict[tuple[int, int, int | None], list[str]] = {}
     for edge in graph.edges:
-        # Several steps beside the path that lead from one state to another one share an arrow.
+        # Off-path steps between the same two states share an arrow.
         arrows.setdefault((edge.source, edge.target, edge.step), []).append(edge.label)
     introduced = {state.key for state in graph.states if state.position is not None}
     for (source, target, step), labels in arrows.items():
         style = _edge_style(graph, colours, source, target, step)
         if length and step is None and target in introduced:
-            # Only the path and the first arrow to a state beside it say where things stand.
+            # Only the path and the first arrow to each off-path state affect the layout.
             style["constraint"] = "false"
         introduced.add(target)
         drawing.edge(f"s{source}", f"s{target}", label=_edge_label(labels, step, runs_right), **style)
@@ -262,37 +263,38 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
 
 
 def _literal_label(lines: Iterable[str], end: str = "") -> str:
-    """Return lines as a label in which no character has a meaning of its own to Graphviz."""
+    """Return lines as a Graphviz label, with all special characters escaped."""
     import graphviz
 
-    # Line by line, for it is backslashes that part and align lines; as a whole, for "<...>" would be HTML-like.
+    # Escape each line separately, because backslashes separate and align lines. nohtml keeps "<...>" from being parsed
+    # as an HTML-like label.
     written = [graphviz.escape(_ENTITY.sub("&amp;", printable(line))) for line in lines]
     label: str = graphviz.nohtml((end or "\\n").join(written) + end)
     return label
 
 
 def _title(title: str) -> str:
-    # Lines that end in \l start at the picture's left edge, however wide the engine takes the font to be. The
-    # WebAssembly one takes bold type for narrower than it is; spaces make up for that.
+    # Lines that end in \l are left-aligned whatever the font metrics. The WebAssembly build underestimates the width of
+    # bold type, so pad with spaces.
     lines = [f"{line}      " for line in textwrap.wrap(title, _TITLE_CHARS)]
     return _literal_label([*lines, " "], end="\\l") if lines else ""
 
 
 def _label(state: GraphState, more: Mapping[int, int]) -> str:
-    """Return a state's number on the path, its components, why it is red, and beside the path what follows."""
+    """Return a state's label: its index on the path, its components, its status, and the number of omitted steps."""
     number = [] if state.position is None else [f"({state.position})"]
     if state.is_initial:
         number.append("(start)")
-    # Of a single component it goes without saying that it changed.
+    # Do not mark changes if there is only one component.
     changed = state.changed if len(state.parts) > 1 else frozenset()
     lines = [f"{'● ' if name in changed else ''}{name} {value}".strip() for name, value in state.parts]
     if state.is_trapped:
-        lines.append("no way back")
+        lines.append("goal unreachable")
     elif state.is_broken:
-        lines.append("broken here")
+        lines.append("violated here")
     if state.position is None and state.key in more:
-        steps = more[state.key]  # a bare number might be taken for one of components
-        lines.append(f"… {steps} more step{'' if steps == 1 else 's'}")
+        steps = counted(more[state.key], "more step")
+        lines.append(f"… {steps}")
     return _literal_label([*number, *map(_cut, lines)])
 
 
@@ -304,14 +306,14 @@ def _cut(line: str) -> str:
 def _edge_label(labels: Sequence[str], step: int | None, runs_right: bool) -> str:
     words = labels if step is None else [f"{step}. {labels[0]}"]
     lines = [line for label in words for line in _wrap_evenly(label)]
-    # Room between a label and its arrow, which Graphviz leaves too little of for thick ones.
+    # Add padding, because Graphviz puts labels too close to thick arrows.
     return _literal_label(
         [*lines, " "] if runs_right and step is not None else [f"  {line}" for line in lines]
     )
 
 
 def _wrap_evenly(label: str) -> list[str]:
-    """Return a label in as few lines as it needs, which are about equally long."""
+    """Wrap a label into the fewest lines, of about equal length."""
     lines = textwrap.wrap(label, _LABEL_CHARS, break_on_hyphens=False)
     for width in range(_LABEL_CHARS - 1, 0, -1):
         narrower = textwrap.wrap(label, width, break_long_words=False, break_on_hyphens=False)
@@ -354,7 +356,7 @@ def _edge_style(
 
 
 def save_graph(graph: StateGraph, path: str | Path, theme: ThemeName = "light") -> Path:
-    """Save a state graph; the file's name asks for the format, as in ``render.save``.
+    """Save a state graph in the format that the suffix selects, as ``render.save`` does.
 
     Raises:
         UsageError: for another format, or one that needs a program that is missing.

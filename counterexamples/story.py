@@ -1,4 +1,4 @@
-"""The story of a trace in plain sentences, one a step: for lists of steps, and for readers who see no pictures."""
+"""Describes each step of a trace as an English sentence."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ _NO_VERBS = re.compile(
 
 
 def told(action: Any) -> str:
-    """Return an action as a sentence without its full stop: who, what came, what the node did then.
+    """Return an action as a sentence without its full stop: the node, its trigger, and its reaction.
 
-    For example "P1 receives prepare from C and votes yes". Of a system of one's own it is the action as text.
+    For example "P1 receives prepare from C and votes yes". The action of a plain transition system is converted with
+    ``str``.
     """
     if not isinstance(action, Action):
         return capitalized(str(action))
@@ -40,7 +41,7 @@ def told(action: Any) -> str:
         case Kind.DROP if envelope:
             return f"{envelope.message} from {envelope.sender} arrives at {envelope.to}, which is down"
         case Kind.LOSS | Kind.DUPLICATION if envelope:
-            does = "loses" if action.kind is Kind.LOSS else "repeats"
+            does = "loses" if action.kind is Kind.LOSS else "duplicates"
             return f"The network {does} {envelope.message} from {envelope.sender} to {envelope.to}"
         case Kind.PARTITION:
             return f"The network splits: {' | '.join(' '.join(side) for side in action.sides)}"
@@ -52,7 +53,7 @@ def told(action: Any) -> str:
     because = [reason] if reason and reason not in (action.label, "timeout") and reason not in words else []
     writes = [", ".join(map(str, action.writes))] if action.writes else []
     if action.outcome and action.sent and action.label == spaced(action.handler):
-        # The handler may take several steps, and calls them all the same.
+        # The handler's alternative steps share one label, so distinguish them by what they send.
         writes.append(f"sends {enumerated(list(dict.fromkeys(str(one.message) for one in action.sent)))}")
     if because or writes:
         words += f" ({'; '.join(because + writes)})"
@@ -64,7 +65,7 @@ def told(action: Any) -> str:
 
 
 def _verb_phrase(label: str, *, first: bool = False) -> str:
-    """Return what a node did as the end of a sentence about it; handlers are named by verbs."""
+    """Return a step's label as the predicate of a sentence. Handler names usually start with a verb."""
     phrase = conjugate(label)
     if not phrase:
         return ""
@@ -72,7 +73,7 @@ def _verb_phrase(label: str, *, first: bool = False) -> str:
 
 
 def conjugate(phrase: str) -> str:
-    """Return what somebody does as it is said of them; as it is if it does not begin with a verb.
+    """Put the leading verb of a phrase into the third person; return other phrases unchanged.
 
     >>> conjugated("count vote"), conjugated("try again"), conjugated("be free"), conjugated("it is there already")
     ('counts vote', 'tries again', 'is free', 'it is there already')
@@ -92,13 +93,13 @@ def conjugate(phrase: str) -> str:
 
 
 def capitalized(words: str, names: Collection[str] = ()) -> str:
-    """Return a sentence with a capital at its beginning; a name such as v1 keeps its small letter."""
+    """Capitalize the first word of a sentence, unless it is one of ``names`` or looks like an identifier, such as v1."""
     first = re.match(r"(a|[a-z][a-z'’-]+)(?![\w.(\[])", words)
     return words[:1].upper() + words[1:] if first and first[0] not in names else words
 
 
 def calm(word: str, names: Collection[str] = ()) -> str:
-    """Return a state's word without shouting; names keep their capitals.
+    """Convert the upper-case words of a state label to sentence case, except for ``names``.
 
     >>> calm("PRECOMMITTED"), calm("CANDIDATE in term 2"), calm("TM HAS IT", ["TM"])
     ('Precommitted', 'Candidate in term 2', 'TM has it')
@@ -113,7 +114,7 @@ def calm(word: str, names: Collection[str] = ()) -> str:
 
 
 def describe_write(cause: Cause) -> str:
-    """Return what a step wrote, in words: "C's phase is committed", "B's queue is empty", "done[1] = 2"."""
+    """Describe the value that a step wrote: "C's phase is committed", "B's queue is empty", "done[1] = 2"."""
     node, field, value = cause.node, cause.field, cause.value
     if value in ("()", "{}"):
         value = "empty"

@@ -1,4 +1,4 @@
-"""The SVG painter: a run as a picture that is read from top to bottom."""
+"""Draws a trace as a space-time diagram in SVG, with time running downwards."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def to_svg(trace: Trace, theme: ThemeName = "light") -> str:
     """Return a run as an SVG document.
 
     Args:
-        trace: what to draw.
+        trace: the run to draw.
         theme: ``"light"``, ``"dark"``, or ``"auto"`` to follow the reader's browser.
     """
     return _Painter(lay_out(trace), theme).paint()
@@ -52,7 +52,7 @@ class _Painter:
         self.half_width = {mark.row: mark.half_width for mark in layout.marks if mark.row}
 
     def paint(self) -> str:
-        """Return the document; what is painted later covers what was painted before."""
+        """Return the SVG document. Later elements cover earlier ones."""
         self._heading()
         self._partition_sides()
         self._loop()
@@ -76,7 +76,7 @@ class _Painter:
             self.theme_name,
         )
 
-    # Around the run.
+    # Text around the diagram.
 
     def _heading(self) -> None:
         canvas, theme, layout = self.canvas, self.theme, self.layout
@@ -133,7 +133,7 @@ class _Painter:
     def _lines(
         self, x: float, y: float, lines: tuple[str, ...], colour: str, *, who: str = "", bold: bool = False
     ) -> None:
-        """Write lines around a height; the node that they begin with is written in bold type."""
+        """Write lines centred vertically on ``y``. A leading node name ``who`` is set in bold."""
         y += 4.3 - (len(lines) - 1) * LINE_HEIGHT / 2
         for number, line in enumerate(lines):
             lead = who if not number and line.startswith(f"{who} ") else ""
@@ -148,7 +148,7 @@ class _Painter:
             return
         middle = layout.width - PAD - SPECIFICATION_WIDTH / 2
         canvas.text(middle, layout.top - 27, "specification", 13, theme.soft, bold=True)
-        canvas.text(middle, layout.top - 12, "what it must look like", SMALL_SIZE, theme.soft)
+        canvas.text(middle, layout.top - 12, "its state after the step", SMALL_SIZE, theme.soft)
         texts = [(row, words) for row in range(len(trace.shadow)) if (words := trace.shadow_after(row))]
         for (above, _), (below, _) in itertools.pairwise(texts):
             dashes = ' stroke-dasharray="3 3"'
@@ -163,7 +163,7 @@ class _Painter:
                 y = layout.y(row) + 3.8 + LINE_HEIGHT * (number - (len(lines) - 1) / 2)
                 canvas.text(middle, y, line, SMALL_SIZE, theme.fault if is_wrong else theme.ink)
 
-    # Behind the run.
+    # Background.
 
     def _partition_sides(self) -> None:
         layout, theme = self.layout, self.theme
@@ -185,7 +185,7 @@ class _Painter:
             self.canvas.text(x0 + 9, y0 + 17, words, SMALL_SIZE, theme.wall, "start", bold=True)
 
     def _loop(self) -> None:
-        """Paint a dashed box around what repeats for ever, with the way back to its first step."""
+        """Paint a dashed box around the loop of a lasso, with an arrow back to its first step."""
         layout, theme = self.layout, self.theme
         if not self.trace.repeated:
             return
@@ -241,7 +241,7 @@ class _Painter:
         self.canvas.add("</g>")
 
     def _stop(self, route: Route) -> tuple[float, int]:
-        """Return where a message ends, and whether it gets there rightwards (1) or leftwards (-1)."""
+        """Return the x coordinate at which an arrow ends, and its direction: 1 is rightwards, -1 leftwards."""
         layout, message = self.layout, route.message
         x, to = layout.track_x(route), layout.columns[message.to]
         half_width = self.half_width.get(route.end, DOT_RADIUS) + 2
@@ -260,14 +260,14 @@ class _Painter:
         )
 
     def _background(self, row: int) -> str:
-        """Return the colour behind a row."""
+        """Return the background colour of a row."""
         is_band = row in self.trace.repeated or any(
             i.first <= row <= i.last for i in self.layout.partition_sides
         )
         return self.theme.band if is_band else self.theme.background
 
     def _label(self, route: Route) -> None:
-        """Write what a message says above its arrow, in the gap before its receiver."""
+        """Write a message's label above its arrow, next to the receiver."""
         layout, message = self.layout, route.message
         to = layout.columns[message.to]
         side = -1 if layout.columns[message.sender] < to else 1

@@ -1,7 +1,7 @@
-"""The counterexample as terminal text, painted from the layout that every picture has.
+"""Draws a trace as terminal text, from the same layout as the SVG picture.
 
-A step takes a line, an arrow carries its label, and where the terminal is wide enough the story stands at the left.
-Nodes that would stand too close to each other, and runs without nodes, become a list of steps.
+Each step takes one line, and arrows carry their labels. A wide terminal also shows the step descriptions on the left.
+If the columns would be too narrow, or there are no nodes, the output is a list of steps.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from everyway.language.deprecation import accept_old_keywords, alias_attribute, 
 from everyway.language.naming import enumerated
 from everyway.language.printable import printable
 
-from .explanation import Explanation
+from .explanation import HEADINGS, Explanation
 from .layout import Mark, Route, lay_out
 from .metrics import cut
 from .narration import format_steps
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from rich.console import Console, ConsoleOptions, RenderResult
 
 MIN_COLUMN_GAP = 12
-"""Columns closer than this are no diagram any more."""
+"""The minimum distance between two lifelines, in cells. Below it, a list replaces the diagram."""
 _MARGIN = 5
 """Room for the step's number."""
 _PIXELS_PER_CELL = 6.5
-"""So much of the layout's width goes into one column of the terminal, if there is room."""
+"""The number of layout pixels per terminal cell, if the terminal is wide enough."""
 _MIN_STORY_WIDTH = 34
-"""The least width of the story."""
+"""The minimum width of the column of step descriptions, in cells."""
 _STYLES: dict[Tone, str] = {
     "idle": "",
     "wait": "bright_blue",
@@ -70,19 +70,19 @@ class Glyphs:
     is_ascii: bool = False
 
     def written(self, words: str) -> str:
-        """Return words in characters that the terminal has, on one line, and none that commands it."""
+        """Return text on one line, with control characters escaped; in ASCII if ``is_ascii``."""
         words = printable(words)
         if self.is_ascii:
-            # Decomposed, so that of an accented letter at least the letter is left.
+            # Decompose accented letters, so that the base letter survives.
             decomposed = unicodedata.normalize("NFKD", words.translate(_ASCII))
             bare = "".join(c for c in decomposed if not unicodedata.combining(c))
             words = bare.encode("ascii", "replace").decode()
-        # Of what is left only unusual spaces are not printable. The selector goes, for rich measures a character
-        # before one otherwise than alone.
+        # The only unprintable characters left are unusual spaces. Drop the variation selector, because it changes the
+        # width that rich measures for the preceding character.
         return "".join(c if c.isprintable() else " " for c in words if c != "\N{VARIATION SELECTOR-16}")
 
     def cut(self, words: str, room: int, beside: str = "") -> str:
-        """Return words as ``written``, shortened if they are wider than the room; see ``metrics.cut``."""
+        """Return text as ``written`` does, shortened to ``room`` cells; see ``metrics.cut``."""
         if room <= 0:
             return ""
         return cut(
@@ -90,7 +90,7 @@ class Glyphs:
         )
 
     def wrapped(self, words: str, width: int, indent: str = "", hanging: str = "") -> Iterator[str]:
-        """Yield words as ``written``, in lines of a width; no word is parted but one that is wider than a line."""
+        """Yield text as ``written`` does, wrapped to ``width`` cells. A word wider than a line is shortened."""
         line = indent
         is_empty = True
         for word in filter(None, words.replace("\n", " ").split(" ")):
@@ -146,7 +146,7 @@ _ASCII = str.maketrans(
 
 @frozen
 class TerminalDiagram:
-    """A trace, drawn when it is printed by rich, in the width of the console or a smaller one."""
+    """A rich renderable that draws a trace in the console's width, or in ``width`` if that is smaller."""
 
     trace: Trace
     width: int | None = None
@@ -162,13 +162,13 @@ class TerminalDiagram:
 def to_terminal(
     trace: Trace, width: int | None = None, ascii_only: bool = False, explanation: Explanation | None = None
 ) -> TerminalDiagram:
-    """Return a trace as something that rich prints.
+    """Return a rich renderable for a trace.
 
     Args:
-        trace: what to draw.
+        trace: the run to draw.
         width: in columns; by default that of the terminal.
-        ascii_only: use no character above 127.
-        explanation: why the promise was broken, to stand below.
+        ascii_only: whether to use only ASCII characters.
+        explanation: the explanation of the violation, to print below the diagram.
     """
     return TerminalDiagram(trace, width, ascii_only, explanation)
 
@@ -177,7 +177,7 @@ def to_text(trace: Trace, width: int = 80, ascii_only: bool = False) -> str:
     """Return a trace as plain text without colours; the arguments are those of ``to_terminal``."""
     from rich.console import Console
 
-    # A console looks round for terminals, notebooks and colours unless it is told that there are none.
+    # Without these arguments, the console would detect terminals, notebooks and colour support.
     console = Console(
         width=width,
         file=io.StringIO(),
@@ -193,9 +193,9 @@ def to_text(trace: Trace, width: int = 80, ascii_only: bool = False) -> str:
 
 @define
 class _Line:
-    """One line of the diagram: a character and a style for each column of the terminal.
+    """One line of the diagram: a character and a style for each terminal cell.
 
-    A wide character has the column after its own too, which then holds no character.
+    A double-width character also occupies the next cell, which holds an empty string.
     """
 
     width: int
@@ -205,19 +205,19 @@ class _Line:
         self.cells = [(" ", "")] * self.width
 
     def put(self, at: int, words: str, style: str = "") -> tuple[int, int]:
-        """Write words from a column on, or as near as they fit; return where they start and end."""
+        """Write text at a cell, shifted as needed to fit the line; return its start and end."""
         at = end = max(0, min(self.width - cell_len(words), at))
         for character in words:
             size = cell_len(character)
             if end + size > self.width:
                 break
-            if not size and end > at:  # an accent of the character before
+            if not size and end > at:  # a combining character
                 before = end - 1 if self.cells[end - 1][0] else end - 2
                 self.cells[before] = (self.cells[before][0] + character, style)
                 continue
             self.cells[end : end + size] = [(character, style), ("", style)][:size]
             end += size
-        # No half of a wide character is left at either end.
+        # Erase double-width characters that were half overwritten at either end.
         if at > 0 and cell_len(self.cells[at - 1][0]) == 2:
             self.cells[at - 1] = (" ", "")
         if end < self.width and self.cells[end][0] == "":
@@ -225,7 +225,7 @@ class _Line:
         return at, end
 
     def as_text(self) -> Text:
-        """Return the line without the room at its end."""
+        """Return the line as styled text."""
         text = Text(no_wrap=True, end="")
         for style, run in itertools.groupby(self.cells, key=lambda cell: cell[1]):
             text.append("".join(character for character, _ in run), style)
@@ -243,13 +243,13 @@ class _Painter:
         self.margin = _MARGIN + (times + 1 if times else 0)
         left, right = layout.lanes
         self.story = self.page - self.margin - int((right - left) / _PIXELS_PER_CELL)
-        """The width of the story; 0 where there is no room for it."""
+        """The width of the column of step descriptions; 0 if it does not fit."""
         if self.story < _MIN_STORY_WIDTH:
             self.story = 0
         self.width = self.page - self.margin - self.story
         scale = min((right - left) / self.width, _PIXELS_PER_CELL)
         gaps = [int((b - a) / scale) for a, b in itertools.pairwise((left, *layout.columns.values(), right))]
-        while sum(gaps) > self.width:  # the widest gaps give way first
+        while sum(gaps) > self.width:  # shrink the widest gaps first
             gaps[gaps.index(max(gaps))] -= 1
         self.x = dict(zip(layout.columns, itertools.accumulate(gaps), strict=False))
 
@@ -263,7 +263,7 @@ class _Painter:
             yield from self._lines_of(" ".join(self.layout.undelivered), "dim", " " * _MARGIN, " " * _MARGIN)
         yield from self._footer()
 
-    # Around the picture.
+    # Text around the diagram.
 
     def _lines_of(self, words: str, style: str, indent: str = "", hanging: str = "  ") -> Iterator[Text]:
         for line in self.glyphs.wrapped(words, self.page, indent, hanging):
@@ -278,8 +278,9 @@ class _Painter:
         yield Text("\n", end="")
 
     def _footer(self) -> Iterator[Text]:
-        """Yield why the promise was broken, each fact with its heading before it."""
-        facts = list(self.explanation.facts(self.trace)) if self.explanation is not None else []
+        """Yield the explanation, with each section's heading on the left."""
+        sections = self.explanation.facts(self.trace) if self.explanation is not None else ()
+        facts = [(HEADINGS[name], lines) for name, lines in sections]
         if facts:
             yield Text("\n", end="")
         size = max((cell_len(heading) for heading, _ in facts), default=0) + 2
@@ -290,11 +291,10 @@ class _Painter:
                     yield Text.assemble((" " * size if line else lead, "dim"), f"{text}\n", end="")
 
     def _row(self, number: int, lines: Iterator[Text]) -> Iterator[Text]:
-        """Yield the lines of a step with its number and time before the first, between the ends of a loop, and with
-        the specification's state where the step changed it."""
+        """Yield a step's lines with its number and time, plus loop markers and changes of the specification's state."""
         repeated = self.trace.repeated
         if repeated and number == repeated[0]:
-            yield self._rule(f"for ever: {format_steps(number, repeated[-1])}")
+            yield self._rule(f"loop: {format_steps(number, repeated[-1])}")
         stamp = f"{number:>3}  " if number else " " * _MARGIN
         time = self.glyphs.written(self.layout.times[number - 1]) if number else ""
         for line in lines:
@@ -308,10 +308,10 @@ class _Painter:
             indent = " " * self.margin
             yield from self._lines_of(f"{mark} specification: {specified}", style, indent, f"{indent}    ")
         if repeated and number == repeated[-1]:
-            yield self._rule(f"and again from step {repeated[0]}")
+            yield self._rule(f"back to step {repeated[0]}")
 
     def _rule(self, words: str) -> Text:
-        """Return a line across the picture with words in it."""
+        """Return a horizontal rule with a caption."""
         line = _Line(self.page)
         line.put(_MARGIN, self.glyphs.dash * (self.page - _MARGIN), "dim")
         line.put(_MARGIN + 2, f" {self.glyphs.cut(words, self.page - _MARGIN - 4)} ", "bold")
@@ -334,7 +334,7 @@ class _Painter:
                 yield from self._row(step.number, self._step(step))
 
     def _step(self, step: TraceStep) -> Iterator[Text]:
-        """Yield a line, and more if the words take more; there the lifelines and the tracks go on."""
+        """Yield the lines of a step. Lifelines and tracks continue through any extra lines of text."""
         if self.story:
             texts = list(self.glyphs.wrapped(step.story or step.text, self.story - 2))
             style = "red" if step.is_fault else ""
@@ -351,9 +351,9 @@ class _Painter:
             yield below.as_text()
 
     def _lanes(self, row: float) -> tuple[_Line, int, int]:
-        """Return the picture of a row, and from where to where its mark and its arrow reach.
+        """Draw a row; return the line, and the first and last cell covered by its mark and arrow.
 
-        If it is no whole number, it is the picture of what is between two rows.
+        A fractional ``row`` draws the space between two rows.
         """
         line, layout, glyphs = _Line(self.width), self.layout, self.glyphs
         for one in layout.segments:
@@ -385,12 +385,12 @@ class _Painter:
         return line, low, high
 
     def _max_state_width(self, node: str) -> int:
-        """Return how wide a node's state may be, so that the arrows to it have room, too."""
+        """Return the maximum width of a node's state label that leaves room for arrows."""
         gaps = (abs(x - self.x[node]) for other, x in self.x.items() if other != node)
         return min(gaps, default=self.width // 2) - 1
 
     def _centred(self, line: _Line, node: str, words: str, style: str) -> tuple[int, int]:
-        """Write words on a node's column."""
+        """Write text centred on a node's lifeline."""
         words = self.glyphs.cut(words, self._max_state_width(node))
         return line.put(self.x[node] - cell_len(words) // 2, words, style)
 
@@ -406,7 +406,7 @@ class _Painter:
         return self._centred(line, mark.node, f"[{words}]", style)
 
     def _track(self, route: Route) -> int:
-        """Return the column in which a message waits; one to its own sender goes around the states."""
+        """Return the cell of a message's track. A message to its own sender is routed around the state labels."""
         node, room = route.message.sender, self._max_state_width(route.message.sender)
         if node == route.message.to:
             widest = max((cell_len(mark.text) for mark in self.layout.marks if mark.node == node), default=0)
@@ -439,7 +439,7 @@ class _Painter:
         return low, self.width
 
     def _annotate(self, line: _Line, below: _Line, step: TraceStep, low: int, high: int) -> bool:
-        """Write what no arrow tells beside a mark, or on the line below it; return whether it is beside it."""
+        """Write a step's note beside its mark, or else on the line ``below``; return whether it fitted beside the mark."""
         words, style = step.story or step.text, "italic red" if step.is_fault else "italic"
         if not high:  # a step of the network
             line.put(0, self.glyphs.rule * self.width, "magenta")
@@ -460,10 +460,10 @@ class _Painter:
             return False
         return True
 
-    # Instead of a diagram.
+    # The list of steps.
 
     def _list(self) -> Iterator[Text]:
-        """Yield the steps as sentences, beside each the node's new state or, without nodes, what changed."""
+        """Yield each step as a sentence, beside its node's new state or, without nodes, the changed fields."""
         changes = [" ".join(lines) for lines in self.layout.changes]
         rows = {0: ("start", changes[0], "bold")} if changes else {}
         for step in self.trace.steps:

@@ -1,7 +1,7 @@
-"""Colours: a light and a dark theme, and one that follows the reader's browser.
+"""Colours: a light theme, a dark theme, and one that follows the reader's browser.
 
-Red is kept for faults and the violation. The tones of states are told apart under deuteranopia and protanopia too
-(after Okabe & Ito's palette); text on them has a contrast of at least 4.5.
+Red is reserved for faults and violations. The tones of states are based on Okabe & Ito's palette, and stay distinct
+under deuteranopia and protanopia. Text on them has a contrast ratio of at least 4.5.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Literal
 import attrs
 from attrs import frozen
 
-from .trace import Tone
+from everyway.language.protocol import Tone
 
 ThemeName = Literal["light", "dark", "auto"]
 
@@ -33,19 +33,19 @@ class Theme:
     background: str
     ink: str
     soft: str
-    """Text and lines of less weight."""
+    """Secondary text and lines."""
     line: str
     arrow: str
     fault: str
     glow: str
-    """Behind what is guilty."""
+    """The background of crashes and violations."""
     success: str
     success_glow: str
     band: str
-    """Where the network is partitioned."""
+    """The background of partitions and loops."""
     wall: str
     card: str
-    """Behind a node's name."""
+    """The background of boxes."""
     tones: Mapping[Tone, Shade]
 
 
@@ -108,7 +108,7 @@ def variables(theme: Theme) -> dict[str, str]:
 
 
 def page_colours() -> str:
-    """Return the CSS that gives a page the colours of pictures, for light and dark."""
+    """Return the CSS that defines the light and dark colours as variables of an HTML page."""
     light, dark = variables(LIGHT), variables(DARK)
     return f":root{{{''.join(f'--{name}:light-dark({light[name]},{dark[name]});' for name in light)}}}"
 

@@ -1,7 +1,7 @@
-"""The trace: one run of a system as a value that every picture is painted from.
+"""``Trace``: one run of a system, as the value from which every picture and report is made.
 
-A trace knows nothing of how it was found or how it will be drawn. ``counterexamples.replay`` builds it, by
-running the schedule again under the plain-Python semantics.
+A trace is independent of the engine that found it and of the output format. ``replay.py`` builds it by running the
+schedule again under the reference semantics.
 """
 
 from __future__ import annotations
@@ -33,15 +33,15 @@ __all__ = [
 
 
 class Fate(Enum):
-    """What became of a message by the end of the trace."""
+    """The status of a message at the end of the trace."""
 
     DELIVERED = "delivered"
     LOST = "lost"
     """The network lost it, or it arrived at a node that was down."""
     TOO_LATE = "too late"
-    """An answer that nobody waits for any more."""
+    """An answer that arrived after its caller had stopped waiting."""
     CUT_OFF = "cut off"
-    """Still in flight at the end, on the wrong side of a partition."""
+    """Still in flight at the end, and separated from its receiver by a partition."""
     IN_FLIGHT = "in flight"
 
 
@@ -55,7 +55,7 @@ class Lifeline:
 
 @frozen
 class TraceMessage:
-    """One message of the run; a copy made by the network is a message of its own."""
+    """One message of the run. A duplicate made by the network is a separate message."""
 
     number: int
     """Its index in ``Trace.messages``."""
@@ -72,7 +72,7 @@ class TraceMessage:
     copy_of: int | None = None
     """The message that this one duplicates."""
     copied_by: int | None = None
-    """The step in which the network made the copy; None on a ``set`` network, which copies for free."""
+    """The step in which the network made the copy; None on a ``set`` network, where duplication takes no step."""
 
 
 @frozen
@@ -80,8 +80,8 @@ class Change:
     """One field of one component that a step changed."""
 
     where: str
-    """The node's id, or "network", "faults", an observer's name; empty for a variable that nodes share, and where there
-    are no nodes."""
+    """A node's id, an observer's name, "network" or "faults"; empty for shared variables and in systems without nodes.
+    """
     field: str
     before: Any
     after: Any
@@ -96,30 +96,31 @@ class TraceStep:
     text: str
     """The system's action as text, e.g. "P1 receives pre-commit from C: get ready"."""
     action: Any
-    """The system's own action, by which the step can be replayed."""
+    """The system's action object, with which the step can be replayed."""
     node: str | None = None
     """The node that acted, crashed or restarted; None for steps of the network."""
     chip: str | None = None
-    """The node's new state in a word or two; None if the word did not change."""
+    """The node's new state label; None if the label did not change."""
     note: str = ""
-    """Why a step that no message caused took place, e.g. "timeout: nothing from C"."""
+    """The reason for a step that no message triggered, e.g. "timeout: nothing from C"."""
     message: int | None = None
     """The message that was delivered, lost, dropped or duplicated."""
     sent: tuple[int, ...] = ()
-    """The messages that left in this step."""
+    """The messages sent in this step."""
     crashed_before_sending: tuple[str, ...] = ()
-    """If the node crashed in the middle of this step: the messages that never left, e.g. "pre-commit to P2"."""
+    """The messages not sent because the node crashed during this step, e.g. "pre-commit to P2"."""
     crashed: bool = False
-    """The node went down in this step, be it a crash of its own or one in the middle of sending."""
+    """Whether the node crashed, either as a separate step or in the middle of sending."""
     sides: tuple[tuple[str, ...], ...] = ()
     """For a partition: the groups of nodes that can still talk to each other."""
     is_fault: bool = False
     changes: tuple[Change, ...] = ()
     time: Fraction | None = None
-    """Under time bounds: when it happens, in seconds from the start."""
+    """In a timed check: the time of the step, in seconds from the start."""
     causes: tuple[int, ...] = ()
-    """The steps that directly happened before it (Lamport 1978): the last one of its node, the send, and of a node
-    that is rightly suspected its crash."""
+    """The step's direct predecessors in the happened-before order (Lamport 1978): its node's previous step, the step
+    that sent its message, and for a correct suspicion the crash.
+    """
     story: str = ""
     """The step as a sentence without its full stop, e.g. "P1 receives pre-commit from C and gets ready"."""
 
@@ -164,23 +165,23 @@ class Guilt(str):
 
 @frozen
 class Cause:
-    """One step that broke the promise; see ``blame.py``."""
+    """A step that is blamed for a violation; see ``blame.py``."""
 
     step: int
-    """Its number; 0 if the run began like this."""
+    """The step's number; 0 for the initial state."""
     node: str = ""
-    """The node that it concerns; empty for steps of the network, for variables, and where there are no nodes."""
+    """The affected node; empty for steps of the network, for shared variables, and in systems without nodes."""
     field: str = ""
     """The field that it wrote; empty for the state as a whole."""
     value: str = ""
-    """What the field has been since."""
+    """The value that it wrote, as text."""
     is_noted: bool = False
-    """An observer noted the step, and the promise is about what it noted."""
+    """Whether the step is blamed because an observer recorded it, and the property reads that record."""
 
 
 @frozen
 class Trace:
-    """One run, with what is needed to draw it and to tell its story."""
+    """A counterexample or witness, with everything needed to draw and describe it."""
 
     headline: str
     """E.g. "Agreement violated"."""
@@ -191,30 +192,30 @@ class Trace:
     sentence: str
     """What went wrong, e.g. "P3 committed although C, P1 and P2 aborted."."""
     promise: str
-    """The property in words, and the step that first broke it."""
+    """The property's description, and the step that first violated it."""
     property: str
     """The property's name."""
     lifelines: tuple[Lifeline, ...]
     initial: Mapping[str, str]
-    """Each node's state at the start, in a word or two."""
+    """Each node's initial state label."""
     steps: tuple[TraceStep, ...]
     messages: tuple[TraceMessage, ...]
     states: tuple[Any, ...]
     """The states before the first step and after each one: ``len(steps) + 1`` of them."""
     tones: Mapping[str, Tone]
-    """The tone of every state word that occurs in the trace."""
+    """The colour class of every state label in the trace."""
     blame: tuple[Cause, ...] = ()
-    """What broke the promise, in the order in which it happened."""
+    """The steps that are blamed for the violation, in order."""
     loop: int | None = None
-    """For a promise over time: after how many steps the rest repeats for ever; all of them if the run ends."""
+    """For a liveness property: the number of steps before the loop; ``len(steps)`` if the run stops instead."""
     shadow: tuple[str, ...] = ()
-    """For a claim to implement a specification: its state, in words, before the first step and after each one."""
+    """For a refinement: the specification's state as text, before the first step and after each one."""
     is_violation: bool = True
-    """False for a witness: a run that shows that something good can happen."""
+    """False for a witness: a run that reaches the goal of ``possible``."""
 
     @builtins.property
     def title(self) -> str:
-        """What happened, as a headline: what went wrong, or which goal was reached."""
+        """The headline: what went wrong, or which goal was reached."""
         return self.sentence if self.is_violation else self.headline
 
     @builtins.property
@@ -226,13 +227,13 @@ class Trace:
 
     @builtins.property
     def rings(self) -> frozenset[tuple[int, str]]:
-        """Where pictures ring what broke the promise: the steps, each with the node that it concerns, or that wrote."""
+        """The blamed steps, each with the node in whose column pictures mark it."""
         actors = ["", *(step.node or "" for step in self.steps)]
         return frozenset((cause.step, cause.node or actors[cause.step]) for cause in self.blame)
 
     @builtins.property
     def repeated(self) -> range:
-        """The numbers of the steps that repeat for ever; none if nothing does."""
+        """The numbers of the steps in the loop; empty if there is no loop."""
         return range(0) if self.loop is None else range(self.loop + 1, len(self.steps) + 1)
 
     def _repr_html_(self) -> str:
@@ -242,7 +243,7 @@ class Trace:
         return to_svg(self, "auto")
 
     def shadow_after(self, number: int) -> str:
-        """Return the specification's state after a step, in words; empty if that step did not change it."""
+        """Return the specification's state after a step, as text; empty if the step did not change it."""
         if not self.shadow or (number and self.shadow[number] == self.shadow[number - 1]):
             return ""
         return self.shadow[number]

@@ -1,6 +1,6 @@
-"""The run page: one HTML file that needs nothing else, with runs that can be stepped through and left.
+"""The run page: a self-contained HTML file in which the reader steps through runs and tries other steps.
 
-``template.html``, ``style.css`` and the scripts are put into one file with the data. Colours come from ``theme.py``.
+``template.html``, ``style.css``, the scripts and the data are combined into one file. Colours come from ``theme.py``.
 """
 
 from __future__ import annotations
@@ -22,11 +22,11 @@ from .space import Space
 __all__ = ["Space", "as_html", "as_json"]
 
 SCRIPTS = ("run.js", "picture.js", "panel.js", "page.js")
-"""The scripts in the order in which they build on each other; they are one module in the page."""
+"""The scripts in dependency order. The page concatenates them into one module."""
 
 
 def as_json(data: Any) -> str:
-    """Return data for the page; unprintable characters of a model are escaped, as they are in every report."""
+    """Return data as JSON for the page, with unprintable characters escaped as in every report."""
     return json.dumps(_printable(data), separators=(",", ":"))
 
 
@@ -39,11 +39,11 @@ def _printable(data: Any) -> Any:
 
 
 def as_html(data: Mapping[str, Any], *, is_served: bool = False) -> str:
-    """Return the page.
+    """Return the page as HTML.
 
     Args:
         data: what ``run.js`` reads: the tables of ``Space``, and a tab for each promise.
-        is_served: whether the page may ask the program that serves it for more.
+        is_served: whether the page may request further states from its server.
     """
     folder = resources.files(__name__)
     packed = zlib.compress(as_json(data).encode(), 9)

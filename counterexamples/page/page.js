@@ -1,4 +1,4 @@
-// The page around the run: the promises, what went wrong and why, the keys, and the address of a moment.
+// The frame around the run: tabs, headline, explanation, keyboard handling and the URL fragment.
 
 const MARKS = { violated: ['cross', 'bad'], holds: ['tick', 'good'], unknown: ['question', ''] }
 
@@ -21,52 +21,52 @@ function drawHead() {
     el('button', { class: 'tool', onclick: changeTheme, title: 'Key: t' }, 'Light / dark'))
 }
 
-/** What the verdicts take for granted, and what never happened in the search. */
+/** Show the assumptions of the verdicts, and what never happened in the search. */
 function drawCaveats() {
   const notices = promise().outcome === 'violated' ? [] : data.notices  // they do not weaken a counterexample
-  const lists = [['Assumed by every verdict', data.assumptions], [data.noticesHeading, notices]].filter(([, lines]) => lines?.length)
+  const lists = [['Assumptions', data.assumptions], [data.noticesHeading, notices]].filter(([, lines]) => lines?.length)
   $('caveats').replaceChildren(...lists.map(([heading, lines]) => el('div', { class: 'card' }, el('h2', {}, heading), lines.map((line) => el('p', {}, line)))))
   $('caveats').hidden = !lists.length
 }
 
-/** Facts about the run: what broke it, the mistake, what it took, and the last way out. */
+/** Show the explanation cards: the blamed steps, the variant, the faults needed, and the last way out. */
 function drawWhy() {
   const { causes, mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
   const card = (heading, ...content) => cards.push(el('div', { class: 'card' }, el('h2', {}, heading), content))
-  if (causes.length) card('What broke it', causes.map(([step, words]) => el('button', { class: 'cause', onclick: () => back(step) }, el('span', { class: 'number' }, step ? String(step) : 'start'), words)))
+  if (causes.length) card('Caused by', causes.map(([step, words]) => el('button', { class: 'cause', onclick: () => back(step) }, el('span', { class: 'number' }, step ? String(step) : 'start'), words)))
   if (mistake) card(mistake[0], el('p', {}, mistake[1]))
-  if (needs.length) card('What it took', needs.map(([isNeeded, what, rest]) => el('p', { class: !isNeeded && 'small' }, isNeeded ? el('b', {}, what) : what, rest)))
-  if (spare.length) card('How far it is from breaking', spare.map(([isBroken, what, rest]) => el('p', { class: !isBroken && 'small' }, isBroken ? el('b', {}, what) : what, rest)))
+  if (needs.length) card('Faults and rules needed', needs.map(([isNeeded, what, rest]) => el('p', { class: !isNeeded && 'small' }, isNeeded ? el('b', {}, what) : what, rest)))
+  if (spare.length) card('With one more fault', spare.map(([isBroken, what, rest]) => el('p', { class: !isBroken && 'small' }, isBroken ? el('b', {}, what) : what, rest)))
   if (exit) {
     const [step, edge, words] = exit
-    card('The last way out', el('p', {}, `Before step ${step}: ${words}. From there it can never break.`),
-      edge !== null && el('button', { class: 'more', onclick: () => { back(step - 1); take(edge) } }, 'Walk there'))
+    card('Last chance to avoid it', el('p', {}, `Before step ${step}: ${words}. After that, no violation is possible.`),
+      edge !== null && el('button', { class: 'more', onclick: () => { back(step - 1); take(edge) } }, 'Take this step'))
     cards.at(-1).classList.add('exit')
-  } else if (exitIsUnknown) card('The last way out', el('p', { class: 'small' }, 'Not worked out.'))
-  else if (causes.length && loop === null && promise().taken.length) card('The last way out', el('p', {}, 'None: after every other step it could still have broken later.'))
+  } else if (exitIsUnknown) card('Last chance to avoid it', el('p', { class: 'small' }, 'Not computed.'))
+  else if (causes.length && loop === null && promise().taken.length) card('Last chance to avoid it', el('p', {}, 'None: a violation stays possible after every alternative step.'))
   $('why').replaceChildren(...cards)
   $('why').hidden = !cards.length
 }
 
 function drawFoot() {
-  const keys = [['←', '→'], ['1', '…', '9'], ['Esc'], ['t']], meaning = ['step', 'take another way', 'back to the run that was found', 'light or dark']
+  const keys = [['←', '→'], ['1', '…', '9'], ['Esc'], ['t']], meaning = ['step', 'take another step', 'back to the run that was found', 'light or dark']
   $('foot').replaceChildren(...[
     data.command && el('p', {}, el('code', {}, data.command)),
     promise().test && el('details', {}, el('summary', {}, 'As a test'), el('pre', { tabindex: 0 }, promise().test)),
-    data.live && el('details', {}, el('summary', { onclick: writeTest }, 'Your walk as a test'), el('pre', { id: 'test', tabindex: 0 })),
+    data.live && el('details', {}, el('summary', { onclick: writeTest }, 'Your run as a test'), el('pre', { id: 'test', tabindex: 0 })),
     el('p', { class: 'keys' }, keys.map((pressed, at) => el('span', {}, pressed.map((key, after) => [after > 0 && ' ', el('kbd', {}, key)]), ` ${meaning[at]}`))),
-    el('p', {}, `${data.about} What may follow was worked out under these bounds: ${data.bounds}.`)].filter(Boolean))
+    el('p', {}, `${data.about} All results apply under these conditions: ${data.bounds}.`)].filter(Boolean))
 }
 
-/** Have the program write the reader's walk as a test. */
+/** Ask the server for a test that replays the reader's run. */
 async function writeTest() {
   const query = new URLSearchParams({ token: data.live, promise: promise().name, start: promise().start, way: taken.join('.') })
   $('test').textContent = await (await fetch(`/test?${query}`)).text()
 }
 
-// Moving.
+// Navigation.
 
-/** Look at a moment of the run. */
+/** Select the state after a step. `isAsking` opens the panel on phones; `isQuiet` suppresses scrolling. */
 function go(to, isAsking = false, isQuiet = false) {
   position = Math.max(0, Math.min(taken.length, to))
   showsAllOptions = false
@@ -74,13 +74,13 @@ function go(to, isAsking = false, isQuiet = false) {
   if (isAsking && isNarrow()) $('side').classList.add('open')
 }
 
-/** Go one row on or back; steps that are folded are one. */
+/** Move one row forward or back. A fold counts as one row. */
 function move(by) {
   const fold = foldAt(position + by)
   go(fold ? (by > 0 ? fold[1] : fold[0] - 1) : position + by)
 }
 
-/** Take one of the steps that are possible where the reader looks; what came later is forgotten. */
+/** Take a step that is enabled in the selected state, and discard the rest of the reader's run. */
 async function take(edge) {
   if (taken[position] === edge) return go(position + 1)
   const here = currentRun().visited[position]
@@ -120,13 +120,13 @@ function drawFrame() {
 function show(isQuiet) {
   const { visited, steps } = currentRun()
   const isLost = isOffTrace() && promise().taken.length > 0
-  $('walk').replaceChildren(...(isLost ? [el('span', {}, commonSteps() ? `You left the run after step ${commonSteps()}.` : 'You walk by yourself.'), el('button', { class: 'more', onclick: () => back() }, commonSteps() ? 'Back to it' : 'Show the run that was found')] : []))
+  $('walk').replaceChildren(...(isLost ? [el('span', {}, commonSteps() ? `You left the run after step ${commonSteps()}.` : 'You are choosing the steps.'), el('button', { class: 'more', onclick: () => back() }, commonSteps() ? 'Back to it' : 'Show the run that was found')] : []))
   drawPicture(visited, steps)
   drawStory(visited, steps)
   drawDetail(visited, steps)
   drawDock()
   const path = isOffTrace() ? `~${taken.join('.')}` : ''
-  // In the frame of a notebook the page has no address.
+  // Inside a notebook's iframe the page has no URL.
   if (location.protocol !== 'about:') history.replaceState(null, '', `${location.search}#${encodeURIComponent(promise().name)}/${position}${path}`)
   if (isQuiet) return
   const row = document.querySelector('.row.now')?.getBoundingClientRect(), low = innerHeight - (isNarrow() ? 230 : 20)
@@ -150,7 +150,7 @@ addEventListener('keydown', (event) => {
 addEventListener('resize', () => show(true))
 addEventListener('hashchange', () => location.reload())
 
-// The address says which promise, which step and which way.
+// The URL fragment holds the promise, the selected step and the reader's run.
 const [, asked, moment, path] = location.hash.match(/^#([^/]*)\/(\d+)(?:~([\d.]+))?$/) ?? []
 tab = Math.max(0, asked === undefined ? data.chosen : data.tabs.findIndex((one) => one.name === decodeURIComponent(asked)))
 taken = path && !data.live ? path.split('.').map(Number) : data.live && !moment ? [] : [...promise().taken]

@@ -1,4 +1,4 @@
-// What the reader can learn about one step: the story beside the picture, and the panel with everything about one moment.
+// The step descriptions beside the diagram, and the panel with the details of the selected step.
 
 /** Return a step as a sentence, the node's name in bold type. */
 function storyOf(step) {
@@ -36,14 +36,14 @@ function drawStory(visited, steps) {
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now))))),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),
-        'aria-label': `${counted(ways, 'way')} out before step ${step.number}`,
+        'aria-label': `${counted(ways, 'safe alternative')} to step ${step.number}`,
       }, el('span', {}, String(ways))),
       isFound && specification[step.number] && el('span', { class: 'specification' }, specification[step.number]))
   }))
   $('end').replaceChildren(verdictOn(visited.at(-1)))
 }
 
-/** A stretch of steps that did not lead to what broke the promise opens with a click. */
+/** Return the row of a fold, which opens on a click. */
 function foldedRow(first, last) {
   const open = () => { unfolded.add(first); go(first) }
   const classes = ['row', position === last && 'now', first > position && 'later'].filter(Boolean)
@@ -54,40 +54,42 @@ function foldedRow(first, last) {
 function verdictOn(end) {
   const { kind, title, outcome, name } = promise()
   if (!isOffTrace() && taken.length) return el('p', { class: outcome === 'violated' ? 'end bad' : 'end good' }, icon(outcome === 'violated' ? 'cross' : 'tick'), title)
-  if (end.distance === 0) return el('p', { class: 'end bad' }, icon('cross'), end.reason || `“${name}” is broken.`)
-  if (end.distance === NEVER && outcome === 'violated') return el('p', { class: 'end good' }, icon('tick'), `Saved: from here “${name}” can never break.`)
+  if (end.distance === 0) return el('p', { class: 'end bad' }, icon('cross'), end.reason || `“${name}” is violated.`)
+  if (end.distance === NEVER && outcome === 'violated') return el('p', { class: 'end good' }, icon('tick'), `Avoided: from here “${name}” cannot be violated.`)
   if (end.next && !end.next.length) return el('p', { class: 'end' }, 'The run ends here.')
-  return el('p', { class: 'end' }, kind === 'over time' ? 'Go on: choose what happens next.' : 'Choose what happens next.')
+  return el('p', { class: 'end' }, kind === 'over time' ? 'Continue: choose what happens next.' : 'Choose what happens next.')
 }
 
-/** Return how things stand at the moment that the reader looks at. */
+/** Return the status of the promise in the selected state. */
 function statusOf(state) {
   const { kind, loop, outcome, title } = promise()
   const isFound = !isOffTrace() && taken.length > 0, isEnd = isFound && position === taken.length
   const left = counted(taken.length - position, 'step')
   const say = (mark, words, tone = '') => el('p', { class: `fate ${tone}` }, icon(mark), words)
   if (state.distance === 0 || (isEnd && loop === null && outcome === 'violated')) return say('cross', state.reason || title, 'bad')
-  if (state.distance === NEVER) return say('tick', outcome === 'violated' ? 'Safe: from here it can never break' : 'It holds on every way from here', 'good')
-  if (state.distance !== UNKNOWN) return say('clock', `Not broken yet; it can be, in ${counted(state.distance, 'step')}`)
+  if (state.distance === NEVER) return say('tick', outcome === 'violated' ? 'Safe: no violation is reachable from here' : 'It holds on every path from here', 'good')
+  if (state.distance !== UNKNOWN) return say('clock', `Not violated yet; a violation is ${counted(state.distance, 'step')} away`)
   if (isFound && kind === 'possible') return isEnd ? say('tick', 'Reached', 'good') : say('clock', `Reached in ${left}`)
   if (isFound && loop === taken.length) return say('clock', isEnd ? 'The run may end here' : `The run may end in ${left}`)
-  if (isFound && loop !== null) return say('clock', position > loop ? `Repeats for ever: after step ${taken.length} comes step ${loop + 1}` : 'On the way into the loop')
-  if (isFound && outcome === 'violated') return say('clock', `Not broken yet; it will be, in ${left}`)
-  return say('question', 'How this may end was not worked out')
+  if (isFound && loop !== null) return say('clock', position > loop ? `In the loop: after step ${taken.length} comes step ${loop + 1}` : 'Before the loop')
+  if (isFound && outcome === 'violated') return say('clock', `Not violated yet; this run violates it in ${left}`)
+  return say('question', 'Not computed whether a violation is reachable from here')
 }
 
 function badgeOf(step) {
   const { distance, isFault } = step
-  if (distance === NEVER && consumesFault(step)) return el('span', { class: 'badge' }, isFault ? 'fault spent' : 'message lost')
-  if (distance === NEVER) return el('span', { class: 'badge good' }, 'saves it')
-  if (distance === 0) return el('span', { class: 'badge bad' }, 'breaks it')
-  return distance === UNKNOWN ? null : el('span', { class: 'badge' }, `can break in ${distance}`)
+  if (distance === NEVER && consumesFault(step)) return el('span', { class: 'badge' }, isFault ? 'uses up a fault' : 'message lost')
+  if (distance === NEVER) return el('span', { class: 'badge good' }, 'avoids it')
+  if (distance === 0) return el('span', { class: 'badge bad' }, 'violates it')
+  return distance === UNKNOWN ? null : el('span', { class: 'badge' }, `${counted(distance, 'step')} from a violation`)
 }
 
 const MAX_OPTIONS = 6
 let showsAllOptions = false
 
-/** Return the steps that are possible in a state, the one that was taken first, and how many change nothing. */
+/**
+ * Return the steps enabled in a state, with the one that was taken first, and the number of steps that change nothing.
+ */
 function optionsIn(here) {
   const own = taken[position]
   const all = (here.next || []).map((step, edge) => ({ ...actionOf(step[0]), target: step[1], edge, distance: distanceAfter(step) }))
@@ -102,8 +104,8 @@ function drawOptions(here) {
   if (isOver) return []
   const { options, idle } = optionsIn(here)
   const saving = here.distance > 0 ? options.filter((one) => one.distance === NEVER && !consumesFault(one)).length : 0
-  const parts = [el('h3', {}, position < taken.length ? 'What could happen next' : 'What can happen next', saving > 0 && el('span', { class: 'badge good' }, `${counted(saving, 'way')} out`))]
-  if (!here.next) parts.push(el('p', { class: 'small' }, 'This page holds no more from here on. ', el('code', {}, 'everyway explore'), ' goes on.'))
+  const parts = [el('h3', {}, position < taken.length ? 'What could happen next' : 'What can happen next', saving > 0 && el('span', { class: 'badge good' }, `${counted(saving, 'safe step')}`))]
+  if (!here.next) parts.push(el('p', { class: 'small' }, 'This file does not contain the next steps. ', el('code', {}, 'everyway explore'), ' can compute them.'))
   else if (!options.length) parts.push(el('p', { class: 'small' }, 'Nothing: the run ends here.'))
   const shown = showsAllOptions ? options : options.slice(0, MAX_OPTIONS)
   shown.forEach((one, at) => parts.push(el('button', { class: one.edge === taken[position] ? 'next own' : 'next', onclick: () => take(one.edge) },
@@ -111,7 +113,7 @@ function drawOptions(here) {
     el('span', { class: 'what' }, storyOf(one), one.isFault && el('span', { class: 'tag' }, 'fault'), one.edge === taken[position] && el('span', { class: 'small' }, isOffTrace() ? ' · in your run' : ' · what happened')),
     here.distance > 0 && badgeOf(one))))
   const words = isOffTrace() ? [] : promise().ways[position] ?? []
-  words.forEach((story) => parts.push(el('div', { class: 'next' }, el('span', { class: 'what' }, story), el('span', { class: 'badge good' }, 'saves it'))))
+  words.forEach((story) => parts.push(el('div', { class: 'next' }, el('span', { class: 'what' }, story), el('span', { class: 'badge good' }, 'avoids it'))))
   if (options.length > shown.length) parts.push(el('button', { class: 'more', onclick: () => { showsAllOptions = true; show(true) } }, `${options.length - shown.length} more`))
   if (idle) parts.push(el('p', { class: 'small' }, `${idle} more would change nothing.`))
   return parts
@@ -122,29 +124,29 @@ function drawDetail(visited, steps) {
   const parts = [el('h2', {}, step ? storyOf(step) : 'The start'), statusOf(here)]
   if (data.tabs.length > 1) {
     const judged = data.tabs.map((one, at) => [one, data.distances[data.states[here.number][3]][at]]).filter(([one]) => ['always', 'never'].includes(one.kind))
-    parts.push(el('ul', { class: 'kept', 'aria-label': 'Promises at this moment' }, judged.map(([one, fate]) => el('li', { class: fate === 0 && 'broken' }, fate === 0 ? '✕ ' : '✓ ', one.name))))
+    parts.push(el('ul', { class: 'kept', 'aria-label': 'Promises in this state' }, judged.map(([one, fate]) => el('li', { class: fate === 0 && 'broken' }, fate === 0 ? '✕ ' : '✓ ', one.name))))
   }
   if (step) {
     const changes = changesOf(step)
     parts.push(el('h3', {}, 'What changed'), changes.length
       ? el('table', { class: 'diff' }, changes.map(([node, field, then, now]) => el('tr', {}, names.length > 0 && el('th', { scope: 'row' }, node), el('td', { class: 'field' }, field), el('td', {}, el('s', {}, then), ' ', el('mark', {}, now)))))
-      : el('p', { class: 'small' }, names.length ? 'No field and no variable.' : 'Nothing.'))
+      : el('p', { class: 'small' }, names.length ? 'No field or variable.' : 'Nothing.'))
     const isRepeated = promise().loop !== null && !isOffTrace() && position > promise().loop
     const sent = messagesIn(steps).filter((item) => item.sent === position && !item.isCopy)
     if (sent.length) {
       parts.push(el('h3', {}, 'What it sent'), el('table', {}, sent.map((item) => {
         const [, to, words] = data.messages[item.message]
-        const end = item.end ? el('button', { class: 'more', onclick: () => go(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : isRepeated ? 'arrives next time round' : 'does not arrive'
+        const end = item.end ? el('button', { class: 'more', onclick: () => go(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : isRepeated ? 'arrives in the next iteration' : 'does not arrive'
         return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `to ${to}`), el('td', {}, end))
       })))
     }
   }
   const specified = isOffTrace() ? undefined : promise().specification.slice(0, position + 1).findLast(Boolean)
   if (specified) parts.push(el('h3', {}, 'The specification'), el('p', { class: 'small' }, specified))
-  parts.push(...drawOptions(here), el('h3', {}, position ? `Everything after step ${position}` : 'Everything at the start'), tableOf(here, step))
+  parts.push(...drawOptions(here), el('h3', {}, position ? `State after step ${position}` : 'Initial state'), tableOf(here, step))
   if (names.length) {
     const flying = here.flying.map((message) => data.messages[message])
-    parts.push(el('h3', {}, 'On the way'), flying.length
+    parts.push(el('h3', {}, 'In flight'), flying.length
       ? el('table', {}, flying.map(([from, to, words]) => el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `${from} → ${to}`))))
       : el('p', { class: 'small' }, 'No messages.'))
   }
@@ -152,7 +154,7 @@ function drawDetail(visited, steps) {
   $('detail').scrollTop = 0
 }
 
-/** Return all fields that ever change, with their values in a state. */
+/** Return a table of the values in a state, for all fields that change in some state. */
 function tableOf(here, step) {
   return el('table', {}, data.locals.map(({ fields, states }, at) => {
     const now = localOf(here, at).values, then = step ? localOf(step.before, at).values : now
@@ -171,5 +173,5 @@ function drawDock() {
     el('div', { class: 'count' },
       el('button', { onclick: () => $('side').classList.toggle('open') }, position ? `Step ${position} of ${last}` : last ? `Start of ${counted(last, 'step')}` : 'The start', el('i', { class: 'grip' })),
       last > 0 && el('input', { type: 'range', min: 0, max: last, value: position, 'aria-label': 'Step', oninput: (event) => go(Number(event.target.value), false, true) })),
-    el('button', { class: 'step', 'aria-label': 'One step on', disabled: position === last, onclick: () => move(1) }, icon('right')))
+    el('button', { class: 'step', 'aria-label': 'One step forward', disabled: position === last, onclick: () => move(1) }, icon('right')))
 }

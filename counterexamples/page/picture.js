@@ -1,8 +1,8 @@
-// The run as a picture: one row a step, one column a node, messages on tracks beside the lifelines.
+// The space-time diagram: one row per step, one column per node, and messages on tracks beside the lifelines.
 
 const SVG = new Set(['svg', 'g', 'path', 'rect', 'circle', 'text', 'line'])
 
-/** Make an element; children are nodes or text, so nothing of a model is ever read as markup. */
+/** Create an element. Children are nodes or plain text, so text from a model is never parsed as markup. */
 function el(tag, attributes, ...children) {
   const made = SVG.has(tag) ? document.createElementNS('http://www.w3.org/2000/svg', tag) : document.createElement(tag)
   for (const [key, value] of Object.entries(attributes ?? {})) {
@@ -30,7 +30,7 @@ function widthOf(text, size, weight = 400) {
   return ruler.measureText(text).width
 }
 
-/** Return words that fit into a width; what is cut is in the middle, as values mostly differ at their ends. */
+/** Shorten text to a width in pixels. The middle is cut, because values usually differ at their ends. */
 function shorten(words, width, size, weight) {
   if (widthOf(words, size, weight) <= width) return words
   for (let kept = words.length - 1; kept > 4; kept--) {
@@ -40,13 +40,13 @@ function shorten(words, width, size, weight) {
   return words.length > 4 ? `${words.slice(0, 3)}…` : words
 }
 
-/** Return where everything goes on a screen of this width. */
+/** Return the sizes and coordinate functions of the diagram for the current screen width. */
 function gridOf(steps, hasWaysOut) {
   const narrow = isNarrow(), available = $('run').clientWidth
   const height = narrow ? 47 : steps.length > 12 ? 44 : 48
   const margin = hasWaysOut ? (narrow ? 30 : 56) : promise().loop !== null && !isOffTrace() ? 22 : 6
   const right = margin + (!narrow && !isOffTrace() && promise().specification.some(Boolean) ? 156 : 0)
-  // Where there are many nodes, the story is the first to give way; then the picture scrolls sideways.
+  // With many nodes, shrink the step descriptions first, and then scroll horizontally.
   const least = narrow ? 47 : 82, wanted = Math.min(330, available * 0.36)
   const text = narrow ? 34 : Math.max(200, Math.min(wanted, available - right - least * names.length))
   const column = Math.max((available - text - right) / Math.max(names.length, 1), least)
@@ -74,7 +74,7 @@ function drawPicture(visited, steps) {
   $('lanes').hidden = !names.length
   $('lanes').replaceChildren(
     ...data.nodes.map((node, at) => el('div', { class: 'lane', style: `left:${grid.x(at)}px;width:${grid.column - 4}px` }, el('b', {}, node.id), el('span', {}, node.role))),
-    ...(hasWaysOut ? [el('div', { class: 'ways-head' }, 'ways', el('br'), 'out')] : []))
+    ...(hasWaysOut ? [el('div', { class: 'ways-head' }, 'safe', el('br'), 'steps')] : []))
   if (!names.length) return $('picture').replaceChildren()
 
   const reach = {}
@@ -88,7 +88,7 @@ function drawPicture(visited, steps) {
       : []))
 }
 
-/** Where the network is split there is an island for each side, from the split to its end. */
+/** Return a shaded area for each side of each partition, from the split until it heals. */
 function partitionSidesOf(steps, grid) {
   const found = []
   for (let first = 0, last; first < steps.length; first = last) {
@@ -109,7 +109,7 @@ function partitionSidesOf(steps, grid) {
   return found
 }
 
-/** What repeats for ever stands in a dashed box, with the way back to its first step. */
+/** Return a dashed box around the loop of a lasso, with an arrow back to its first step. */
 function loopOf(steps, grid) {
   const { loop } = promise()
   if (loop === null || loop >= steps.length || isOffTrace()) return []
@@ -146,7 +146,7 @@ function lifelinesOf(visited, steps, grid) {
 
 const isBlamed = (step) => !isOffTrace() && promise().rings.some(([row, who]) => row === step.number && who === step.node)
 
-/** A chip is a new state, a circle a step that left the node's word as it was; what broke the promise has a ring. */
+/** Return a chip for each step that changes its node's label, and a dot for the others. Blamed steps get a ring. */
 function marksOf(steps, grid, reach) {
   const found = []
   for (const step of steps) {
@@ -180,7 +180,7 @@ function messagesOf(steps, grid, reach) {
     const [from, to, words] = data.messages[item.message]
     const sender = place[from], receiver = place[to]
     if (!item.end) {
-      // In a loop, what is still on its way is what the next round receives.
+      // In a loop, a message still in flight is received in the next iteration.
       const side = receiver >= sender ? 1 : -1, isRepeated = promise().loop !== null && !isOffTrace() && item.sent > promise().loop
       if (isRepeated) lines.push(el('path', { class: 'track waits', d: `M${grid.x(sender) + side * 7} ${grid.y(item.sent) + 12}V${grid.bottom - 4}` }))
       continue
@@ -207,7 +207,7 @@ function messagesOf(steps, grid, reach) {
   return [...lines, ...labels]
 }
 
-/** A label stands right above its arrow, before the receiver; where the column is too narrow for it, above the row. */
+/** Return a label above its arrow, next to the receiver; if the column is too narrow, above the row. */
 function labelOf(words, item, near, turn, grid) {
   const size = grid.narrow ? 11 : 12, width = widthOf(words, size), y = grid.y(item.end)
   const kind = item.isLost ? 'label lost' : 'label'
@@ -218,7 +218,7 @@ function labelOf(words, item, near, turn, grid) {
   return el('text', { class: kind, x, y: y - (grid.narrow ? 15 : 14), 'text-anchor': 'middle' }, words)
 }
 
-/** On phones, where the story is hidden, steps that no message caused say above their mark what they were. */
+/** On phones the descriptions are hidden, so return a short note for each step that no message triggered. */
 function notesOf(steps, grid) {
   const found = []
   for (const step of steps) {

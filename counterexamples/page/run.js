@@ -1,7 +1,7 @@
-// The states around the runs, and the run that the reader looks at.
+// The state space in the page, and the run that the reader has selected.
 //
-// The page holds tables: each state refers to the local states of its nodes, to messages and to actions by their numbers.
-// A page that is served by `everyway explore` asks the engine for the steps out of states that it does not hold yet.
+// States refer to local states, messages and actions by their indices in tables. A page served by `everyway explore`
+// requests further states from the server.
 
 const packed = document.getElementById('data').textContent.trim()
 const bytes = Uint8Array.from(atob(packed), (character) => character.charCodeAt(0))
@@ -12,16 +12,16 @@ const NEVER = -1, UNKNOWN = -2
 const names = data.nodes.map((node) => node.id)
 const place = Object.fromEntries(names.map((name, position) => [name, position]))
 
-/** The promise that is looked at, by its number among the tabs. */
+/** The index of the selected promise. */
 let tab = 0
-/** The steps taken from the start: each is a number among the steps that are possible in its state. */
+/** The reader's run: for each step, its index among the steps enabled in its state. */
 let taken = []
-/** After how many steps the reader looks. */
+/** The number of the selected step; 0 is the initial state. */
 let position = 0
 
 const promise = () => data.tabs[tab]
 
-/** Return how many steps a state is from breaking the promise at least, NEVER or UNKNOWN. */
+/** Return the length of the shortest path from a state to a violation, or NEVER, or UNKNOWN. */
 const distance = (number) => data.distances[data.states[number][3]][tab]
 
 function stateOf(number) {
@@ -58,7 +58,7 @@ function currentRun() {
 
 const isOffTrace = () => taken.length !== promise().taken.length || taken.some((edge, at) => edge !== promise().taken[at])
 
-/** Return after how many steps the reader left the run that was found. */
+/** Return the number of leading steps that the reader's run shares with the run that was found. */
 function commonSteps() {
   const found = promise().taken
   let same = 0
@@ -69,28 +69,32 @@ function commonSteps() {
 /** The folds that the reader has opened, by their first steps. */
 const unfolded = new Set()
 
-/** Return the stretches of a long run that take one row together, as their first and last steps. One that the reader looks into
- * is open, and so is everything on ways of the reader's own. */
+/**
+ * Return the collapsed folds as their first and last steps. The fold with the selected step is open, and the reader's
+ * own runs are never folded.
+ */
 const folds = () => (isOffTrace() ? [] : promise().folds.filter(([first, last]) => !unfolded.has(first) && (position < first || position >= last)))
 
 const foldAt = (number) => folds().find(([first, last]) => first <= number && number <= last)
 
-/** Return where each step stands, by its number; the start is row 0. */
+/** Return the row of each step by its number; the start is row 0. */
 function rowsOf(steps) {
   const rows = [0]
   for (const { number } of steps) rows.push(rows.at(-1) + ((foldAt(number)?.[0] ?? number) === number))
   return rows
 }
 
-/** Return how near the promise is to breaking after a step; a promise about steps may be broken by the step itself. */
+/** Return the distance to a violation after a step; 0 if the step itself violates a step property. */
 const distanceAfter = ([, target, breaks]) => (breaks?.includes(tab) ? 0 : distance(target))
 
-/** A way out: a step after which the promise can never break. Faults, and messages that come to a node that is down, are
- * none: they save it only by being spent. */
+/**
+ * A way out is a step after which no violation is reachable. Faults and deliveries to a crashed node do not count,
+ * because they only use up the fault budget or a message.
+ */
 const isWayOut = (step) => distanceAfter(step) === NEVER && !consumesFault(actionOf(step[0]))
 const consumesFault = ({ kind, isFault }) => isFault || kind === 'drop'
 
-/** Return the ways out before a step of the run, other than the step that was taken. Under time bounds these are words. */
+/** Return the ways out that are alternatives to a step of the run. In a timed check they are given as text. */
 function waysOut(visited, at) {
   if (promise().ways.length) return isOffTrace() ? [] : promise().ways[at]
   const here = visited[at]
@@ -98,7 +102,7 @@ function waysOut(visited, at) {
   return here.next.filter((step, edge) => edge !== taken[at] && step[1] !== here.number && isWayOut(step))
 }
 
-/** Find for each message of a run the step that sent it and the one that ended it. */
+/** Return the messages of a run, each with the step that sent it and the step that delivered or lost it. */
 function messagesIn(steps) {
   const waiting = new Map(), found = []
   const send = (message, sent, isCopy) => {
@@ -112,14 +116,14 @@ function messagesIn(steps) {
     if (step.kind === 'duplication') send(step.message, step.number, true)
     else if (step.message >= 0) {
       const queue = waiting.get(step.message) ?? []
-      // On a network that forgets nothing a message may arrive again; then it is a copy of the first.
+      // A set network may deliver a message again; draw that as a copy of the first.
       const item = queue.find((one) => !one.end) ?? send(step.message, queue[0]?.sent ?? 0, queue.length > 0)
       item.end = step.number
       item.isLost = step.kind === 'loss' || step.kind === 'drop'
     }
     for (const message of step.sent) send(message, step.number, false)
     for (const item of found) {
-      // An answer is gone when its caller has hung up.
+      // An answer disappears when its caller stops waiting.
       if (!item.end && !step.after.flying.includes(item.message)) Object.assign(item, { end: step.number, isLost: true, isLate: true })
     }
   }
@@ -127,8 +131,8 @@ function messagesIn(steps) {
 }
 
 /**
- * Give each message that ended a track beside its sender's lifeline, as `layout.py` does: of those that wait at the same
- * side, the one that arrives first has the outermost track, so that it crosses none of the others.
+ * Assign tracks as `layout.py` does: among the messages on one side of a lifeline, the first to arrive gets the
+ * outermost track, so that it crosses no other.
  */
 function withTracks(messages) {
   const busy = {}
@@ -143,7 +147,7 @@ function withTracks(messages) {
   return messages
 }
 
-/** Ask the engine for the steps out of a state that the page does not hold. */
+/** Request the steps out of a state from the server, unless the page has them. */
 async function fetchSteps(number) {
   if (!data.live || data.states[number]?.[5]) return
   const answer = await fetch(`/more?token=${data.live}&state=${number}`)

@@ -1,7 +1,6 @@
-"""The states around some runs, in the tables that the page reads.
+"""The part of a state space that the run page contains, encoded as tables.
 
-Each state refers to the local states of its nodes, to messages and to actions by their numbers, so that what many
-states share is written once.
+A state refers to local states, messages and actions by index, so that shared values are stored once.
 """
 
 from __future__ import annotations
@@ -20,32 +19,32 @@ from everyway.language.naming import shown
 from everyway.language.world import World
 
 Distances = Callable[[Sequence[Any]], Sequence[tuple[int, ...]]]
-"""Returns for each of some states how near it is to breaking each promise."""
+"""Returns, for each given state, its distance to a violation of each property."""
 Reasons = Callable[[Any, tuple[int, ...]], dict[int, str]]
-"""Returns for a state that breaks promises why it breaks each of them."""
+"""Given a state and its distances, returns the reason for each property that it violates, by tab index."""
 Breaks = Callable[[Any, Any, Any], Sequence[int]]
-"""Returns which promises about steps a step breaks: the state before it, the action, and the state after it."""
+"""Given a state, an action and the next state, returns the tab indices of the step properties that are violated."""
 
 
 class Interned(dict[Any, int]):
-    """Values in the order in which they were first asked for, and their places."""
+    """Assigns consecutive indices to values on first use."""
 
     def __call__(self, value: Any) -> int:
-        """Return the place of a value."""
+        """Return the index of a value, adding it if it is new."""
         return self.setdefault(value, len(self))
 
 
 class Space:
-    """States, and the steps between them, as far as they are known.
+    """The states and transitions that have been expanded so far.
 
-    Among what the page reads are tables of strings, messages, actions and fates; ``TABLES`` are their names.
+    ``TABLES`` names the lookup tables that grow as states are added.
 
     Args:
         steps: returns the steps out of a state: pairs of an action and the state after it.
-        fates: says how near states are to breaking each promise.
-        reasons: says why a state breaks a promise.
-        breaks: says which promises a step breaks.
-        tones: the tone of each state word.
+        distances: returns the distance of states to a violation of each property.
+        reasons: returns why a state violates a property.
+        breaks: returns the properties that a step violates.
+        tones: the colour class of each state label.
     """
 
     TABLES = ("strings", "messages", "actions", "distances")
@@ -62,7 +61,7 @@ class Space:
         self._tones = tones
         self.states: list[Any] = []
         self.edges: dict[int, list[tuple[Any, int]]] = {}
-        """For each state whose steps are known these steps, as actions and the numbers of the states after them."""
+        """For each expanded state, its steps as pairs of an action and the index of the next state."""
         self._number: dict[Any, int] = {}
         self._known_distances: dict[int, tuple[int, ...]] = {}
         self.strings, self.messages, self.actions, self.distances = (
@@ -74,7 +73,7 @@ class Space:
         self.locals: list[Interned] = []
 
     def add(self, state: Any) -> int:
-        """Return the number of a state, which may be new."""
+        """Return the index of a state, adding it if it is new."""
         if state not in self._number:
             self._number[state] = len(self.states)
             self.states.append(state)
@@ -89,7 +88,7 @@ class Space:
         return self.edges[number]
 
     def explore(self, max_states: int, seconds: float) -> None:
-        """Find the steps out of the states nearest to those that are there."""
+        """Expand states breadth-first from those already added, up to ``max_states`` or for ``seconds``."""
         until = time.monotonic() + seconds
         waiting = deque(range(len(self.states)))
         seen = set(waiting)
@@ -99,10 +98,10 @@ class Space:
                     seen.add(after)
                     waiting.append(after)
 
-    # What the page reads.
+    # Encoding for the page.
 
     def tables(self) -> dict[str, Any]:
-        """Return everything, as values that ``json.dumps`` takes."""
+        """Return all tables as JSON-serialisable values."""
         rows = self.rows(range(len(self.states)))
         return {
             "states": rows,
@@ -114,8 +113,11 @@ class Space:
         }
 
     def rows(self, numbers: Iterable[int]) -> list[list[Any]]:
-        """Return some states: the local states, who is up, what is in flight, the fate, the sides of a partition, the
-        steps (0 if they are not known), and why it breaks promises."""
+        """Return a row for each state.
+
+        Its columns are the local states, which nodes are up, the messages in flight, the distances, the sides of a
+        partition, the steps (0 if it is not expanded), and the reasons for violations.
+        """
         numbers = list(numbers)
         lacking = [number for number in numbers if number not in self._known_distances]
         distances = self._distances([self.states[number] for number in lacking])
@@ -145,9 +147,9 @@ class Space:
         return [self._action(action), after, *([breaks] if breaks else [])]
 
     def told(self, place: int, since: int = 0) -> list[list[Any]]:
-        """Return the local states of a place from one on: the word, its tone, and the value of every field.
+        """Return the local states of a node from index ``since`` on, each as its label, tone and field values.
 
-        The places are the nodes, and behind them the variables that they share, if there are any.
+        ``place`` is the node's index. The shared variables, if any, come after the last node.
         """
         return [self._local(one) for one in list(self.locals[place])[since:]]
 
@@ -176,13 +178,16 @@ class Space:
         return self.messages((envelope.sender, envelope.to, str(envelope.message)))
 
     def _action(self, action: Any) -> int:
-        """Return the number of an action: its kind, node, story, a note for phones, whether it is a fault, its message,
-        what was sent, and whether the node crashed."""
+        """Return the index of an action.
+
+        Its row has the kind, the node, the description, a short note for phones, whether it is a fault, the message
+        received, the messages sent, and whether the node crashed.
+        """
         if not isinstance(action, Action):
             return self.actions(
                 ("step", None, told(action), "", int(getattr(action, "is_fault", False)), -1, (), 0)
             )
-        # A step of the network has no mark that would say what it was.
+        # A step of the network has no mark on a lifeline, so its note is the full description.
         note = action.note.removeprefix("timeout: ") or action.label if action.node else told(action)
         return self.actions(
             (

@@ -1,8 +1,8 @@
-"""Explains a violation: which faults it took, and which other steps would have saved the run.
+"""Explains a violation: which faults it needs, and which other steps would have avoided it.
 
-What the promise looked at is known from the run alone (``counterexamples/blame.py``). The rest takes the engine: the
-graph that it has explored, and one more check for each thing that is taken away. All of it is bounded in time, and what
-there was no time for is said to be unknown.
+This uses the explored state graph, and one further check for each fault that is removed. All of it has a time limit;
+results that were not computed in time are reported as unknown. The blamed steps need only the run, and are in
+``counterexamples/blame.py``.
 """
 
 from __future__ import annotations
@@ -34,30 +34,30 @@ UNLIMITED_SLACK_SECONDS = 10.0
 """By how much a part of an explanation may exceed its time if the check has no time limit."""
 _FAULT_NAMES = {
     "losses": "a lost message",
-    "duplicates": "a message that came twice",
+    "duplicates": "a duplicated message",
     "crashes": "a crash",
     "restarts": "a restart",
     "partitions": "a partition",
-    "suspicions": "a wrong suspicion",
-    "premature": "a timeout that fired too soon",
+    "suspicions": "a false suspicion",
+    "premature": "a premature timeout",
 }
 
 
 _MARGIN_FAULTS = ("losses", "crashes", "duplicates", "partitions")
-"""The faults of which one more is tried on promises that hold."""
+"""The kinds of fault for which ``fault_margins`` raises the budget by one."""
 
 
 def explain(
     check: Check, verdict: Verdict, trace: Trace, distances: ViolationDistances, seconds: float
 ) -> Explanation:
-    """Return why a run broke its promise.
+    """Return the explanation of a counterexample.
 
     Args:
-        check: what was asked.
+        check: the check that found it.
         verdict: the violation.
-        trace: its run.
-        dangers: what the search knows of the states; see ``everyway.explorer.distance``.
-        seconds: how long the further checks may take.
+        trace: the replayed counterexample.
+        distances: each state's distance to a violation; see ``everyway.explorer.distance``.
+        seconds: the time budget for the further checks.
     """
     mistake, is_wrong = _describe_variant(getattr(check.system, "protocol", check.system))
     if not trace.is_violation:
@@ -75,7 +75,7 @@ def explain(
 
 
 def _deadline(check: Check, seconds: float) -> float:
-    """Return when work that should stop by itself after some seconds is aborted."""
+    """Return the ``time.monotonic()`` value at which work with a budget of ``seconds`` is aborted."""
     slack = UNLIMITED_SLACK_SECONDS if check.limits.max_seconds is None else ABORT_AFTER_SECONDS
     return time.monotonic() + seconds + slack
 
@@ -91,7 +91,7 @@ def _decide(check: Check, seconds: float) -> tuple[tuple[Verdict, ...], Statisti
 
 
 def _describe_variant(model: Any) -> tuple[str, bool]:
-    """Return what a variant does otherwise, and whether it is known to be wrong."""
+    """Return how a variant differs from its protocol, and whether it is known to be wrong."""
     if not isinstance(model, Model) or not type(model).variant:
         return "", False
     words = " ".join((type(model).__doc__ or "").split("\n\n")[0].replace("``", "").split())
@@ -102,12 +102,12 @@ def _describe_variant(model: Any) -> tuple[str, bool]:
 def _ways_out(
     check: Check, verdict: Verdict, trace: Trace, distances: ViolationDistances, seconds: float
 ) -> tuple[tuple[str, ...], ...] | None:
-    """Return the other steps that would have saved the run, before each of its steps."""
+    """Return, for each step of a run, the alternatives after which no violation is reachable; None if unknown."""
     if trace.loop is not None or UNKNOWN in distances.of(verdict, trace.states):
         return None
     found, deadline = [], _deadline(check, seconds)
     for before, after in zip(trace.states, trace.states[1:], strict=False):
-        # Even the steps out of one state can take any time: late timeouts look for a livelock.
+        # Expanding even one state can take long, because late timeouts need a search for livelocks.
         steps = try_until(deadline, partial(_steps, check.system, before))
         if steps is None:
             return None
@@ -135,7 +135,7 @@ def _steps(system: Any, state: Any) -> list[tuple[Any, Any]]:
 def _timed_ways_out(
     verdict: Verdict, search: TimedSearch, seconds: float
 ) -> tuple[tuple[str, ...], ...] | None:
-    """Return the same under time bounds, where it is up to its clocks whether a state is safe."""
+    """Return the ways out in a timed check, where the safety of a state depends on its clocks."""
     from everyway.explorer.timed.ways_out import ways_out
 
     found = ways_out(search, verdict.property, seconds)
@@ -143,12 +143,12 @@ def _timed_ways_out(
 
 
 def _only_consumes_a_fault(action: Any) -> bool:
-    """Return whether a step could save a run only by being spent: a fault, or a message to a node that is down."""
+    """Return whether a step is a fault or a delivery to a crashed node, which can help only by being used up."""
     return bool(getattr(action, "is_fault", False)) or getattr(action, "kind", None) is Kind.DROP
 
 
 def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
-    """Return whether a step breaks a property of steps."""
+    """Return whether a step violates a step property."""
     if prop.kind is not PropertyKind.EVERY_STEP:
         return False
     step = (before, action, after)
@@ -156,12 +156,12 @@ def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
 
 
 def _limits(check: Check, seconds: float) -> Limits:
-    """Return the limits of a check that explains another."""
+    """Return the limits for a further check."""
     return Limits(max_states=MAX_STATES, max_seconds=seconds, max_memory=check.limits.max_memory)
 
 
 def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iterator[Need]:
-    """Yield what happens without each fault of the run, without early timeouts, and with the rule that was changed."""
+    """Yield the outcome without each fault of the run, without early timeouts, and without the variant's change."""
     experiments = list(_experiments(check, verdict, trace))
     until, overtime = time.monotonic() + seconds, _deadline(check, seconds)
     for number, (what, without, make_check) in enumerate(experiments):
@@ -175,7 +175,7 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iter
             )
         except (
             EverywayError
-        ):  # a protocol may lack the promise, or what is taken away may be what it is about
+        ):  # the original protocol may lack the property, or the property may require the removed fault
             continue
         if found is None:
             yield Need(what, without, Outcome.UNKNOWN.value, 0, None)
@@ -185,9 +185,9 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iter
 
 
 def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[str, list[Need]]:
-    """Return how far promises that hold are from breaking: what one more fault of each kind does to them.
+    """For each property that holds, return its outcome with one more fault of each kind, by property name.
 
-    Only what was worked out in time is returned, by the name of the promise.
+    Outcomes that were not computed within ``seconds`` are left out.
     """
     system = check.system
     kept = tuple(verdict.property for verdict in verdicts if verdict.outcome is Outcome.HOLDS)
@@ -210,7 +210,7 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
         )
         try:
             decided = _decide(evolve(check, system=harder, properties=kept), left)
-        except EverywayError:  # a model need not say what a fault does that it was not checked under
+        except EverywayError:  # the model may not support this kind of fault
             continue
         if decided is None:
             continue
@@ -230,7 +230,9 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
 def _experiments(
     check: Check, verdict: Verdict, trace: Trace
 ) -> Iterator[tuple[str, str, Callable[[], Check]]]:
-    """Yield what may be taken away, how that is said, and what makes the check without it."""
+    """Yield each thing that can be removed: its name, the phrase for its absence, and a function that returns the check
+    without it.
+    """
     system, prop = check.system, verdict.property
 
     def checked(**others: Any) -> Check:
@@ -254,17 +256,21 @@ def _experiments(
         fired = any(step.kind is Kind.TIMEOUT for step in trace.steps)
         if fired and system.timeouts is Timeouts.EARLY and check.timing is None:
             yield (
-                "early timeouts",
-                "with late ones",
+                "a timeout that can fire at any time",
+                "if timeouts fire only when nothing else can happen,",
                 lambda: checked(timeouts=Timeouts.LATE),
             )
     model = getattr(system, "protocol", system)
     if isinstance(model, Model) and type(model).variant:
-        yield "the changed rule", "with the original one", lambda: _check_of_original(check, model, prop.name)
+        yield (
+            "this variant's change",
+            "in the original protocol",
+            lambda: _check_of_original(check, model, prop.name),
+        )
 
 
 def _check_of_original(check: Check, model: Model, name: str) -> Check:
-    """Return the same check of the protocol that a model is a variant of, in the same size."""
+    """Return the same check for the protocol that ``model`` is a variant of, with the same size parameters."""
     kind = type(model).textbook()
     own = {field.name: field.default for field in attrs.fields(type(model))}
     values = {

@@ -1,6 +1,6 @@
-"""The run page of a report: every promise as a tab, with its run, why it broke, and what could have happened instead.
+"""The run page of a report: a tab for each promise, with its run, its explanation and the alternative steps.
 
-``everyway check ... --report run.html`` saves it; ``counterexamples/page/`` is how it looks.
+``everyway check ... --report run.html`` saves it. The HTML, CSS and scripts are in ``counterexamples/page/``.
 """
 
 from __future__ import annotations
@@ -31,26 +31,26 @@ from .regression import as_test
 from .wording import describe_verdict, docstring
 
 MAX_EXPANDED_STATES = 800
-"""So many of the states nearest to the runs have their steps in the page."""
+"""The maximum number of states around the runs whose steps are included in the page."""
 _STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 _NO_PROMISE = Verdict(
-    always(lambda state: True, name="no promise"), Outcome.UNKNOWN, why="the model promises nothing"
+    always(lambda state: True, name="no promise"), Outcome.UNKNOWN, why="the model has no promises"
 )
-"""Stands in the page for the verdicts of a model without promises, which can be walked through all the same."""
+"""A placeholder verdict, so that a model without promises can be explored too."""
 
 
 def run_page(report: Report, *, command: str = "") -> str:
-    """Return the page of a report, as HTML that needs nothing else.
+    """Return the run page of a report as self-contained HTML.
 
     Args:
         report: the report.
-        command: how the check was asked for, to stand at the end of the page.
+        command: the command line of the check, shown in the footer.
     """
     return as_html(page_data(report, command=command)[0])
 
 
 def framed(report: Report) -> str:
-    """Return the page in a frame of its own, so that its style and keys stay apart from those of a notebook."""
+    """Return the page in an iframe, which isolates its styles and keys from those of a notebook."""
     return (
         f'<iframe srcdoc="{html.escape(run_page(report))}" sandbox="allow-scripts" loading="lazy" '
         f'title="{html.escape(repr(report))}" style="width:100%;height:720px;border:0"></iframe>'
@@ -58,7 +58,7 @@ def framed(report: Report) -> str:
 
 
 def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Space]:
-    """Return what the page reads, and the states that it shows."""
+    """Return the page's data, and the state space that it was encoded from."""
     runs = [_Run.of(report, verdict) for verdict in report.verdicts] or [_Run(_NO_PROMISE, None, None)]
     space = _space(report, runs)
     start = space.add(next(iter(report.system.initial())))
@@ -104,12 +104,12 @@ def _notices_heading(report: Report) -> str:
 
 
 def _space(report: Report, runs: Sequence[_Run]) -> Space:
-    """Return an empty space that knows how near each state is to breaking each promise."""
+    """Return an empty ``Space`` that computes each state's distance to a violation of each promise."""
     tones: dict[str, str] = {}
     if isinstance(report.system, System):
         tones.update(report.system.protocol.tones)
     shown = report.shown()
-    for run in sorted(runs, key=lambda run: run.verdict is not shown):  # its colours are those of its picture
+    for run in sorted(runs, key=lambda run: run.verdict is not shown):  # match the colours of the diagram
         for word, tone in run.trace.tones.items() if run.trace is not None else ():
             tones.setdefault(word, tone)
     names = report.system.roster.names if isinstance(report.system, System) else ()
@@ -118,7 +118,7 @@ def _space(report: Report, runs: Sequence[_Run]) -> Space:
         columns = []
         for run in runs:
             known = report.dangers.of(run.verdict, states)
-            # Whatever may come, the promise can be judged now.
+            # Even if the distance is unknown, a violation in the state itself can be detected.
             columns.append(
                 [
                     0 if distance == UNKNOWN and _is_broken_in(run.verdict.property, state) else distance
@@ -152,18 +152,18 @@ def _space(report: Report, runs: Sequence[_Run]) -> Space:
 
 
 def _is_broken_in(prop: Property, state: Any) -> bool:
-    """Return whether a state breaks a promise about states."""
+    """Return whether a state violates an invariant."""
     if prop.kind not in _STATE_KINDS:
         return False
     try:
         return prop.is_premise_met(state) and prop.judge(state) is not None
-    except EverywayError:  # it was never asked about a state like this
+    except EverywayError:  # the search never evaluated the predicate in this state
         return False
 
 
 @frozen
 class _Run:
-    """One promise of the report, with the run that shows its verdict, if there is one."""
+    """One verdict of the report, with its counterexample or witness if it has one."""
 
     verdict: Verdict
     trace: Trace | None
@@ -176,7 +176,7 @@ class _Run:
         return cls(verdict, trace, report.explanation(verdict, trace) if is_broken else None)
 
     def tab(self, report: Report, space: Space, start: int, spare: Sequence[Need]) -> dict[str, Any]:
-        """Return what the page says of the promise."""
+        """Return the data of this promise's tab."""
         trace, prop, outcome = self.trace, self.verdict.property, self.verdict.outcome
         values: dict[str, Any] = {
             "name": prop.name,
@@ -224,14 +224,14 @@ class _Run:
         trace, explanation = self.trace, self.explanation
         if trace is None or explanation is None:
             return {}
-        heading = "The mistake" if explanation.is_wrong else "The variant"
+        heading = "The bug in this variant" if explanation.is_wrong else "This variant"
         return {
             "causes": [list(cause) for cause in blamed_steps(trace)],
             "mistake": [heading, explanation.mistake] if explanation.mistake else None,
             "needs": [[need.outcome == "holds", *_split_at_colon(str(need))] for need in explanation.needs],
             "exit": self._exit(report, space, explanation),
             "test": self._test(report),
-            # Only under time bounds; otherwise the page finds them among the states that it holds.
+            # Only for timed checks; otherwise the page computes the ways out from its states.
             "ways": []
             if report.check.timing is None
             else [list(ways) for ways in explanation.ways_out or ()],
@@ -246,7 +246,9 @@ class _Run:
             return ""
 
     def _exit(self, report: Report, space: Space, explanation: Explanation) -> list[Any] | None:
-        """Return the last way out: before which step, by which other step if the page holds it, and that in words."""
+        """Return the last way out: the step number, the index of the alternative if the page has it, and its
+        description.
+        """
         if explanation.last_way_out is None or self.trace is None:
             return None
         number, words = explanation.last_way_out
@@ -261,13 +263,13 @@ class _Run:
 
 
 def _margin(need: Need) -> list[Any]:
-    """Return whether one more fault breaks a promise, and that in words."""
+    """Return whether one more fault violates a promise, the fault's name, and the outcome as text."""
     is_broken = need.outcome == "violated"
     steps = f" in {need.length} steps" if need.length else ""
     return [
         is_broken,
         capitalized(need.what),
-        f": {need.without} it {f'breaks{steps}' if is_broken else 'still holds'}",
+        f": {need.without} it {f'is violated{steps}' if is_broken else 'still holds'}",
     ]
 
 
@@ -277,7 +279,7 @@ def _split_at_colon(words: str) -> tuple[str, str]:
 
 
 def _edge(space: Space, trace: Trace, number: int) -> int:
-    """Return which of the steps out of a state of a run was taken. Under time bounds only these are known."""
+    """Return the index of a run's step among those of its state. In a timed check the page has no other steps."""
     before, after = space.add(trace.states[number]), space.add(trace.states[number + 1])
     taken = (trace.steps[number].action, after)
     steps = space.expand(before)

@@ -1,4 +1,4 @@
-"""Why a promise was broken: what did it, what it took, and what would have saved the run."""
+"""Explanations: the blamed steps, the faults needed, and the steps that would have avoided the violation."""
 
 from __future__ import annotations
 
@@ -29,34 +29,34 @@ def test_a_partition_is_needed_and_healing_it_was_the_last_way_out() -> None:
     assert explanation.last_way_out == (8, "The network heals")
 
 
-def test_of_what_was_not_needed_it_is_said_that_the_promise_breaks_without() -> None:
+def test_a_fault_that_is_not_needed_is_reported_as_such() -> None:
     _, explanation = explained(model("2pc").variants()["as-noted"], "non-blocking", losses=1, crashes=1)
     (crash, rule) = explanation.needs
     assert (crash.what, crash.outcome, crash.length) == ("a crash", "violated", 3)
-    assert (rule.what, rule.outcome) == ("the changed rule", "violated")
+    assert (rule.what, rule.outcome) == ("this variant's change", "violated")
 
 
-def test_a_mistake_is_told_in_the_words_of_its_variant() -> None:
+def test_a_wrong_variant_is_described_by_its_docstring() -> None:
     trace, explanation = explained(LeaseLock.variants()["no-fencing"](), "no stale write")
-    assert explanation.mistake.startswith("The storage does not look at the tokens")
+    assert explanation.mistake.startswith("The storage ignores the tokens")
     assert explanation.is_wrong
     assert [number for number, _ in blamed_steps(trace)] == [3, 7, 10, 11]
 
 
-def test_a_fault_that_is_spent_is_no_way_out() -> None:
+def test_using_up_a_fault_is_not_a_way_out() -> None:
     trace, explanation = explained(TwoPhaseCommit(), "non-blocking", crashes=1)
     assert explanation.ways_out is not None
     assert len(explanation.ways_out) == len(trace.steps)
     assert not any("crashes" in way for ways in explanation.ways_out for way in ways)
 
 
-def test_of_what_holds_it_is_said_which_fault_would_break_it() -> None:
+def test_fault_margins_name_the_faults_that_would_violate_a_property() -> None:
     report = check(TwoPhaseCommit(), ["agreement", "non-blocking"])
     found = fault_margins(report.check, report.verdicts, 60)
     assert [(need.what, need.outcome, need.length) for need in found["non-blocking"]] == [
         ("a lost message", "holds", None),
         ("a crash", "violated", 2),
-        ("a message that came twice", "holds", None),
+        ("a duplicated message", "holds", None),
         ("a partition", "violated", 3),
     ]
     assert {need.outcome for need in found["agreement"]} == {"holds"}

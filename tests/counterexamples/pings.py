@@ -1,4 +1,4 @@
-"""A protocol in which one node sends a message to two others, and runs of it."""
+"""A test protocol in which one node sends a message to two others."""
 
 from attrs import frozen
 
@@ -48,7 +48,7 @@ class Pings(Protocol):
 
 
 def trace_to(reached, network=Network.BAG, kind=possible, **faults):
-    """Return the shortest run to a world."""
+    """Return the trace of the shortest run that witnesses or violates a predicate."""
     system = System(Pings(), Faults(**faults), network=network)
     prop = kind(reached, name="reached")
     (verdict,) = Exploration(system, [prop]).run().verdicts()

@@ -1,7 +1,4 @@
-"""Traces written by hand, one for each thing that a picture must be able to show.
-
-They exercise the painters; no search has found them.
-"""
+"""Scripted traces, one for each feature of a diagram. They test the drawing code without running a search."""
 
 from __future__ import annotations
 
@@ -144,7 +141,7 @@ def crash_while_sending() -> Trace:
 
 
 def witness() -> Trace:
-    """Something good can happen: all commit."""
+    """A witness in which all nodes commit."""
     script = Script(_COMMIT_ROLES, _COMMIT_INITIAL)
     _votes(script)
     script.deliver("a1")
@@ -223,7 +220,7 @@ def lone_node() -> Trace:
 
 
 def long_words() -> Trace:
-    """Words far too long to be drawn whole, markup among them, and several messages between two nodes in one step."""
+    """Very long labels that contain markup, and several messages between two nodes in one step."""
     words = "having-considered-all-proposals-of-this-ballot-and-the-ones-before-it"
     script = Script({"N<1>": "proposer & acceptor", 'N"2"': "acceptor"}, {"N<1>": "<idle>", 'N"2"': "<idle>"})
     script.choose(
@@ -314,4 +311,4 @@ SAMPLES: Mapping[str, Callable[[], Trace]] = {
     "crowd": crowd,
     "crowd_of_8": lambda: crowd(nodes=8, steps=60, seed=8),
 }
-"""Every sample by its name."""
+"""The samples by name."""

@@ -1,4 +1,4 @@
-"""A script: writes a trace step by step, without a system that ran."""
+"""Builds a trace step by step, without running a system."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from everyway.counterexamples.trace import (
 )
 
 Send = tuple[str, str, str]
-"""A message by its key in the script, its receiver and its label."""
+"""A message to send: its key, its receiver and its label."""
 
 
 @define
 class Script:
-    """Steps in the order of their numbers; messages are called by their keys."""
+    """A trace under construction. Messages are referred to by keys."""
 
     roles: Mapping[str, str]
     initial: Mapping[str, str]
@@ -70,7 +70,7 @@ class Script:
         self._act(Kind.DUPLICATION, None, None, (), f"{label} is copied", message=number, is_fault=True)
 
     def copy(self, key: str, copy: str, copied_by: int | None = None) -> int:
-        """Make a copy of a message; without a step of its own, as on a network that is a set."""
+        """Copy a message without a step, as a set network does."""
         original = self.messages[self.keys[key]]
         number = self.keys[copy] = len(self.messages)
         self.messages.append(

@@ -1,4 +1,4 @@
-"""Who is ringed in red."""
+"""Which nodes are blamed for a violation."""
 
 import pytest
 from pings import trace_to
@@ -8,7 +8,7 @@ from everyway.invariants import always, never
 
 
 @pytest.mark.parametrize("kind", [always, never])
-def test_the_nodes_that_could_have_kept_the_promise_are_guilty(kind):
+def test_the_nodes_with_decisive_values_are_blamed(kind):
     def both(world):
         return world["B"].pings == 1 and world["C"].pings == 1
 
@@ -16,12 +16,12 @@ def test_the_nodes_that_could_have_kept_the_promise_are_guilty(kind):
     assert set(trace_to(predicate, kind=kind).guilty) == {"B", "C"}
 
 
-def test_a_node_that_no_earlier_state_would_have_saved_is_not_guilty():
+def test_a_node_whose_earlier_states_do_not_help_is_not_blamed():
     trace = trace_to(lambda world: world["B"].pings < 1, kind=always)
     assert trace.guilty == ("B",)
 
 
-def test_the_predicate_has_the_first_word_on_who_is_guilty():
+def test_nodes_named_by_the_predicate_take_precedence():
     def blames(world):
         return broken("C is to blame", "C") if world["B"].pings else True
 
@@ -30,6 +30,6 @@ def test_the_predicate_has_the_first_word_on_who_is_guilty():
     assert trace.sentence == "C is to blame."
 
 
-def test_if_nobody_could_have_kept_it_those_that_were_read_are_guilty():
+def test_without_a_decisive_value_the_nodes_read_are_blamed():
     trace = trace_to(lambda world: world["B"].pings + world["C"].pings < 0, kind=always)
     assert trace.guilty == ("B", "C")

@@ -1,4 +1,4 @@
-"""Long runs fold: what led to the broken promise keeps its rows."""
+"""Long runs are folded, but the steps that led to the violation stay visible."""
 
 import pytest
 from attrs import evolve
@@ -25,7 +25,7 @@ def test_steps_to_blame_never_fold():
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_what_is_sent_or_arrives_within_a_fold_can_be_painted(seed):
+def test_messages_that_start_or_end_in_a_fold_can_be_drawn(seed):
     trace = crowd(nodes=2 + seed, steps=150, seed=seed)
     assert " steps<" in to_svg(trace)
     assert " steps ──" in to_text(trace, 200)

@@ -1,4 +1,4 @@
-"""A run is laid out one row a step, and no word or chip covers another."""
+"""The layout has one row per step, and no text or chip overlaps another."""
 
 from __future__ import annotations
 
@@ -58,14 +58,14 @@ def chips_of(picture: ElementTree.Element) -> list[Box]:
 
 
 @pytest.mark.parametrize("name", SAMPLES)
-def test_no_words_cover_other_words(name: str) -> None:
+def test_texts_do_not_overlap(name: str) -> None:
     picture = ElementTree.fromstring(to_svg(SAMPLES[name]()))
     for (one, where), (other, there) in itertools.combinations(words_of(picture), 2):
         assert not where.meets(there), (one, other)
 
 
 @pytest.mark.parametrize("name", SAMPLES)
-def test_no_chip_covers_another_or_words_that_are_not_its_own(name: str) -> None:
+def test_chips_overlap_neither_each_other_nor_other_texts(name: str) -> None:
     picture = ElementTree.fromstring(to_svg(SAMPLES[name]()))
     chips = chips_of(picture)
     for one, other in itertools.combinations(chips, 2):
@@ -100,7 +100,7 @@ def routes_of(trace: Trace) -> dict[str, Route]:
     return {f"{route.message.label} {route.message.to}": route for route in routes(trace.messages, nodes)}
 
 
-def test_what_arrives_first_has_the_outermost_track() -> None:
+def test_the_first_message_to_arrive_has_the_outermost_track() -> None:
     names = ["C", "P1", "P2", "P3"]
     script = Script(dict.fromkeys(names, "node"), dict.fromkeys(names, "INIT"))
     script.choose("C", "WAITING", *((name, name, "prepare") for name in names[1:]))
@@ -128,7 +128,7 @@ def test_a_lifeline_is_dotted_from_crash_to_restart() -> None:
     assert [(s.node, s.first, s.last) for s in layout.segments if not s.is_up] == [("C", 5, 12)]
 
 
-def test_a_partition_is_an_island_for_each_side_until_it_heals() -> None:
+def test_each_side_of_a_partition_is_shaded_until_it_heals() -> None:
     partition_sides = lay_out(election()).partition_sides
     assert [(area.nodes, area.first, area.last) for area in partition_sides] == [
         (("A",), 5, 9),
@@ -146,12 +146,12 @@ def test_the_states_of_a_run_without_steps_are_shown() -> None:
     ]
 
 
-def test_what_broke_the_promise_has_a_ring() -> None:
+def test_blamed_steps_have_a_ring() -> None:
     assert {mark.row for mark in lay_out(three_phase_commit()).marks if mark.is_blamed} == {14, 16, 17, 18}
     assert not any(mark.is_blamed for mark in lay_out(SAMPLES["witness"]()).marks)
 
 
-def test_of_long_words_that_is_cut_in_which_they_do_not_differ() -> None:
+def test_long_labels_lose_their_common_prefix() -> None:
     script = Script({"A": "server", "B": "server"}, {"A": "idle", "B": "idle"})
     common = "append the entries of all terms from the first one on up to"
     script.choose("A", f"{common} 1", ("one", "B", f"{common} 1"), ("two", "B", f"{common} 2"))

@@ -1,4 +1,4 @@
-"""What a trace remembers of each step and of each message."""
+"""What a trace records about each step and message."""
 
 from pings import trace_to
 
@@ -48,7 +48,7 @@ def test_a_copy_is_a_message_of_its_own():
     assert copies[0].sent_by == 1
 
 
-def test_a_set_network_copies_for_free():
+def test_a_set_network_duplicates_without_a_step():
     trace = trace_to(lambda world: world["B"].pings == 2, network=Network.SET)
     assert len(trace.steps) == 3
     original, other, copy = trace.messages
@@ -65,7 +65,7 @@ def test_a_crash_in_mid_step_shows_what_was_written_and_what_never_left():
     assert len(step.sent) == 1
 
 
-def test_what_a_crash_wiped_is_a_change_but_no_chip():
+def test_a_crash_is_recorded_as_a_change_without_a_chip():
     trace = trace_to(lambda world: world["B"].pings == 1 and not world.is_up("B"), crashes=1)
     crash = next(step for step in trace.steps if step.crashed)
     assert crash.chip is None
@@ -92,13 +92,13 @@ def test_a_message_behind_a_partition_is_cut_off():
     assert {frozenset(side) for side in partition.sides} == {frozenset("AB"), frozenset("C")}
 
 
-def test_a_restart_shows_the_state_even_if_the_word_is_the_same():
+def test_a_restart_shows_the_label_even_if_it_is_unchanged():
     trace = trace_to(lambda world: world.faults_left("restarts") == 0, crashes=1, restarts=1)
     restart = trace.steps[-1]
     assert (restart.kind, restart.chip is not None) == (Kind.RESTART, True)
 
 
-def test_a_right_suspicion_has_the_crash_as_a_cause():
+def test_a_correct_suspicion_has_the_crash_as_a_cause():
     from everyway import check
     from everyway.models.catalogue import model
 

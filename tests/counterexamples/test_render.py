@@ -1,4 +1,4 @@
-"""Each format is made on a machine that has next to nothing, or it is told what is missing."""
+"""Every format can be saved without external programs, or the error says what to install."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ PNG = b"\x89PNG\r\n\x1a\n"
 
 @pytest.fixture
 def bare(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """A machine without any program."""
+    """Simulate a machine without external programs."""
     monkeypatch.setenv("PATH", str(tmp_path))
 
 
@@ -60,7 +60,7 @@ def test_letters_are_drawn_with_the_bundled_font_alone() -> None:
 
 
 @pytest.mark.usefixtures("bare")
-def test_a_bare_machine_makes_all_formats(tmp_path: Path) -> None:
+def test_all_formats_work_without_external_programs(tmp_path: Path) -> None:
     trace = three_phase_commit()
     assert save(trace, tmp_path / "new" / "folder" / "a.svg").read_text(encoding="utf-8") == to_svg(trace)
     assert save(trace, tmp_path / "a.png").read_bytes().startswith(PNG)
@@ -83,7 +83,7 @@ def test_graphviz_draws_the_graph_of_a_run(name: str) -> None:
     assert ElementTree.fromstring(svg).tag.endswith("svg")
 
 
-def test_words_of_the_model_reach_graphviz_as_they_are() -> None:
+def test_labels_reach_graphviz_unchanged() -> None:
     description = words(graphviz_svg(to_graphviz(long_words()).source))
     assert {"2. <PROMISED>", "6. CHOSEN & DONE", "prepare & promise"} <= description
 
@@ -101,13 +101,13 @@ def test_the_graph_has_both_themes(theme: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["a.jpeg", "a", "a.svg.gz"])
-def test_other_endings_are_told_the_formats(name: str, tmp_path: Path) -> None:
+def test_an_unknown_suffix_lists_the_formats(name: str, tmp_path: Path) -> None:
     with pytest.raises(ValueError, match=r"\.svg, \.png, \.pdf, \.gv, \.dot"):
         save(jugs(), tmp_path / name)
     assert not list(tmp_path.iterdir())
 
 
-def test_what_the_system_refuses_is_passed_on(tmp_path: Path) -> None:
+def test_os_errors_propagate(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(OSError, match="file"):
         save(jugs(), tmp_path / "file" / "a.svg")

@@ -1,4 +1,4 @@
-"""Nothing is shown that the plain-Python semantics does not do."""
+"""Replay rejects schedules that the reference semantics does not confirm."""
 
 import pytest
 from attrs import evolve
@@ -23,7 +23,7 @@ def commits():
     return schedule(SYSTEM, commit_is_possible)
 
 
-def test_a_schedule_that_happens_becomes_a_trace_of_the_same_length():
+def test_a_valid_schedule_becomes_a_trace_of_the_same_length():
     trace = replayed(SYSTEM, commit_is_possible, commits(), is_violation=False)
     assert len(trace.steps) == 7
     assert len(trace.states) == 8
@@ -32,12 +32,12 @@ def test_a_schedule_that_happens_becomes_a_trace_of_the_same_length():
 
 
 def test_an_empty_schedule_is_refused():
-    with pytest.raises(ReplayError, match="no state at which it starts"):
+    with pytest.raises(ReplayError, match="needs at least an initial state"):
         replayed(SYSTEM, agreement, [])
 
 
 def test_a_schedule_that_starts_elsewhere_is_refused():
-    with pytest.raises(ReplayError, match="is no initial state"):
+    with pytest.raises(ReplayError, match="is not an initial state"):
         replayed(SYSTEM, commit_is_possible, commits()[1:], is_violation=False)
 
 
@@ -65,12 +65,12 @@ def test_an_action_that_the_system_does_not_offer_is_refused():
 
 
 def test_a_schedule_that_breaks_nothing_is_refused():
-    with pytest.raises(ReplayError, match="was to violate 'agreement' does not"):
+    with pytest.raises(ReplayError, match="does not violate 'agreement'"):
         replayed(SYSTEM, agreement, commits())
 
 
 def test_a_witness_that_shows_nothing_is_refused():
-    with pytest.raises(ReplayError, match="was to show 'commit is possible' does not"):
+    with pytest.raises(ReplayError, match="does not reach 'commit is possible'"):
         replayed(SYSTEM, commit_is_possible, commits()[:-1], is_violation=False)
 
 
@@ -80,8 +80,8 @@ def test_a_state_from_which_the_goal_can_be_reached_is_not_taken_for_trapped():
         replayed(SYSTEM, non_blocking, waiting)
 
 
-def test_a_state_in_which_something_can_happen_is_not_taken_for_a_deadlock():
-    with pytest.raises(ReplayError, match="can go on"):
+def test_a_state_with_an_enabled_step_is_not_a_deadlock():
+    with pytest.raises(ReplayError, match="has an enabled step"):
         replayed(SYSTEM, no_deadlock(lambda world: False), commits()[:2])
 
 
@@ -95,28 +95,29 @@ def test_a_step_property_is_judged_by_the_last_step():
         replayed(SYSTEM, nobody_waits, commits()[:1])
 
 
-def test_a_blocked_node_is_named_and_not_one_that_may_still_come_to_an_end():
+def test_only_nodes_blocked_on_every_path_are_named():
     trace = replayed(SYSTEM, non_blocking, schedule(SYSTEM, non_blocking))
     assert trace.sentence == "P1 waits for ever while C is down."
     assert trace.guilty == ("P1",)
 
 
-def test_the_words_around_the_picture():
+def test_headline_subject_summary_and_promise():
     system = System(CoordinatorLogLost(), Faults(crashes=1, restarts=1))
     trace = replayed(system, agreement, schedule(system, agreement), remark="")
     assert trace.headline == "Agreement violated"
     assert trace.subject == "2pc (coordinator-log-lost), 2 participants"
     assert trace.summary == (
-        "7 steps · 1 crash · 1 restart · shortest under crashes ≤ 1, restarts ≤ 1, late timeouts, bag network"
+        "7 steps · 1 crash · 1 restart · shortest run · crashes ≤ 1, restarts ≤ 1; "
+        "timeouts fire only when nothing else can happen; messages may be reordered"
     )
-    assert trace.promise == "Agreement: No two nodes decide differently (AC1). First broken by step 7."
+    assert trace.promise == "Agreement: No two nodes decide differently. First violated by step 7."
 
 
-def test_a_start_that_is_broken_already():
+def test_a_violation_in_the_initial_state():
     never_initial = always(lambda world: world["C"].phase is not Phase.INITIAL, name="never initial")
     trace = replayed(SYSTEM, never_initial, schedule(SYSTEM, never_initial))
     assert trace.steps == ()
-    assert trace.promise.endswith("Broken from the start.")
+    assert trace.promise.endswith("Violated in the initial state.")
 
 
 def test_a_depth_first_schedule_says_that_it_may_not_be_the_shortest():
@@ -125,7 +126,7 @@ def test_a_depth_first_schedule_says_that_it_may_not_be_the_shortest():
 
 
 class Coin:
-    """A plain system whose steps are a coin's."""
+    """A plain transition system: a coin that flips."""
 
     def initial(self):
         return ["up"]

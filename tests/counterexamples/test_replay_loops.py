@@ -1,4 +1,4 @@
-"""Runs that break a promise over time: replayed, told, and drawn with what repeats for ever marked."""
+"""Liveness counterexamples are replayed, described, and drawn with their loop marked."""
 
 import re
 
@@ -23,11 +23,11 @@ def trace(report):
     return report.trace(report.verdicts[0])
 
 
-def test_the_trace_knows_what_repeats(report, trace):
+def test_the_trace_has_the_loop(report, trace):
     assert trace.loop == report.verdicts[0].loop == 3
     assert list(trace.repeated) == list(range(4, 12))
     assert trace.states[3] == trace.states[-1]
-    assert trace.sentence == "No value was ever taken: steps 4 to 11 repeat for ever."
+    assert trace.sentence == "No value was ever accepted: steps 4 to 11 repeat for ever."
     assert "weak fairness of deliveries" in trace.summary
     assert "shortest" not in trace.summary
 
@@ -37,7 +37,7 @@ def test_the_trace_knows_what_repeats(report, trace):
 def test_the_terminal_marks_where_the_loop_begins_and_ends(trace, width, ascii_only):
     lines = to_text(trace, width, ascii_only).splitlines()
     marked = [
-        number for number, line in enumerate(lines) if "for ever: steps 4" in line or "and again from" in line
+        number for number, line in enumerate(lines) if "loop: steps 4" in line or "back to step" in line
     ]
     first, last = marked[0], marked[-1]
     assert lines[first + 1].split()[0] == "4"
@@ -53,23 +53,23 @@ def test_pictures_mark_the_loop(trace):
     assert "steps 4 to 11 repeat for ever" in to_svg(trace)
 
 
-def test_a_run_that_ends_is_told_as_one():
+def test_a_run_that_stops_is_described_without_a_loop():
     report = check(Duel(proposers=1), something_is_accepted, faults=Faults(losses=1))
     (verdict,) = report.verdicts
     trace = report.trace(verdict)
     assert verdict.loop == verdict.length == 2
-    assert trace.sentence == "No value was ever taken: after step 2 nothing more need happen."
+    assert trace.sentence == "No value was ever accepted: the run can stop after step 2."
     assert not trace.repeated
     assert "repeat" not in to_svg(trace)
 
 
-def test_the_report_for_scripts_has_the_loop(report):
+def test_the_json_report_has_the_loop(report):
     verdict = as_json(report)["verdicts"][0]
     assert (verdict["loop"], verdict["length"]) == (3, 11)
     assert as_json(report)["bounds"]["fairness"] == report.check.fairness
 
 
-def test_a_lasso_that_is_none_is_not_shown(report):
+def test_an_invalid_lasso_is_refused(report):
     (verdict,) = report.verdicts
     schedule = [(visit.action, visit.state) for visit in verdict.path]
 
@@ -81,7 +81,7 @@ def test_a_lasso_that_is_none_is_not_shown(report):
     with pytest.raises(ReplayError, match="is not fair"):
         replay(report.system, len(schedule) - 1)
     kept = evolve(verdict.property, formula=(~verdict.property).formula)
-    with pytest.raises(ReplayError, match=r"was to violate .* does not"):
+    with pytest.raises(ReplayError, match="does not violate"):
         replayed(report.system, kept, schedule, loop=3)
 
 

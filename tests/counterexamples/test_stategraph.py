@@ -1,4 +1,4 @@
-"""State graphs of small systems, whole: what is drawn, how it is told, and that both engines draw it."""
+"""State graphs of small systems: their states, edges and labels, with both builds of Graphviz."""
 
 import html
 import re
@@ -75,7 +75,7 @@ def test_the_surroundings_of_a_path():
     )
 
 
-def test_traps_may_be_told_by_a_function():
+def test_trapped_states_can_be_given_as_a_predicate():
     asked = around(Door(), PATH, parts, str.upper, lambda state: state in TRAPS, title="A door")
     assert asked == door()
 
@@ -146,7 +146,7 @@ def test_more_initial_states_than_can_be_read_are_refused_too():
         full_graph(Many())
 
 
-def test_the_path_is_a_thick_spine_of_numbered_steps():
+def test_the_path_has_thick_numbered_edges():
     source = to_graphviz(door()).source
     assert "rankdir=LR" in source
     assert source.count("group=path") == 4
@@ -168,12 +168,12 @@ def test_steps_from_one_state_to_another_one_share_an_arrow():
     assert re.findall(r"s3 -> s4 \[label=(.*?) color", to_graphviz(door()).source) == ['"  WAIT\\n  RAIN"']
 
 
-def test_what_changed_and_what_is_lost_is_told_in_words_too():
+def test_changes_and_trapped_states_are_marked_in_the_labels():
     source = to_graphviz(door()).source
-    assert 's3 [label="(3)\\n● door key lost\\n● key lost\\nno way back"' in source
-    assert 's4 [label="● door rusty\\nkey lost\\nno way back"' in source
+    assert 's3 [label="(3)\\n● door key lost\\n● key lost\\ngoal unreachable"' in source
+    assert 's4 [label="● door rusty\\nkey lost\\ngoal unreachable"' in source
     assert 's0 [label="(0)\\ndoor open\\nkey here"' in source
-    assert "broken here" in to_graphviz(around(Door(), PATH, parts)).source
+    assert "violated here" in to_graphviz(around(Door(), PATH, parts)).source
     assert "(start)" in to_graphviz(full_graph(Door(), parts)).source
 
 
@@ -187,7 +187,7 @@ ODD = ["<b>bold</b>", "<only angles>", 'say "hi"', "back\\slash", "a & b", "&lt;
 
 
 @pytest.mark.parametrize("engine", ["dot", "WebAssembly"])
-def test_words_are_drawn_as_they_are(engine, tmp_path, monkeypatch):
+def test_special_characters_are_drawn_literally(engine, tmp_path, monkeypatch):
     if engine == "dot" and not shutil.which("dot"):
         pytest.skip("there is no dot on this machine")
     if engine == "WebAssembly":
@@ -203,7 +203,7 @@ def test_words_are_drawn_as_they_are(engine, tmp_path, monkeypatch):
     assert sorted(filter(None, drawn)) == sorted(["A <title> & more", *ODD, *ODD[1:]])
 
 
-def test_long_values_are_cut_and_long_steps_and_titles_broken():
+def test_long_values_are_cut_and_long_labels_wrapped():
     graph = StateGraph(
         "a title that is told " * 9,
         (GraphState(0, (("field", "value " * 20),)),),
@@ -220,11 +220,11 @@ def test_long_values_are_cut_and_long_steps_and_titles_broken():
 @pytest.mark.parametrize(
     ("theme", "ground"), [("light", "#ffffff"), ("dark", "#0d1117"), ("auto", "#ffffff")]
 )
-def test_the_theme_colours_the_ground(theme, ground):
+def test_the_theme_sets_the_background(theme, ground):
     assert f'bgcolor="{ground}"' in to_graphviz(door(), theme).source
 
 
-def test_what_follows_a_state_beside_the_path_is_told_inside_its_box():
+def test_an_off_path_state_counts_its_omitted_steps_in_its_label():
     source = to_graphviz(around(Door(), PATH[:1], parts)).source
     assert 's1 [label="● door closed\\nkey here\\n… 2 more steps"' in source
     assert "more1" not in source

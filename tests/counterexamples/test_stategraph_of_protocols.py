@@ -1,4 +1,4 @@
-"""The state graph: the path as a spine, a few states beside it, and which of them are traps."""
+"""State graphs around a counterexample: the path, its neighbours, and the trapped states."""
 
 import pytest
 
@@ -67,13 +67,13 @@ def test_a_component_that_changed_is_marked():
     assert "C WAITING (down)" in source
 
 
-def test_the_whole_of_a_small_system():
+def test_the_full_graph_of_a_small_system():
     drawn = full_graph(Counter())
     assert len(drawn.states) == 6
     assert len(drawn.edges) == 5 + 2 + 6
 
 
-def test_the_whole_of_a_large_one_is_refused():
+def test_the_full_graph_of_a_large_system_is_refused():
     with pytest.raises(UsageError, match="more than 50 states"):
         full_graph(Counter(bound=100), at_most=50)
 

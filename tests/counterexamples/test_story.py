@@ -1,4 +1,4 @@
-"""The story: one plain sentence a step, which can be read without a picture."""
+"""Each step is described in one sentence that needs no picture."""
 
 from everyway import Faults, System
 from everyway.counterexamples.replay import replayed
@@ -23,7 +23,7 @@ def test_a_crash_in_the_middle_of_sending_says_what_was_not_sent():
     ]
 
 
-def test_partitions_and_timeouts_are_told():
+def test_partitions_and_timeouts_are_described():
     told = story(System(ThreePhaseCommit(), Faults(partitions=1)), agreement)
     assert told[5:8] == [
         "The network splits: C | P1 P2",
@@ -32,7 +32,7 @@ def test_partitions_and_timeouts_are_told():
     ]
 
 
-def test_what_a_step_wrote_is_said_without_brackets():
+def test_written_values_are_described_without_brackets():
     assert describe_write(Cause(1, "B", "queue", "()")) == "B's queue is empty"
     assert describe_write(Cause(1, "S", "times", "2")) == "S's times = 2"
     assert describe_write(Cause(1, "B", "queue", "(1)")) == "B's queue holds 1"

@@ -1,4 +1,4 @@
-"""The SVG says everything that the trace says, in every theme."""
+"""The SVG picture contains all information of the trace, in every theme."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def words(svg: str) -> list[str]:
 @pytest.mark.parametrize(
     ("name", "theme"), [*[(name, "light") for name in SAMPLES], ("jugs", "dark"), ("jugs", "auto")]
 )
-def test_it_is_well_formed_and_knows_its_size(name: str, theme: ThemeName) -> None:
+def test_it_is_well_formed_and_declares_its_size(name: str, theme: ThemeName) -> None:
     root = parsed(to_svg(SAMPLES[name](), theme))
     assert root.tag == f"{SVG}svg"
     assert root.get("viewBox") == f"0 0 {root.get('width')} {root.get('height')}"
@@ -51,7 +51,7 @@ def test_it_is_the_same_each_time() -> None:
     assert to_svg(election()) == to_svg(election())
 
 
-def test_losses_copies_and_what_is_left_are_told() -> None:
+def test_losses_copies_and_undelivered_messages_are_shown() -> None:
     assert words(to_svg(three_phase_commit())).count("ack lost") == 1
     told = " ".join(words(to_svg(election())))
     assert "request-vote t1 (again)" in told
@@ -74,7 +74,7 @@ def test_a_violation_is_red_and_a_witness_green() -> None:
     assert LIGHT.success in good
 
 
-def test_states_of_a_trace_without_steps_are_told() -> None:
+def test_a_trace_without_steps_shows_its_states() -> None:
     assert {"Committed", "Aborted", "Init"} <= set(words(to_svg(broken_at_the_start())))
 
 
@@ -85,14 +85,14 @@ def test_a_system_without_nodes_is_a_list_of_steps() -> None:
     assert "big 5 → 4, small 2 → 3" in description
 
 
-def test_words_of_the_model_are_never_markup() -> None:
+def test_labels_are_escaped() -> None:
     svg = to_svg(long_words())
     assert "<script" not in svg
     assert "<b>" not in svg
     assert {"N<1>", 'N"2"', "<promised>", "Chosen & done"} <= set(words(svg))
 
 
-def test_long_words_are_cut_and_told_in_full_on_hovering() -> None:
+def test_long_labels_are_cut_and_have_a_full_tooltip() -> None:
     trace = long_words()
     svg = to_svg(trace)
     assert trace.messages[0].label not in words(svg)
@@ -103,7 +103,7 @@ def test_long_words_are_cut_and_told_in_full_on_hovering() -> None:
     assert trace.steps[0].note in titles
 
 
-def test_colours_are_resolved_but_for_the_theme_that_follows_the_browser() -> None:
+def test_only_the_auto_theme_uses_css_variables() -> None:
     light, dark, auto = (to_svg(election(), theme) for theme in THEMES)
     assert LIGHT.background in light
     assert DARK.background in dark

@@ -1,4 +1,4 @@
-"""What the terminal shows, drawing by drawing: whole texts, whatever the width, the words and the terminal."""
+"""Complete terminal drawings, for various widths, labels and terminals."""
 
 import io
 import re
@@ -38,7 +38,7 @@ TRACES = {"far_east": far_east, **{f"crowd of {n}": lambda n=n: crowd(n, 30, n) 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", TRACES)
-def test_every_width_is_kept(name):
+def test_no_width_is_exceeded(name):
     trace = TRACES[name]()
     for width in (60, 73, 80, 121):
         for ascii_only in (False, True):
@@ -56,7 +56,7 @@ def test_a_narrow_window_has_a_list(width):
     assert "┃" not in text
 
 
-def test_a_poor_terminal_shows_the_same():
+def test_an_ascii_terminal_shows_the_same():
     assert to_text(crash_while_sending(), ascii_only=True) == CRASH_WHILE_SENDING
 
 
@@ -94,13 +94,13 @@ FAR_EAST = """\
   安全性。
   東京 · 4 steps
 
-                  東京                               Zoë
-                  領導                             leader
-  1             [候補者] acts                         ┃
-  2                 ┃│╰──────── 投票してください ─▶[賛成]
-  3                 ┃╰─ e\N{COMBINING ACUTE ACCENT}lan \\x1b[31mred\\x1b[0m\\nn… ─▶●
-                    ┃                               無視
-  4    [指導者指導者指導者指導者…]◀─ 票 ─────────────╯┃
+                   東京                               Zoë
+                   領導                             leader
+  1              [候補者] acts                         ┃
+  2                  ┃│╰──────── 投票してください ─▶[賛成]
+  3                  ┃╰── e\N{COMBINING ACUTE ACCENT}lan \\x1b[31mred\\x1b[0m\\n… ─▶●
+                     ┃                               無視
+  4    [指導者指導者指導者指導者指…]◀─ 票 ────────────╯┃
 """
 
 
@@ -123,7 +123,7 @@ CROWD_OF_8 = """\
   8  N5 receives append from N7  [Candidate]
   9  N6 receives ok from N5
 
-     Still on the way: append from N7 to N7, request-vote from N7 to N1, vote
+     Still in flight: append from N7 to N7, request-vote from N7 to N1, vote
      from N7 to N4, ok from N4 to N3, vote from N5 to N7, request-vote from N6
      to N6 and 1 more.
 """
@@ -172,7 +172,7 @@ def test_messages_to_oneself_stay_beside_the_column():
     ]
 
 
-def test_only_the_last_states_of_the_guilty_are_reversed():
+def test_only_blamed_states_are_in_reverse_video():
     reversed_text = [piece.text for piece in segments(election()) if piece.style and piece.style.reverse]
     assert reversed_text == ["[Leader t1]", "[Leader t1]"]
 

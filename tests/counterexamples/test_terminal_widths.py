@@ -1,4 +1,4 @@
-"""The counterexample in a terminal: clear, and never wider than it."""
+"""A terminal diagram shows every step, and never exceeds the terminal's width."""
 
 import io
 
@@ -113,18 +113,18 @@ ELECTION = """\
  10  ══ the network heals ══════════════════════════════════════════════════════
  11          ┃                             ┃╰────────── vote t1 ─▶[Leader t1]
 
-     Still on the way: request-vote t1 from A to C. Cut off by the partition:
+     Still in flight: request-vote t1 from A to C. Cut off by the partition:
      heartbeat t1 from A to C and request-vote t1 from C to A.
 """
 
 
-def test_what_has_no_room_beside_its_mark_stands_below():
+def test_a_note_that_does_not_fit_beside_its_mark_goes_below():
     lines = to_text(crash_while_sending()).splitlines()
     (crash,) = (number for number, line in enumerate(lines) if "crashed]" in line)
     assert lines[crash + 1].split("  ")[3] == "before sending pre-commit to P2"
 
 
-def test_a_wide_terminal_tells_the_story_beside_the_picture():
+def test_a_wide_terminal_shows_descriptions_beside_the_diagram():
     lines = to_text(crash_while_sending(), 120).splitlines()
     assert [line[:32].strip() for line in lines if line.startswith(("  8 ", "  9 "))] == [
         "8  P2 suspects C",

@@ -1,4 +1,4 @@
-"""Pages can be read by everybody: axe-core finds nothing to complain about, on phones and screens, light and dark."""
+"""axe-core finds no accessibility violations in the pages, on phones and desktops, in both themes."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def test_axe_finds_nothing(
         browser.open(pages[name])
         browser(f"{RULES}; 0")
         assert browser(FOUND) == []
-        # Halfway through the run, and with everything open that opens.
+        # Check again in the middle of the run, with all collapsible parts open.
         browser.press("ArrowLeft", "ArrowLeft")
         browser("document.querySelectorAll('details').forEach((one) => { one.open = true })")
         browser("document.getElementById('side')?.classList.add('open')")

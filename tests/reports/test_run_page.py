@@ -1,4 +1,4 @@
-"""The run page: one file that needs nothing else, read with real keys in a real browser."""
+"""The run page is self-contained, and works with key presses in a real browser."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def browser(page: Path) -> Iterator[Browser]:
         assert opened.errors == []
 
 
-def test_it_needs_nothing_else_and_is_small(page: Path) -> None:
+def test_it_is_self_contained_and_small(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
     assert "default-src 'none'; connect-src 'none'" in text
     assert "http://" not in text.replace("http://www.w3.org", "")
@@ -49,7 +49,7 @@ def test_it_needs_nothing_else_and_is_small(page: Path) -> None:
     assert len(text) < 250_000
 
 
-def test_words_of_a_model_are_never_markup() -> None:
+def test_text_from_a_model_is_escaped() -> None:
     class Odd:
         def initial(self) -> list[str]:
             return ["</script><b>STYLE"]
@@ -86,12 +86,12 @@ def test_arrows_step_and_the_address_follows(browser: Browser) -> None:
 
 
 @needs_browser
-def test_another_way_can_be_taken_and_left(browser: Browser) -> None:
+def test_an_alternative_step_can_be_taken_and_undone(browser: Browser) -> None:
     browser.press("Home", *["ArrowRight"] * 7)
-    assert "1 way out" in browser.text("#detail")
+    assert "1 safe step" in browser.text("#detail")
     browser.press("2")
     assert browser.text("#story li:last-child .say") == "The network heals"
-    assert browser.text("#end") == "Saved: from here “agreement” can never break."
+    assert browser.text("#end") == "Avoided: from here “agreement” cannot be violated."
     address = browser("location.href")
     browser.press("Escape")
     assert browser.text("#end") == "C committed although P1 aborted."
@@ -106,7 +106,7 @@ def test_every_promise_has_a_tab(browser: Browser, report: Report) -> None:
     assert names == [verdict.property.name for verdict in report.verdicts]
     browser("document.querySelectorAll('#promises button')[1].click()")
     assert browser.text("h1").startswith("Commit validity: holds in all 3,965 states")
-    assert browser.text(".fate") == "It holds on every way from here"
+    assert browser.text(".fate") == "It holds on every path from here"
 
 
 @needs_browser
@@ -120,7 +120,7 @@ def test_the_page_has_the_layout_of_all_other_pictures(browser: Browser, report:
 
 
 @needs_browser
-def test_on_a_phone_nothing_hangs_over(page: Path) -> None:
+def test_the_page_fits_a_phone(page: Path) -> None:
     with Browser(390, 844, "dark") as phone:
         phone.open(page)
         assert phone("document.documentElement.scrollWidth") == 390
@@ -128,7 +128,7 @@ def test_on_a_phone_nothing_hangs_over(page: Path) -> None:
 
 
 @needs_browser
-def test_variables_that_processes_share_are_told_row_by_row(tmp_path: Path) -> None:
+def test_each_row_shows_the_changed_shared_variables(tmp_path: Path) -> None:
     path = tmp_path / "jobs.html"
     path.write_text(run_page(check(model("job-table").variants()["read-then-write"]())), encoding="utf-8")
     with Browser() as opened:
@@ -190,7 +190,7 @@ def test_long_runs_fold_and_open(tmp_path: Path) -> None:
 
 
 def test_a_model_that_does_not_say_what_a_crash_does_has_a_page(tmp_path: Path) -> None:
-    """One more fault of each kind is tried on what holds; here a crash is an error in the model."""
+    """The page tries one more fault of each kind, but in this model a crash is a model error."""
 
     @frozen
     class Counter(Node):
