@@ -93,7 +93,7 @@ def conjugate(phrase: str) -> str:
 
 
 def capitalized(words: str, names: Collection[str] = ()) -> str:
-    """Capitalize the first word of a sentence, unless it is one of ``names`` or looks like an identifier, such as v1."""
+    """Capitalize the first word of a sentence, unless it is in ``names`` or is an identifier such as v1."""
     first = re.match(r"(a|[a-z][a-z'’-]+)(?![\w.(\[])", words)
     return words[:1].upper() + words[1:] if first and first[0] not in names else words
 

@@ -439,7 +439,7 @@ class _Painter:
         return low, self.width
 
     def _annotate(self, line: _Line, below: _Line, step: TraceStep, low: int, high: int) -> bool:
-        """Write a step's note beside its mark, or else on the line ``below``; return whether it fitted beside the mark."""
+        """Write a step's note beside its mark, or else on the line ``below``; return whether it is beside it."""
         words, style = step.story or step.text, "italic red" if step.is_fault else "italic"
         if not high:  # a step of the network
             line.put(0, self.glyphs.rule * self.width, "magenta")

@@ -66,7 +66,7 @@ def trace_page(trace: Trace) -> str:
             "states": states,
             "locals": [{"fields": ["last step"], "states": local_states[name]} for name in names],
             "actions": actions,
-            "fates": [[_UNKNOWN_DISTANCE], [_VIOLATED]],
+            "distances": [[_UNKNOWN_DISTANCE], [_VIOLATED]],
             **dict.fromkeys(("about", "noticesHeading", "command"), ""),
             **{key: [] for key in ("assumptions", "notices", "strings", "messages")},
         }

@@ -58,7 +58,7 @@ def run(tmp_path):
 def test_only_rank_zero_prints(run):
     alone, together = run("check 2pc --crashes 1"), run("check 2pc --crashes 1 --on mpi:2")
     assert together.returncode == alone.returncode == 1
-    assert together.stdout.startswith(alone.stdout.partition("visited")[0].partition("what broke it")[0])
+    assert together.stdout.startswith(alone.stdout.partition("visited")[0].partition("caused by")[0])
     refused = run("check 2pc --on mpi:2")
     assert (refused.returncode, refused.stderr.count("needs explicit bounds")) == (2, 1)
 

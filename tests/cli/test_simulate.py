@@ -178,6 +178,6 @@ def test_a_terminated_walk_can_violate_a_liveness_property(everyway):
     result = everyway("simulate", "ring-election", "-p", "all-know-at-last", "--losses", "1", "--walks", "50")
     assert result.exit_code == 1
     assert "all know at last  violated: after 6 steps the run ends" in result.stdout
-    assert "fter step 6 nothing more need happen" in result.stdout
+    assert "he run can stop after step 6" in result.stdout
     assert "weak fairness of deliveries" in result.stdout
     assert "premise" not in result.stdout

@@ -26,8 +26,8 @@ def test_the_counterexample_is_a_section_of_the_report(session, blocked):
             "*- counterexample -*",
             "*P1 waits for ever while C is down*",
             "*prepare*",
-            "*what it took*a crash: without one the promise holds*",
-            "*last way out*before step 2: P1 receives prepare from C and votes no*",
+            "*needs*a crash: without one the promise holds*",
+            "*avoidable*until step 2, if instead: P1 receives prepare from C and votes no*",
         ]
     )
     result.stdout.fnmatch_lines(["*- counterexample diagram -*", "*.svg"])
