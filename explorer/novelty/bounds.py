@@ -54,7 +54,7 @@ def choose_bounds(system: Any, axes: Sequence[Axis], properties: Sequence[str]) 
 def _families(system: Any, axes: Sequence[Axis]) -> Iterator[tuple[float, list[Changes]]]:
     """Yield groups of similar choices, each with its share of the work."""
     wider = [axis for axis in axes if axis.kind == "wider"]
-    # Counters bound how much happens: terms, log entries, or the number of nodes that nobody else knows, such as clients.
+    # Counters bound how much happens: terms, log entries, or nodes that no other node knows, such as clients.
     counters = [axis for axis in wider if type(axis.value(axis.usual)) is int and axis.value(axis.usual) > 0]
     features = {axis.name: 1 for axis in wider if axis not in counters}
     # The other counters are tried both at their defaults and at 1.
