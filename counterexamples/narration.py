@@ -14,7 +14,7 @@ from everyway.language.system import System
 from everyway.language.timing import Timing
 from everyway.language.world import World
 
-from .parts import variables_of
+from .parts import parts_of, variables_of
 from .recording import Recording
 from .story import calm, capitalized, describe_write
 from .trace import Cause
@@ -77,12 +77,15 @@ def sentence(
     steps: int = 0,
     blame: Sequence[Cause] = (),
     story: str = "",
+    comparison: str = "",
 ) -> str:
     """Return one sentence that says what went wrong, or which goal was reached."""
     if loop is not None:
         return _describe_lasso(violation, end, loop, steps)
     if violation is not None and violation.reason:
         return _full_stop(capitalized(violation.reason, _names(end)))
+    if comparison:
+        return _full_stop(comparison)
     last = {(cause.node, cause.field): describe_write(cause) for cause in blame if cause.field}
     if last:
         return _full_stop(capitalized(enumerated(list(last.values())), _names(end)))
@@ -129,6 +132,18 @@ def promise(prop: Property, steps: int, is_violation: bool, remark: str, loop: i
     else:
         when = f"First violated by step {steps}." if steps else "Violated in the initial state."
     return f"{capitalized(prop.name)}: {words} {when}"
+
+
+def describe_start(system: Any, start: Any) -> str:
+    """Return a sentence with the values that distinguish a protocol's initial state from its others, if any."""
+    if not isinstance(system, System):
+        return ""  # the diagram of a system without nodes has a row for the start
+    own = parts_of(start)
+    varied: set[tuple[str, str]] = set()
+    for other in system.initial():
+        varied |= set(own) - set(parts_of(other))
+    values = [f"{name} = {value}" for name, value in own if (name, value) in varied]
+    return f" Start: {', '.join(values)}." if values else ""
 
 
 def _describe(state: Any) -> str:

@@ -22,7 +22,8 @@ from everyway.language.timed_system import TimedSystem
 from everyway.language.timing import Timing
 
 from .blame import causes
-from .narration import headline, promise, sentence, subject, summary
+from .comparison import describe_comparison
+from .narration import describe_start, headline, promise, sentence, subject, summary
 from .recording import record
 from .trace import Cause, Trace
 
@@ -81,15 +82,22 @@ def replayed(
     blame: tuple[Cause, ...] = ()
     if is_violation and violation is not None:
         blame = causes(prop, violation, states, recording.steps)
+    comparison = ""
+    if is_violation and violation is not None and not violation.reason and prop.refines is None:
+        if prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER):
+            comparison = describe_comparison(prop.predicate, states[-1:])
+        elif prop.kind is PropertyKind.EVERY_STEP:
+            comparison = describe_comparison(prop.predicate, (states[-2], *run[-1]))
     story = recording.steps[-1].story if recording.steps else ""
     return Trace(
         headline=headline(prop, is_violation),
         subject=subject(fresh),
         summary=summary(fresh, recording, is_shortest, loop, timing),
         sentence=sentence(
-            prop, violation, states[-1], is_violation, loop, len(recording.steps), blame, story
+            prop, violation, states[-1], is_violation, loop, len(recording.steps), blame, story, comparison
         ),
-        promise=promise(prop, len(recording.steps), is_violation, remark, loop),
+        promise=promise(prop, len(recording.steps), is_violation, remark, loop)
+        + describe_start(fresh, states[0]),
         property=prop.name,
         lifelines=recording.lifelines,
         initial=recording.initial,
