@@ -16,7 +16,7 @@ from attrs import evolve
 from everyway.explorer.deadline import AbortedError
 from everyway.explorer.executors.pool import Job, Workers
 from everyway.explorer.novelty.bounds import Bounds, choose_bounds
-from everyway.explorer.novelty.schedule import Attempt, Schedule
+from everyway.explorer.novelty.schedule import FIRST_WORK, Attempt, Schedule
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.explorer.stop_reason import StopReason
 
@@ -63,10 +63,10 @@ class NoveltyTasks:
         self._evidence, self._budget, self._workers, self._make_task = evidence, budget, workers, make_task
         self._seed = seed or 0
         self._names = [name for name, prop in evidence.properties.items() if prop.kind in SAFETY]
-        self._is_finished = seed is None or not self._names
+        self._share = BUDGET_SHARE * budget.total
+        self._is_finished = seed is None or not self._names or self._share < FIRST_WORK
         self._schedule: Schedule | None = None
         self._running: deque[_Running] = deque()
-        self._share = BUDGET_SHARE * budget.total
         self._used = 0.0
         self.work_of_checks = 0.0
         """The work of the checks so far, without those that a journal has supplied."""
