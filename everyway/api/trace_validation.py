@@ -1,10 +1,11 @@
-"""Accounting for logs: does a run of the model explain what a real system has recorded?"""
+"""Trace validation: checks that some run of the model matches the recorded logs."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
+from typing import Any
 
 from attrs import evolve, field, frozen
 
@@ -13,34 +14,37 @@ from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Outcome, Statistics, Verdict, Visit
 from everyway.explorer.frontier.axes import axes_of
-from everyway.explorer.implementations.log_search import Obstacle, LogSearch
+from everyway.explorer.implementations.log_search import LogSearch, Obstacle
 from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
 from everyway.language.handler import handlers_of, message_types
-from everyway.language.naming import enumerated, hyphenated, spaced
+from everyway.language.naming import counted, enumerated, hyphenated, spaced
 from everyway.language.quantity import Duration, parse_duration
 
-from .log_reader import LogReader, read
+from .logs.records import read_records
+from .logs.sources import read_sources
+from .logs.steps import KEYS, StepReader, apply_fields, node_names
 from .report import Report
 
 MAX_QUOTED_CHARS = 160
-"""So much of a line is quoted."""
+MAX_DRAWN_STEPS = 200
+"""Only this many steps at the end of a run are drawn."""
 MAX_LOST_STEPS = 2
-"""So many steps may be missing from a log before each crash."""
+"""Number of steps that may be missing from a log before each crash."""
 MAX_GUESSED_STEPS, HINT_SECONDS = 2, 2.0
-"""Where nothing explains the logs: how many steps of which no line tells are guessed at, and how long."""
+"""Limits of the search for unlogged steps that would explain rejected logs."""
 MAX_ADDED_NODES = 30
-"""A size that the logs ask for is raised by no more than this."""
+"""Maximum increase of a size parameter to fit the nodes in the logs."""
 
 
 @frozen
 class LogReport:
-    """What a protocol says of recorded logs."""
+    """The result of checking logs against a protocol."""
 
     system: System
     """The protocol, with the bounds that the logs need."""
     outcome: Outcome
-    """Whether it explains the logs; unknown if a limit stopped the search."""
+    """Whether it explains the logs; unknown after a limit, or if a line is unreadable."""
     lines: int
     explained: int
     """How many of the lines the run explains: all, or as many as any run that was tried."""
@@ -48,11 +52,13 @@ class LogReport:
     obstacle: Obstacle | None
     """The line that nothing explains, if there is one."""
     unlogged: Callable[[], list[Action]] = field(repr=False)
-    """Works out steps of nodes with which the logs are explained, though no line tells of them; it may find none."""
+    """Searches for unlogged steps that would explain the logs; the result may be empty."""
     vague: int
     """How many lines fitted several steps or messages."""
     left_out: Mapping[str, int]
-    """What the protocol knows nothing of, with how often it was in the logs."""
+    """The number of ignored lines and fields, by reason."""
+    reader: StepReader = field(repr=False)
+    """How the lines were read."""
 
     def reached(self) -> dict[str, dict[str, bool]]:
         """Return for each handler and each kind of message whether the run has it."""
@@ -77,8 +83,13 @@ class LogReport:
 
     def trace(self) -> Trace:
         """Return the run, to be drawn; it ends where the logs do, or before the line that nothing explains."""
-        recording = record(self.system, self.run)
+        run = self.run[-MAX_DRAWN_STEPS - 1 :]
+        if any(action and action.kind.value == "suspicion" for action, _ in run):
+            run = self.run  # a suspicion is drawn with the crash that caused it, which may be earlier
+        recording = record(self.system, run)
         headline, promise = "The logs are explained", ""
+        if self.obstacle is None and self.outcome is Outcome.UNKNOWN:
+            headline = "Some lines could not be read"
         if self.obstacle is not None:
             line = self.obstacle.line
             text = (
@@ -86,7 +97,7 @@ class LogReport:
             )
             headline = f"Nothing explains {line.place}"
             if self.outcome is Outcome.UNKNOWN:
-                headline = f"Time was up; the best explanation ends before {line.place}"
+                headline = f"Unknown: the best explanation ends before {line.place}"
             promise = f"{text}. Before it, {calm(f'{line.node} is {self.obstacle.state}', [line.node])}."
             if self.obstacle.is_waiting:
                 what = (
@@ -95,11 +106,12 @@ class LogReport:
                 promise += (
                     f" There is no {what} on its way to it{f' from {line.sender}' if line.sender else ''}."
                 )
-        steps = f"{len(recording.steps):,} step{'' if len(recording.steps) == 1 else 's'}"
+        steps = counted(len(self.run) - 1, "step")
+        shown = f"; the last {len(run) - 1} steps are drawn" if len(run) < len(self.run) else ""
         return Trace(
             headline=headline,
             subject=str(self.system),
-            summary=f"{steps} explain {self.explained:,} of {self.lines:,} lines",
+            summary=f"{steps} explain {self.explained:,} of {self.lines:,} lines{shown}",
             sentence=headline,
             promise=promise,
             property="logs",
@@ -107,7 +119,7 @@ class LogReport:
             initial=recording.initial,
             steps=recording.steps,
             messages=recording.messages,
-            states=tuple(world for _, world in self.run),
+            states=tuple(world for _, world in run),
             tones=recording.tones,
             is_violation=self.obstacle is not None,
         )
@@ -132,6 +144,7 @@ def explain_logs(
     names: Mapping[str, NodeId] | None = None,
     network: Network | str | None = None,
     max_seconds: Duration = 60.0,
+    fields: Mapping[str, str] | None = None,
 ) -> LogReport:
     """Look for a run of a protocol that explains what its nodes have logged.
 
@@ -144,19 +157,25 @@ def explain_logs(
         names: which node a name in the logs means, if it is called otherwise there; an empty one leaves it out.
         network: the kind of network; by default the protocol's.
         max_seconds: how long to search.
+        fields: maps standard keys, such as ``event``, to dotted paths in the records.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
-        UsageError: if a log cannot be read, or tells of nodes that the protocol does not have.
+        UsageError: if a log cannot be read, or names nodes that the protocol does not have.
     """
     max_seconds = parse_duration(max_seconds, "max_seconds")
     until = time.monotonic() + max_seconds
-    records = [one for path in paths for one in read(Path(path))]
+    for key in (fields or {}).keys() - set(KEYS):
+        raise UsageError(f"--field: unknown key '{key}'. The keys are {', '.join(KEYS)}.")
+    spans: set[Any] = set()
+    records = [one for file, text in read_sources(paths) for one in read_records(text, file, spans)]
+    for one in records if fields else ():
+        apply_fields(one, fields or {})
     if not records:
         raise UsageError("the logs are empty: there is nothing to explain.")
-    told = {str(name) for one in records for name in (one.node, one.values.get("from") or one.node)}
+    told = {str(name) for one in records for name in (*node_names(one), one.values.get("from") or "")}
     protocol = _with_nodes(protocol, {(names or {}).get(name, name) for name in told} - {""})
-    reader = LogReader(System(protocol, network=network), names or {})
+    reader = StepReader(System(protocol, network=network), names or {})
     logs = reader.lines(records)
     raised = _with_raised_bounds(protocol, sum(map(len, logs.values())))
     crashes = any(line.is_crash for lines in logs.values() for line in lines)
@@ -165,7 +184,14 @@ def explain_logs(
     searches: list[LogSearch] = []
     for tried, lost in tries:
         seconds = max(until - time.monotonic(), 0.0) / (len(tries) - len(searches))
-        search = LogSearch(tried, logs, network=network, lost=lost, max_seconds=seconds).run()
+        search = LogSearch(
+            tried,
+            logs,
+            network=network,
+            lost=lost,
+            max_states=200_000 + 10 * len(records),
+            max_seconds=seconds,
+        ).run()
         searches.append(search)
         if search.is_explained:
             break
@@ -178,6 +204,8 @@ def explain_logs(
         # What a smaller bound leaves out is no fault of the system; only searches with room can tell.
         with_room = searches[searches.index(search) :]
         outcome = Outcome.UNKNOWN if any(one.gave_up for one in with_room) else Outcome.VIOLATED
+    if reader.unreadable or (reader.doubts and outcome is Outcome.VIOLATED):
+        outcome = Outcome.UNKNOWN  # the missing lines, or another order, could change the verdict
 
     def guess() -> list[Action]:
         until = time.monotonic() + HINT_SECONDS
@@ -201,6 +229,7 @@ def explain_logs(
         search.unlogged if search.is_explained else guess,
         len(search.vague),
         dict(reader.left_out),
+        reader,
     )
 
 

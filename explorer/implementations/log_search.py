@@ -100,9 +100,9 @@ class Line:
     def mismatch(self, action: Action, after: Node) -> str:
         """Return what speaks against a step of the node, in words; nothing if the line may tell of it."""
         if not self.has_input_of(action):
-            return "the log tells of something else"
+            return "the line has a different input"
         if self.handlers is not None and action.handler not in self.handlers:
-            return f"the log tells of {enumerated(sorted(map(spaced, self.handlers)))}"
+            return f"the line names {enumerated(sorted(map(spaced, self.handlers)))}"
         left = list(action.sent)
         for to, told in self.sends:
             found = next((one for one in left if to in (None, one.to) and agrees(told, one.message)), None)

@@ -61,7 +61,7 @@ def test_the_first_line_that_nothing_explains(tmp_path):
     assert result.obstacle.line.place == f"{tmp_path / 'P2.jsonl'}, line 3"
     assert {action.kind.value: mismatch for action, mismatch in result.obstacle.ways} == {
         "timeout": "phase is prepared then, not aborted",
-        "delivery": "the log tells of something else",
+        "delivery": "the line has a different input",
     }
 
 
@@ -180,13 +180,14 @@ def test_spans_of_open_telemetry(tmp_path):
     assert (result.outcome, result.lines) == (Outcome.HOLDS, 8)
 
 
-def test_what_the_model_does_not_know_is_left_out_and_told(tmp_path):
+def test_lines_that_resemble_steps_make_the_outcome_unknown(tmp_path):
     more = [{"event": "health"}, {"event": "comit"}, {"event": "receive", "message": "ping"}]
     logs = LOGS | {"P1": [LOGS["P1"][0], *more, {"event": "commit", "state": {"fase": 1}}]}
     result = explain_logs(TwoPhaseCommit(), written(tmp_path, logs))
-    assert result.left_out == {
-        "no event 'health'": 1,
-        "no event 'comit'. Did you mean 'commit'?": 1,
-        "no message 'ping'": 1,
-        "Participant has no field 'fase'. Did you mean 'phase'?": 1,
-    }
+    assert result.outcome is Outcome.UNKNOWN
+    assert result.left_out == {"no event 'health'": 1, "first start": 1}
+    assert [reason.partition(": ")[2] for reason in result.reader.unreadable] == [
+        "unknown event 'comit'. Did you mean 'commit'?",
+        "unknown message 'ping'",
+        "Participant has no field 'fase'. Did you mean 'phase'?",
+    ]

@@ -59,14 +59,11 @@ def test_the_same_as_json(everyway, logs, tmp_path):
 @pytest.mark.parametrize(
     ("text", "complaint"),
     [
-        ('{"event": "abort"}\n{"event": \n', "P2.jsonl, line 2: this is no JSON"),
-        ("[1]\n", "P2.jsonl, line 1: a line is a JSON object"),
         ('{"event": "abort", "node": "P7x"}\n', "P2.jsonl, line 1: 2pc has no node 'P7x'"),
         ('{"event": "abort", "from": "shop"}\n', "P2.jsonl, line 1: 2pc has no node 'shop'"),
         ('{"event": "abort", "sends": [{"to": "shop"}]}\n', "P2.jsonl, line 1: 2pc has no node 'shop'"),
         ('{"event": "abort", "sends": ["yes"]}\n', "P2.jsonl, line 1: sends is a list of objects"),
-        ('{"resourceSpans": 3}\n', "P2.jsonl, line 1: these are no spans"),
-        ("\0\n", "P2.jsonl, line 1: this is no JSON"),
+        ('{"resourceSpans": 3}\n', "P2.jsonl, line 1: this is not a valid OpenTelemetry"),
     ],
 )
 def test_a_mistake_in_a_log_is_explained(everyway, logs, tmp_path, text, complaint):
@@ -77,8 +74,15 @@ def test_a_mistake_in_a_log_is_explained(everyway, logs, tmp_path, text, complai
 def test_logs_that_tell_nothing_are_refused(everyway, logs, tmp_path):
     (tmp_path / "all.jsonl").write_text('{"event": "GET /health", "node": "C"}\n')
     complaint = everyway.complaint("explain", "2pc", "all.jsonl")
-    assert "no line tells of a step of 2pc; no event 'GET /health'" in complaint
+    assert "no line is a step of 2pc; no event 'GET /health'" in complaint
     assert "Its events are receive, timeout" in complaint
+
+
+def test_a_damaged_step_makes_the_answer_unknown(everyway, logs, tmp_path):
+    (tmp_path / "P2.jsonl").write_text('{"event": "abort"}\n{"event": \n')
+    result = everyway("explain", "2pc", *logs)
+    assert result.exit_code == 3
+    assert "P2.jsonl, line 2: not JSON or logfmt" in result.stdout
 
 
 def test_parameters_of_the_model_stand_among_the_logs(everyway, logs):

@@ -52,8 +52,30 @@ COMMANDS = {
     "Lists without a schema": ["prove --json", "symbolic gray-lamport --managers 2 --json"],
 }
 KEYED_BY_THE_MODEL = {
-    *("parameters", "spent", "values", "initial", "grown", "cannot_occur", "goals", "faults"),
-    *("start", "state", "message", "elements", "relations", "functions", "fails_for", "strategy", "verdicts", "promises"),
+    *(
+        "left_out",
+        "reached",
+        "parameters",
+        "spent",
+        "values",
+        "initial",
+        "grown",
+        "cannot_occur",
+        "goals",
+        "faults",
+    ),
+    *(
+        "start",
+        "state",
+        "message",
+        "elements",
+        "relations",
+        "functions",
+        "fails_for",
+        "strategy",
+        "verdicts",
+        "promises",
+    ),
 }
 """Where these hold an object, its keys are names from the model."""
 ENUMERATED = ("outcome", "kind", "fate", "search", "stopped_by", "ruling", "part", "event")

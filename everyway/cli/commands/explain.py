@@ -27,6 +27,7 @@ from everyway.counterexamples.story import told
 from everyway.explorer import Outcome
 from everyway.language import Protocol, UsageError
 from everyway.language.naming import counted
+from everyway.language.printable import printable
 from everyway.reports.check_json import trace_as_json
 from everyway.reports.exit_codes import exit_code_of
 
@@ -46,9 +47,9 @@ MAX_ALTERNATIVES = 6
     ],
     notes=[
         'A log has one JSON object for each step of a node, such as {"node": "P1", "event": "receive", '
-        '"message": "commit", "from": "C"}; or it is a file of OpenTelemetry spans. docs/check-your-code.md '
+        '"message": "commit", "from": "C"}; or it is a file of OpenTelemetry spans. docs/logs.md '
         "describes both.",
-        "Exit codes: 0 the model explains the logs, 1 nothing explains a line, 2 bad input, 3 unknown as time was up.",
+        "Exit codes: 0 explained, 1 nothing explains a line, 2 bad input, 3 unknown (time limit or unreadable lines).",
     ],
 )
 def explain(
@@ -56,7 +57,7 @@ def explain(
     context: typer.Context,
     model: ModelOptions,
     logs: Annotated[
-        list[str], typer.Argument(metavar="LOG...", help="Files of logs, one for each node or for all.")
+        list[str], typer.Argument(metavar="LOG...", help="Log files or folders; - is standard input.")
     ],
     node: Annotated[
         list[str],
@@ -64,6 +65,13 @@ def explain(
             "--node", help="Which node a name in the logs means, as NAME=NODE.", metavar="NAME=NODE"
         ),
     ] = [],  # noqa: B006
+    field: Annotated[
+        list[str],
+        typer.Option(
+            "--field", help="Read a key from another place, e.g. event=msg.action.", metavar="KEY=PATH"
+        ),
+    ] = [],  # noqa: B006
+    show_steps: Annotated[bool, typer.Option("--show-steps", help="Print how each line was read.")] = False,
     network: Annotated[str, typer.Option(help="bag, set, fifo or connection, as for `everyway check`.")] = "",
     max_seconds: MaxSecondsOption = None,
     diagram: DiagramOption = None,
@@ -89,9 +97,17 @@ def explain(
         protocol,
         files,
         names=dict(map(_pair, node)),
+        fields=dict(map(_pair, field)),
         network=network or None,
         max_seconds=DEFAULT_MAX_SECONDS if max_seconds is None else max_seconds,
     )
+    if show_steps:
+        for record, reading in sorted(result.reader.readings, key=lambda one: (one[0].file, one[0].number)):
+            typer.echo(
+                printable(f"{record.place}: {reading}"),
+                file=None if output.json else results(),
+                err=output.json,
+            )
     if output.json:
         print_json(_as_json(result), ascii_only=output.ascii)
     else:
@@ -117,15 +133,16 @@ def explain(
 
 def _is_log(word: str) -> bool:
     path = Path(word)
-    return not word.startswith("-") and (
-        path.is_file() or path.suffix.lower() in (".json", ".jsonl", ".log", ".ndjson")
+    return word == "-" or (
+        not word.startswith("-")
+        and (path.exists() or path.suffix.lower() in (".json", ".jsonl", ".log", ".ndjson"))
     )
 
 
 def _pair(words: str) -> tuple[str, str]:
     name, equals, node = words.partition("=")
     if not equals:
-        raise UsageError(f"--node needs NAME=NODE, such as orders-7f9c=S1, not '{words}'.")
+        raise UsageError(f"--node and --field need NAME=VALUE, such as orders-7f9c=S1, not '{words}'.")
     return name, node
 
 
@@ -139,6 +156,8 @@ def _print(result: LogReport, *, ascii_only: bool) -> None:
         out.print()
         steps = counted(len(result.run) - 1, "step")
         words = f"{mark} all {counted(result.lines, 'line')} explained by a run of {steps}"
+        if result.outcome is Outcome.UNKNOWN:
+            words = f"{mark} unknown: some lines look like steps but could not be read"
         say(out, words, STYLES[result.outcome], ascii_only=ascii_only)
     else:
         from everyway.counterexamples.terminal import to_terminal
@@ -189,8 +208,19 @@ def _sections(result: LogReport) -> Iterator[tuple[str, list[str]]]:
                 f"with its content and its sender (message, from), and the node's state after it (state)"
             ],
         )
-    if result.left_out:
-        yield "left out", [f"{counted(number, 'line')}: {what}" for what, number in result.left_out.items()]
+    reader = result.reader
+    ignored = [key for key in reader.keys if not reader.is_used(key)][:8]
+    used = ", ".join(filter(reader.is_used, reader.keys))
+    yield (
+        "read",
+        [
+            f"{counted(result.lines, 'line')}; keys: {used}"
+            + (f"; ignored: {', '.join(ignored)}" if ignored else "")
+        ],
+    )
+    reasons = [f"{counted(number, 'line')}: {what}" for what, number in reader.left_out.most_common()]
+    for lead, items in (("left out", reasons), ("unread", reader.unreadable), ("order", reader.doubts[:1])):
+        yield lead, items[:2] + ([f"and {len(items) - 2:,} more; see --show-steps"] if len(items) > 2 else [])
 
 
 def _as_json(result: LogReport) -> dict[str, Any]:
@@ -212,6 +242,8 @@ def _as_json(result: LogReport) -> dict[str, Any]:
         "unlogged": list(map(told, result.unlogged())),
         "vague": result.vague,
         "left_out": dict(result.left_out),
+        "unreadable": result.reader.unreadable,
+        "order_doubts": result.reader.doubts,
         "reached": result.reached(),
         "trace": trace_as_json(result.trace()),
     }

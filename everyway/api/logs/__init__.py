@@ -1,0 +1,1 @@
+"""Reads logs in layers: ``sources`` (text), ``records`` and ``otel`` (records), ``order``, and ``steps``."""
