@@ -1,9 +1,11 @@
-"""Proofs with z3: what no enumeration of bounded instances can cover.
+"""Proofs with z3, for results that no search of bounded instances can give.
 
-``language/`` holds the words that theories are written in, ``theories/`` the protocols, one file each, and
-``catalogue.py`` their names. ``induction.py`` proves, for any number of nodes, that the lemmas of a theory are
-inductive and imply its goals; ``houdini.py`` finds lemmas. ``bridge.py``, with ``bridges/``, compares what was explored
-of a model with the theory. ``synthesis/`` asks for any strategy that a theorem says there is none of. ``symbolic/``
-decides promises of models from the tables of their nodes. ``timing/`` finds for which relation of delays and timeouts
-a promise holds.
+- ``language/``: the first-order language of theories.
+- ``theories/``: the protocols as theories, one per file. ``catalogue.py`` lists them by name.
+- ``induction/``: proves for any number of nodes that a theory's lemmas are inductive and imply its goals.
+- ``houdini/``: infers lemmas.
+- ``bridge/`` and ``bridges/``: check that an explored model refines a theory.
+- ``synthesis/``: proves the CAP theorem, and synthesises registers that give up one of its three properties.
+- ``symbolic/``: bounded model checking and k-induction for models.
+- ``timing/``: computes the delays and timeouts for which a property holds.
 """

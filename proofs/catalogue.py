@@ -1,8 +1,7 @@
-"""The theorems that come with everyway, by the names of the command line.
+"""The built-in theorems, under the names that the command line uses.
 
-Not all are proved in the same way. A theorem of kind "induction" is a ``Theory``. One of another kind names the
-command that proves it, which may be a hidden one with options of its own: ``everyway prove cap --nodes 3`` is then
-``everyway prove-cap --nodes 3``.
+A theorem of kind "induction" is a ``Theory``. Any other kind names the command that proves it, which may be hidden and
+have its own options: ``everyway prove cap --nodes 3`` runs ``everyway prove-cap --nodes 3``.
 """
 
 from __future__ import annotations
@@ -21,21 +20,21 @@ from .language import Theory
 
 @frozen
 class Theorem:
-    """What can be proved, in a line."""
+    """An entry of the catalogue."""
 
     kind: str
-    """How it is proved, in a word."""
+    """The proof method: "induction" or "synthesis"."""
     place: str
-    """Where it is found: module and name."""
+    """Where it is defined, as "module:name"."""
     sentence: str
-    """What it says."""
+    """The statement, in one sentence."""
     model: str = ""
     """The explored model of the same protocol, by its name in `everyway list`."""
     command: str = ""
     """The command that proves it; empty for induction."""
 
     def load(self) -> Any:
-        """Return what stands at the place; its module is imported only now."""
+        """Import the module and return the object that ``place`` names."""
         module, _, name = self.place.partition(":")
         return getattr(importlib.import_module(module), name)
 
@@ -55,8 +54,8 @@ THEOREMS: Mapping[str, Theorem] = {
         "paxos_strict:PaxosStrict", "Paxos with > in place of ≥ chooses nothing.", "paxos"
     ),
     "raft": _inductive("raft_election:RaftElection", "At most one leader is elected in a term.", "raft"),
-    "split-brain": _inductive("split_brain:SplitBrain", "One side at most leads and commits.", "split-brain"),
-    "register": _inductive("register:MajorityRegister", "A register kept by majorities is atomic.", "abd"),
+    "split-brain": _inductive("split_brain:SplitBrain", "At most one side leads and commits.", "split-brain"),
+    "register": _inductive("register:MajorityRegister", "A majority-quorum register is atomic.", "abd"),
     "outbox": _inductive("outbox:Outbox", "Nothing is lost, and nothing is done twice.", "outbox"),
     "cap": Theorem(
         "synthesis",
@@ -67,13 +66,13 @@ THEOREMS: Mapping[str, Theorem] = {
     ),
     "fencing": _inductive("fencing:Fencing", "No late write undoes a later one.", "lease-lock"),
 }
-"""In the order in which they are listed."""
+"""All theorems, in the order in which ``everyway prove`` lists them."""
 
 
 def theorem(name: str) -> Theorem:
-    """Return the theorem of this name.
+    """Return the theorem with this name.
 
-    Raises ``UsageError`` for an unknown name, naming the nearest.
+    Raises ``UsageError``, with a suggestion, if the name is unknown.
     """
     name = match_case(name, THEOREMS)
     if name not in THEOREMS:
@@ -84,9 +83,9 @@ def theorem(name: str) -> Theorem:
 
 
 def theory_variant(theory: type[Theory], variant: str, word: str) -> type[Theory]:
-    """Return a variant of a theory; the theory itself for no name.
+    """Return a variant of a theory, or the theory itself if ``variant`` is empty.
 
-    Raises ``UsageError`` for an unknown name, naming the nearest; ``word`` is how the user named the theory.
+    Raises ``UsageError``, with a suggestion, if the variant is unknown. The message calls the theory ``word``.
     """
     if not variant:
         return theory

@@ -1,4 +1,4 @@
-"""The solver: z3, asked one question at a time, with limits, a fixed seed, and an honest "unknown"."""
+"""Runs z3 queries with resource limits and a fixed seed, and reports undecided queries as unknown."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ DEFAULT_TIMEOUT = 10.0
 """Seconds for one query."""
 SEED = 0
 _LONGEST = 2**32 - 1
-"""Milliseconds that z3 can be told."""
+"""The longest timeout that z3 accepts, in milliseconds."""
 _A_LIMIT = "a limit was reached"
 
 
@@ -26,16 +26,16 @@ def _timeout(value: Duration) -> float:
 
 @frozen
 class SolverLimits:
-    """What one query may cost before it counts as unknown."""
+    """Resource limits of one query. A query that exceeds them is unknown."""
 
     timeout: float = field(default=DEFAULT_TIMEOUT, converter=_timeout)
     """Seconds; may be given as text such as ``"2min"``."""
     effort: int | None = None
-    """z3's own count of work (``rlimit``), which is the same on every machine; None for no limit."""
+    """Limit on z3's work counter (``rlimit``), which is the same on every machine; None for no limit."""
 
 
 class Answer(Enum):
-    """What z3 said: there is a state as asked for, there is none, or it could not tell."""
+    """The result of a query: satisfiable, unsatisfiable or undecided."""
 
     SAT = "sat"
     UNSAT = "unsat"
@@ -49,21 +49,21 @@ class Reply:
     answer: Answer
     seconds: float
     why: str = ""
-    """Why it is unknown, in z3's words or ours."""
+    """The reason, if the answer is unknown."""
     model: Any = None
     query: str = ""
-    """The query as SMT-LIB, if that was asked for."""
+    """The query as SMT-LIB, if requested."""
     core: tuple[Any, ...] = ()
-    """For "unsat": the assumptions that it rests on."""
+    """For "unsat": the unsat core of the assumptions."""
 
 
 def new_solver(context: Any, limits: SolverLimits) -> Any:
     """Return a new solver with limits and the fixed seed."""
-    import z3  # only when it is needed: that takes a while
+    import z3  # imported lazily because it is slow to load
 
     solver = z3.SimpleSolver(ctx=context)
     solver.set("random_seed", SEED)
-    solver.set("ctrl_c", False)  # z3 would take Ctrl-C for a reason to answer "unknown"
+    solver.set("ctrl_c", False)  # otherwise z3 handles Ctrl-C itself and answers "unknown"
     solver.set("timeout", max(1, int(min(limits.timeout * 1000, _LONGEST))))
     if limits.effort is not None:
         solver.set("rlimit", limits.effort)
@@ -71,7 +71,7 @@ def new_solver(context: Any, limits: SolverLimits) -> Any:
 
 
 def ask(context: Any, assertions: Sequence[Any], limits: SolverLimits, *, keeps_query: bool = False) -> Reply:
-    """Ask whether all assertions can hold at once."""
+    """Check with a fresh solver whether the assertions are satisfiable together."""
     solver = new_solver(context, limits)
     for assertion in assertions:
         solver.add(assertion)
@@ -82,7 +82,7 @@ def ask(context: Any, assertions: Sequence[Any], limits: SolverLimits, *, keeps_
 
 
 def check(solver: Any, query: str = "", assumptions: Sequence[Any] = ()) -> Reply:
-    """Ask a solver about what it was given so far, and what is assumed for this question alone."""
+    """Check a solver's assertions under assumptions that apply only to this call."""
     started = time.perf_counter()
     answer = Answer(str(_interruptible_check(solver, assumptions)))
     seconds = time.perf_counter() - started
@@ -92,14 +92,14 @@ def check(solver: Any, query: str = "", assumptions: Sequence[Any] = ()) -> Repl
         core = tuple(solver.unsat_core()) if assumptions else ()
         return Reply(answer, seconds, query=query, core=core)
     why = str(solver.reason_unknown())
-    # z3 says "canceled" both for its clock and for its count of work.
+    # z3 reports "canceled" for both the timeout and the effort limit.
     return Reply(answer, seconds, why=_A_LIMIT if why in ("timeout", "canceled") else why, query=query)
 
 
 def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:
-    """Return what z3 answers; Ctrl-C raises ``KeyboardInterrupt`` as it does everywhere else.
+    """Run ``solver.check`` so that Ctrl-C raises ``KeyboardInterrupt``.
 
-    While z3 computes in the main thread, Python cannot see that a key was pressed. So z3 gets a thread of its own.
+    Python cannot handle signals while z3 runs in the main thread, so z3 runs in a worker thread.
     """
     if threading.current_thread() is not threading.main_thread():
         return solver.check(*assumptions)
@@ -109,7 +109,7 @@ def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:
     def work() -> None:
         try:
             answers.append(solver.check(*assumptions))
-        except Exception as error:  # handed on to whoever asked
+        except Exception as error:  # re-raised in the calling thread
             failures.append(error)
 
     worker = threading.Thread(target=work, name="z3", daemon=True)
@@ -117,7 +117,7 @@ def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:
     try:
         worker.join()
     except KeyboardInterrupt:
-        while worker.is_alive():  # again, as an interruption before z3 has begun is lost on it
+        while worker.is_alive():  # repeat, because z3 ignores an interrupt that arrives before it starts
             solver.ctx.interrupt()
             worker.join(0.05)
         raise

@@ -1,4 +1,4 @@
-"""A proof by induction as JSON values; ``docs/proofs.md`` describes them."""
+"""The JSON report of a proof by induction. ``docs/json.md`` describes the schema."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SCHEMA = "everyway-prove/1"
 
 
 def as_json(name: str, theory: type[Theory], proof: Proof) -> dict[str, Any]:
-    """Return a proof as values that JSON knows; ``name`` is the theorem as the user named it."""
+    """Return a proof as JSON values. ``name`` is the theorem's name as the user gave it."""
     made = proof.specification
     cycle = leaves_fragment(made)
     return {

@@ -1,9 +1,9 @@
-"""Evaluation: what a first-order formula says of finite structures, of many at once and exactly.
+"""Bit-parallel evaluation of first-order formulas on many finite structures at once.
 
-A formula is walked once and compiled to closures over columns: a column is an integer whose bit k says whether
-something is true in the k-th structure. So "and" is ``&``, a quantifier ``&`` or ``|`` over the elements of its sort,
-and a hundred thousand structures are asked in the time of a few thousand operations on long integers (Knuth, "The art
-of computer programming", volume 4A, section 7.1.3, on working on all bits of a word at once).
+A formula is compiled to closures that operate on columns. A column is an integer whose bit k is a truth value in
+structure k. Conjunction is then ``&``, and a quantifier is ``&`` or ``|`` over the elements of its sort. Evaluating a
+formula on 100,000 structures takes a few thousand operations on long integers (Knuth, "The art of computer
+programming", volume 4A, section 7.1.3).
 """
 
 from __future__ import annotations
@@ -33,27 +33,27 @@ from everyway.proofs.language.formula import (
 from everyway.proofs.language.sort import Sort
 
 Element = Hashable
-"""An element of a finite sort: whatever names it, such as a node's id or a number."""
+"""An element of a finite sort: any hashable value, such as a node's id or a number."""
 Elements = Mapping[type[Sort], Sequence[Element]]
-"""The elements of each sort; those of an ordered one in ascending order."""
+"""The elements of each sort, in ascending order if the sort is ordered."""
 Column = int
-"""A truth value for each structure: bit k is that of the k-th."""
+"""A bit set of structures: bit k is the truth value in structure k."""
 Spread = Mapping[Element, Column]
-"""An element for each structure: in which structures it is which. Each structure is in one of the columns."""
+"""The value of a term: maps each element to the structures in which the term has that value."""
 
 
 @frozen
 class Structures:
-    """Finite structures of one signature over the same elements, side by side."""
+    """Finite structures with the same signature and elements, stored as columns."""
 
     size: int
-    """How many structures there are."""
+    """The number of structures."""
     relations: Mapping[str, Mapping[tuple[Element, ...], Column]]
-    """For each relation, by its arguments, in which structures it holds of them; in none if they are missing."""
+    """Maps a relation's name and arguments to the structures in which it holds. Missing arguments mean none."""
     functions: Mapping[str, Mapping[tuple[Element, ...], Spread]] = field(factory=dict)
-    """For each function, by its arguments, in which structures it has which value."""
+    """Maps a function's name and arguments to its value in each structure."""
     everywhere: Column = field(init=False)
-    """The column of all structures."""
+    """The column in which every structure's bit is set."""
 
     @everywhere.default
     def _everywhere(self) -> Column:
@@ -61,20 +61,20 @@ class Structures:
 
 
 Places = list[Any]
-"""The elements that the variables in scope stand for."""
+"""The current values of the variables in scope, by slot."""
 Asked = Callable[[Structures, Places], Column]
 
 
 @frozen(eq=False)
 class Term:
-    """A compiled term: a variable, which is the same element in every structure, or the value of a function."""
+    """A compiled term: either a variable, which has the same value in every structure, or a function application."""
 
     place: int = -1
-    """Where a variable's element stands."""
+    """For a variable, its slot in the bindings."""
     value: Callable[[Structures, Places], Spread] | None = None
 
     def spread(self, structures: Structures, places: Places) -> Spread:
-        """Return in which structures the term is which element."""
+        """Return the term's value in each structure."""
         if self.value is None:
             return {places[self.place]: structures.everywhere}
         return self.value(structures, places)
@@ -82,30 +82,30 @@ class Term:
 
 @frozen(eq=False)
 class Compiled:
-    """A formula that was compiled; call it for a column."""
+    """A compiled formula. Calling it returns a column."""
 
     asked: Asked
     parameters: int
-    """How many of its variables are free."""
+    """The number of free variables."""
     bound: int
-    """How many are bound."""
+    """The number of bound variables."""
 
     def __call__(self, structures: Structures, *elements: Element) -> Column:
-        """Return in which structures the formula holds of these elements, one for each of its parameters."""
+        """Return the structures in which the formula holds, given one element for each parameter."""
         if len(elements) != self.parameters:
             raise UsageError(
-                f"the formula is about {self.parameters} elements, and {len(elements)} were given."
+                f"wrong number of elements for the formula: expected {self.parameters}, got {len(elements)}."
             )
         return self.asked(structures, [*elements, *[None] * self.bound])
 
 
 def compiled(formula: Formula, elements: Elements, parameters: Sequence[Sort] = ()) -> Compiled:
-    """Compile a formula.
+    """Compile a formula for evaluation on columns.
 
     Args:
-        formula: what is asked; closed but for the parameters.
+        formula: a formula whose only free variables are the parameters.
         elements: the elements of each sort that it quantifies over or compares.
-        parameters: variables whose elements are given when it is asked.
+        parameters: the variables whose values are passed to each call.
 
     Raises:
         UsageError: if a sort has no elements, or a variable is neither bound nor a parameter.
@@ -129,12 +129,12 @@ class _Compiler:
     def __init__(self, elements: Elements, parameters: Sequence[Sort]) -> None:
         self._elements = elements
         self._ranks: dict[type[Sort], dict[Element, int]] = {}
-        # By identity: two terms that are compared with == make a formula.
+        # Keyed by identity, because == on terms builds a formula.
         self._place_of = {id(variable): place for place, variable in enumerate(parameters)}
         self.places = len(parameters)
 
     def formula(self, formula: Formula) -> Asked:
-        """Return what answers a formula."""
+        """Return a function that evaluates the formula."""
         match formula:
             case Truth(value=value):
                 return lambda structures, _: structures.everywhere if value else 0
@@ -159,7 +159,7 @@ class _Compiler:
                 return _equivalence(self.formula(formula.left), self.formula(formula.right))
             case ForAll() | Exists():
                 return self._quantified(formula)
-        raise TypeError(f"no formula: {formula!r}")
+        raise TypeError(f"not a formula: {formula!r}")
 
     def _quantified(self, formula: ForAll | Exists) -> Asked:
         outside = dict(self._place_of)
@@ -198,7 +198,9 @@ class _Compiler:
     def _range(self, sort: type[Sort]) -> Sequence[Element]:
         if sort not in self._elements:
             known = ", ".join(kind.word() for kind in self._elements) or "none"
-            raise UsageError(f"no elements are given for the sort {sort.word()}; they are for: {known}.")
+            raise UsageError(
+                f"no elements are given for the sort {sort.word()}; sorts with elements: {known}."
+            )
         return self._elements[sort]
 
     def _rank(self, sort: type[Sort]) -> Mapping[Element, int]:
@@ -250,7 +252,7 @@ class _Compiler:
         return of_values
 
     def term(self, term: Sort) -> Term:
-        """Return what gives a term's element."""
+        """Compile a term."""
         if term.function is None:
             if id(term) not in self._place_of:
                 raise UsageError(f"the variable {term} ({type(term).word()}) is neither bound nor given.")
@@ -275,7 +277,7 @@ class _Compiler:
 def _together(
     terms: Sequence[Term], structures: Structures, places: Places
 ) -> list[tuple[tuple[Element, ...], Column]]:
-    """Return which elements some terms are together, and in which structures."""
+    """Return each combination of values that the terms take, with the structures in which they take it."""
     found: list[tuple[tuple[Element, ...], Column]] = [((), structures.everywhere)]
     for term in terms:
         spread = term.spread(structures, places)

@@ -1,7 +1,7 @@
-"""Grounding: the steps of a theory over finitely many elements, taken in many structures at once.
+"""Grounding: applies a theory's actions to many finite structures at once.
 
-Every action is looked at once for each choice of elements for its parameters. What it makes of a structure is
-determined, so whether it leads from one structure to another is a matter of comparing columns (``evaluation.py``).
+Each action is evaluated once for every choice of elements for its parameters. Its effect is then deterministic, so
+comparing columns (``evaluation.py``) shows whether it leads from one structure to another.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from .move import Move
 
 Values = tuple[Element, ...]
 Same = Mapping[str, Column]
-"""For each relation and function in which structures it is the same before and after."""
+"""For each relation and function, the structures in which a step leaves it unchanged."""
 
 
 @frozen(eq=False)
@@ -31,25 +31,25 @@ class Edited:
     adds: bool
     tuples: Sequence[Values]
     touched: Compiled
-    """Of the action's parameters and the tuple."""
+    """Whether the edit applies to a tuple. Takes the action's parameters, then the tuple."""
 
 
 @frozen(eq=False)
 class Set:
-    """A compiled setting of a function: for all arguments and values in range, whether it is these."""
+    """A compiled assignment to a function."""
 
     function: str
     tuples: Sequence[Values]
     values: Sequence[Element]
     is_argument: Compiled
-    """Of the action's parameters and the arguments."""
+    """Whether the assignment applies to some arguments. Takes the action's parameters, then those arguments."""
     is_value: Compiled
-    """Of the action's parameters and the value."""
+    """Whether an element is the assigned value. Takes the action's parameters, then the element."""
 
 
 @frozen(eq=False)
 class GroundAction:
-    """An action, compiled."""
+    """A compiled action."""
 
     action: Action
     choices: Sequence[Values]
@@ -67,7 +67,7 @@ class GroundAction:
     def changed(
         self, before: Structures, values: Values
     ) -> tuple[dict[str, Mapping[Values, Column]], dict[str, Mapping[Values, Spread]]]:
-        """Return what relations and functions are after the action, as far as it touches them."""
+        """Return the new values of the relations and functions that the action writes."""
         relations: dict[str, Mapping[Values, Column]] = {}
         for edit in self.edits:
             now = dict(relations.get(edit.relation, before.relations[edit.relation]))
@@ -92,7 +92,7 @@ class GroundAction:
 
 
 class Grounding:
-    """A specification over finitely many elements.
+    """A specification, compiled for finite sorts.
 
     Args:
         specification: the theory.
@@ -109,7 +109,7 @@ class Grounding:
         self.functions = [symbol.name for symbol in specification.functions if not symbol.is_fixed]
 
     def tuples(self, sorts: Sequence[type[Sort]]) -> list[Values]:
-        """Return all tuples of elements of some sorts."""
+        """Return the Cartesian product of the sorts' elements."""
         return list(product(*(self.elements[kind] for kind in sorts)))
 
     def _grounded(self, action: Action) -> GroundAction:
@@ -146,7 +146,7 @@ class Grounding:
         )
 
     def same(self, before: Structures, after: Structures) -> Same:
-        """Return for each relation and function that can change in which structures it is the same after as before."""
+        """Return, for each mutable relation and function, the structures in which both sides agree on it."""
         found = {name: _alike(before, after, name) for name in self.varying}
         return found | {name: _alike_function(before, after, name) for name in self.functions}
 
@@ -158,14 +158,14 @@ class Grounding:
         same: Same | None = None,
         alive: Column | None = None,
     ) -> Iterator[tuple[tuple[Move, ...], Column]]:
-        """Yield which actions of these names, one after the other, lead from which structures to which.
+        """Yield the instances of an action sequence, each with the pairs of structures that it connects.
 
         Args:
             before: the structures before the step.
-            after: those after it.
-            names: the actions, usually one.
-            same: what ``same`` returned of them.
-            alive: which structures to look at; by default all.
+            after: the structures after the step, in the same order.
+            names: the actions to apply in order, usually only one.
+            same: the result of ``self.same(before, after)``, if already computed.
+            alive: the pairs to consider; by default all.
         """
         known = self.same(before, after) if same is None else same
         everywhere = before.everywhere if alive is None else alive
@@ -192,7 +192,7 @@ class Grounding:
     def after(
         self, action: GroundAction, values: Values, before: Structures, after: Structures, same: Same
     ) -> tuple[Structures, Same]:
-        """Return the structures after an action, and what in them is the same as in others."""
+        """Apply an action. Return the resulting structures, and where each symbol in them agrees with ``after``."""
         relations, functions = action.changed(before, values)
         middle = Structures(before.size, {**before.relations, **relations}, {**before.functions, **functions})
         between = dict(same)
@@ -209,7 +209,7 @@ class Grounding:
         same: Same,
         where: Column,
     ) -> Column:
-        """Return where an action, taken where its guard holds, gives just what is after."""
+        """Narrow ``where``, in which the guard holds, to the pairs in which the action produces exactly ``after``."""
         for name, column in same.items():
             if name not in action.touches:
                 where &= column

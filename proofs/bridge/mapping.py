@@ -1,8 +1,8 @@
-"""A bridge: which structure of a theory each state of a model stands for.
+"""Bridges: refinement mappings from the states of a model to the structures of a theory.
 
-A bridge says what the parts of a state show: a node's state, a message in flight, what an observer remembers. Each
-shows a few facts, and the structure is made of all the facts that any part shows; every other fact is false there. So
-the bridge is asked once for each value that a part takes, not once for each state.
+A bridge maps each part of a state (a node, a message in flight, an observer) to a few facts. The state's structure is
+the union of these facts, and every other fact is false in it. The bridge is therefore called once for each value of a
+part, not once for each state.
 """
 
 from __future__ import annotations
@@ -27,82 +27,85 @@ from .move import named
 
 Atom = tuple[str, tuple[Element, ...]]
 Fact = tuple[Any, ...]
-"""A relation and elements that it holds of; or a function, its arguments, and its value."""
+"""A relation followed by its arguments, or a function followed by its arguments and its value."""
 
 
 @frozen(eq=False)
 class Bridge:
-    """Base of all bridges: a class for each theory and protocol, an instance for each protocol under parameters.
+    """Base class of refinement mappings from a protocol to a theory.
 
-    The docstring says in a sentence what stands for what.
+    Define a subclass for each pair of protocol and theory, and summarise the mapping in its docstring. An instance
+    holds the protocol with concrete parameters.
     """
 
     theory: ClassVar[type[Theory]]
-    """What is refined."""
+    """The theory that the protocol refines."""
     together: ClassVar[Sequence[tuple[str, ...]]] = ()
-    """Actions of the theory that one step of the model may be, one after the other, by their names. That is sound:
-    what the theory reaches by several steps it reaches."""
+    """Sequences of action names that may correspond to a single step of the model.
+
+    This is sound, because a state that the theory reaches in several steps is still reachable.
+    """
 
     protocol: Any
     """The model."""
 
     @classmethod
     def instance(cls) -> Protocol:
-        """Return the model with the parameters under which it is compared unless others are given."""
+        """Return the protocol instance to check when the user gives no parameters."""
         raise NotImplementedError
 
     @classmethod
     def samples(cls) -> Sequence[Protocol]:
-        """Return instances in whose states candidates for an invariant are asked; by default that one.
+        """Return the instances whose states filter candidate invariants; by default only ``instance()``.
 
-        Several sizes keep out what is true of one size only, such as that two of three are a majority.
+        Using several sizes rejects candidates that hold for only one size, such as "any two nodes are a majority".
         """
         return (cls.instance(),)
 
     def remembered(self) -> Mapping[str, Observer]:
-        """Return observers to add to the model, by name: history variables, for what it forgets and the theory keeps.
+        """Return observers to add to the model as history variables, by name.
 
-        They see every step and change none, so the model does with them what it does without (Abadi & Lamport, "The
-        existence of refinement mappings", TCS 1991, section 5).
+        They record what the theory keeps but the model forgets. Observers never change a step, so the model behaves the
+        same with them (Abadi & Lamport, "The existence of refinement mappings", TCS 1991, section 5).
         """
         return {}
 
     @property
     def model(self) -> Protocol:
-        """The protocol with what is to be remembered: what is explored."""
+        """The protocol with its history variables added. This is the model that is explored."""
         return with_observers(self.protocol, self.remembered())
 
     def elements(self) -> Mapping[type[Sort], Sequence[Element]]:
-        """Return the elements of each sort of the theory; those of an ordered one in ascending order."""
+        """Return the elements of each sort of the theory, in ascending order if the sort is ordered."""
         raise NotImplementedError
 
     def fixed(self) -> Iterable[Fact]:
-        """Yield what holds of relations and functions that never change."""
+        """Yield the facts about fixed relations and functions."""
         return ()
 
     def of_node(self, node: Node) -> Iterable[Fact]:
-        """Yield what a node's state shows."""
+        """Yield the facts that a node's state implies."""
         return ()
 
     def of_message(self, envelope: Envelope) -> Iterable[Fact]:
-        """Yield what a message in flight shows."""
+        """Yield the facts that a message in flight implies."""
         return ()
 
     def of_observer(self, name: str, memory: Any) -> Iterable[Fact]:
-        """Yield what an observer's memory shows."""
+        """Yield the facts that the state of the observer ``name`` implies."""
         return ()
 
 
 def with_observers(protocol: Protocol, more: Mapping[str, Observer]) -> Protocol:
-    """Return the same protocol with more observers.
+    """Return a copy of the protocol with additional observers.
 
-    Raises ``ModelError`` if one of these names is taken.
+    Raises ``ModelError`` if the protocol already has an observer with one of the names.
     """
     kind = type(protocol)
     own = dict(protocol.observers())
     for name in more:
         if name in own:
-            raise ModelError(f"{kind.__name__} has an observer '{name}' of its own.")
+            raise ModelError(f"{kind.__name__} already has an observer '{name}'; use another name.")
     if not more:
         return protocol
 
@@ -116,12 +119,12 @@ def with_observers(protocol: Protocol, more: Mapping[str, Observer]) -> Protocol
 
 
 def majorities(nodes: Iterable[NodeId], size: int) -> tuple[frozenset[NodeId], ...]:
-    """Return the sets of so many nodes: the least ones that are large enough to decide."""
+    """Return all sets of ``size`` nodes, for use as minimal quorums."""
     return tuple(frozenset(some) for some in combinations(sorted(nodes), size))
 
 
 def memberships(relation: Relation, sets: Iterable[frozenset[NodeId]]) -> Iterator[Fact]:
-    """Yield that each set's members are members of it, by a relation of a node and a set."""
+    """Yield the fact ``relation(node, members)`` for every node in each of the sets."""
     for one in sets:
         for node in sorted(one):
             yield relation, node, one
@@ -129,14 +132,13 @@ def memberships(relation: Relation, sets: Iterable[frozenset[NodeId]]) -> Iterat
 
 @frozen(eq=False)
 class Abstraction:
-    """A bridge at work: what it says is checked, and kept for each value of a part."""
+    """Applies a bridge: validates the facts that it yields, and encodes each set of facts as a bit set."""
 
     bridge: Bridge
     specification: Specification = field(init=False)
     elements: Mapping[type[Sort], tuple[Element, ...]] = field(init=False)
     atoms: tuple[Atom, ...] = field(init=False)
-    """What is true or false in a state, each with a bit: a relation of elements, or a function's arguments and value.
-    """
+    """All ground atoms that can change, in bit order. A function's atom has its arguments followed by a value."""
     _bit_of: Mapping[Atom, int] = field(init=False)
     fixed_relations: Mapping[str, frozenset[tuple[Element, ...]]] = field(init=False)
     fixed_functions: Mapping[str, Mapping[tuple[Element, ...], Element]] = field(init=False)
@@ -193,22 +195,22 @@ class Abstraction:
     def _name(self) -> str:
         return type(self.bridge).__name__
 
-    # What parts show, as bits.
+    # Encoding the parts of a state.
 
     def node(self, node: Node) -> int:
-        """Return what a node's state shows."""
+        """Return the facts of a node's state as a bit set."""
         return self._shown(self.bridge.of_node(node))
 
     def message(self, envelope: Envelope) -> int:
-        """Return what a message in flight shows."""
+        """Return the facts of a message in flight as a bit set."""
         return self._shown(self.bridge.of_message(envelope))
 
     def observer(self, name: str, memory: Any) -> int:
-        """Return what an observer's memory shows."""
+        """Return the facts of an observer's state as a bit set."""
         return self._shown(self.bridge.of_observer(name, memory))
 
     def world(self, world: World) -> int:
-        """Return what a state shows: all that its parts show."""
+        """Return the facts of a global state as a bit set: the union over all its parts."""
         bits = 0
         for node in world.states:
             bits |= self.node(node)
@@ -227,14 +229,16 @@ class Abstraction:
     def _checked(
         self, symbol: Any, elements: tuple[Element, ...], *, is_fixed: bool = False
     ) -> tuple[Element, ...]:
-        """Return the elements of a fact; raise ``ModelError`` if it is none of the theory's."""
+        """Return a fact's elements, or raise ``ModelError`` if the fact does not fit the theory's signature."""
         known = (*self.specification.relations, *self.specification.functions)
         if not any(symbol is one for one in known):
             raise ModelError(
-                f"{self._name}: {symbol!r} is no relation or function of {self.specification.name}."
+                f"{self._name}: {symbol!r} is not a relation or function of {self.specification.name}."
             )
         if symbol.is_fixed is not is_fixed:
-            where = "fixed()" if symbol.is_fixed else "what the parts of a state show, not in fixed()"
+            where = (
+                "fixed()" if symbol.is_fixed else "of_node(), of_message() or of_observer(), not in fixed()"
+            )
             raise ModelError(f"{self._name}: {symbol!r} belongs in {where}.")
         sorts = (*symbol.sorts, symbol.to) if isinstance(symbol, Function) else symbol.sorts
         if len(sorts) != len(elements):
@@ -242,7 +246,7 @@ class Abstraction:
         for kind, element in zip(sorts, elements, strict=True):
             if element not in self.elements[kind]:
                 raise ModelError(
-                    f"{self._name}: {named(element)} is no {kind.word()}; elements() gives "
+                    f"{self._name}: {named(element)} is not in the sort {kind.word()}; elements() gives "
                     f"{', '.join(map(named, self.elements[kind]))}."
                 )
         return elements
@@ -250,9 +254,9 @@ class Abstraction:
     # Structures.
 
     def structure(self, bits: int) -> Structure:
-        """Return the structure that is made of some atoms.
+        """Return the structure in which exactly the atoms in ``bits`` are true.
 
-        Raises ``ModelError`` if a function has no value in it, or two.
+        Raises ``ModelError`` if that gives a function no value, or two values, for some arguments.
         """
         if bits not in self._known:
             self._known[bits] = self._structure(bits)
@@ -281,7 +285,7 @@ class Abstraction:
         )
 
     def tuples(self, sorts: Sequence[type[Sort]]) -> list[tuple[Element, ...]]:
-        """Return all tuples of elements of some sorts."""
+        """Return the Cartesian product of the sorts' elements."""
         return list(product(*(self.elements[kind] for kind in sorts)))
 
     def _see_that_functions_are_total(

@@ -1,4 +1,4 @@
-"""A move: an action of a theory with elements for its parameters."""
+"""Action instances: actions of a theory with values for their parameters."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from attrs import frozen
 
 
 def named(element: Hashable) -> str:
-    """Return an element in words; a set of nodes as "A1+A2"."""
+    """Return an element as text. A set of nodes is written as "A1+A2"."""
     return "+".join(sorted(map(str, element))) if isinstance(element, frozenset) else str(element)
 
 

@@ -1,4 +1,4 @@
-"""What comes nearest to a step that a theory cannot take: which action, and what of it does not fit."""
+"""Explains a refinement violation by the action that comes nearest to the illegal step."""
 
 from __future__ import annotations
 
@@ -15,22 +15,22 @@ from everyway.proofs.language.substitution import substituted
 from .move import Move, named
 
 MOST_TOLD = 4
-"""So many changes, or conditions, are told."""
+"""Maximum number of changes or conditions that a message lists."""
 
 
 @frozen(eq=False)
 class Near:
-    """An action that could have been taken, or nearly."""
+    """An action instance, and how it differs from the step to be explained."""
 
     move: Move
     unmet: tuple[str, ...]
-    """The parts of its guard that do not hold, with elements for its parameters."""
+    """The conjuncts of its guard that are false, with the parameters substituted."""
     differences: tuple[str, ...]
-    """What else it changes, or does not change, than the step."""
+    """The differences between its result and the step's result."""
 
 
 def changes(was: Structure, now: Structure) -> tuple[str, ...]:
-    """Return what holds now and did not before, and the other way round."""
+    """Return the differences between two structures, such as "+voted(A1, 1, v1)"."""
     found = []
     for name, tuples in now.relations.items():
         found += [f"+{_fact(name, one)}" for one in _sorted(tuples - was.relations[name])]
@@ -45,15 +45,15 @@ def changes(was: Structure, now: Structure) -> tuple[str, ...]:
 
 
 def several(words: tuple[str, ...], joint: str = ", ") -> str:
-    """Return some of many words."""
+    """Join the first few items, and count the rest."""
     more = f" and {len(words) - MOST_TOLD} more" if len(words) > MOST_TOLD else ""
     return joint.join(words[:MOST_TOLD]) + more
 
 
 def nearest(specification: Specification, was: Structure, now: Structure) -> Near | None:
-    """Return the action that makes the fewest other changes, and of those one whose guard fails in the fewest parts.
+    """Return the action instance whose result is closest to ``now``; ties go to the fewest false guard conjuncts.
 
-    None if no action changes anything.
+    Returns None if no action changes anything.
     """
     return min(
         _candidates(specification, was, now),
@@ -63,7 +63,7 @@ def nearest(specification: Specification, was: Structure, now: Structure) -> Nea
 
 
 def why_not(specification: Specification, was: Structure, now: Structure) -> str:
-    """Return what a step that no action makes changes, which action comes nearest, and why it is not that one."""
+    """Describe an illegal step: what it changes, the nearest action, and why that action does not match."""
     near = nearest(specification, was, now)
     what = f"{several(changes(was, now))}: no action of the theory does that"
     if near is None:

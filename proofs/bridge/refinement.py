@@ -1,8 +1,8 @@
-"""Refinement of a theory: every step of a model, seen through a bridge, is a step of the theory or none at all.
+"""Refinement as properties: through the bridge, every step of the model is a step of the theory or a stutter.
 
-As a property of steps it runs on every engine, and gives counterexamples like any other; so does
-``everyway.invariants.refinement`` for specifications that are transition systems themselves. The lemmas are properties
-of states. ``crossing.py`` decides the same properties faster, by looking at all steps at once.
+Refinement is a property of steps, so it runs on every engine and gives ordinary counterexamples. The lemmas become
+properties of states. ``refinement_check.py`` decides the same properties faster by evaluating all steps at once. For
+specifications that are transition systems, see ``everyway.invariants.refinement``.
 """
 
 from __future__ import annotations
@@ -29,19 +29,19 @@ NAME = "refines theory"
 
 @frozen(eq=False)
 class TheoryRefinement:
-    """A theory that is refined, and the bridge to it."""
+    """Checks initial states and single steps of a model against a theory."""
 
     abstraction: Abstraction
     grounding: Grounding = field(init=False)
     _moves: dict[tuple[int, int], tuple[Move, ...] | None] = field(factory=dict, init=False)
-    """For each two structures the actions that lead from one to the other; None if none do."""
+    """Cache of the action instances that connect two structures; None if there are none."""
 
     @grounding.default
     def _grounding(self) -> Grounding:
         return Grounding(self.abstraction.specification, self.abstraction.elements)
 
     def describe_all(self, states: Sequence[World]) -> tuple[str, ...]:
-        """Return for each state of a run what the theory did to get there; what was told before if that is nothing."""
+        """Return a label for each state of a run: the theory's step into it. A stutter repeats the previous label."""
         shown = [self.abstraction.world(state) for state in states]
         text = ["start"]
         for was, now in pairwise(shown):
@@ -57,7 +57,7 @@ class TheoryRefinement:
         return tuple(text)
 
     def at_start(self, state: World) -> Broken | None:
-        """Return why a start of the model is none of the theory's; None if it is."""
+        """Return why an initial state of the model is not an initial state of the theory, or None if it is one."""
         start = self.abstraction.structure(self.abstraction.world(state))
         specification = self.abstraction.specification
         for what, conjuncts in (
@@ -71,7 +71,7 @@ class TheoryRefinement:
         return None
 
     def of_step(self, before: World, action: Any, after: World) -> bool | Broken:
-        """Return whether a step is one of the theory's, or none at all; if not, why not."""
+        """Return True if a step is a step of the theory or a stutter, and otherwise the reason why it is not."""
         was, now = self.abstraction.world(before), self.abstraction.world(after)
         if self.moves(was, now) is not None:
             return True
@@ -82,7 +82,7 @@ class TheoryRefinement:
         return broken(reason, [node] if isinstance(node, str) else ())
 
     def moves(self, was: int, now: int) -> tuple[Move, ...] | None:
-        """Return actions, one or more, that lead from one structure to another as a step may; None if none do."""
+        """Return the action instances that take one structure to another in one model step, or None if none do."""
         if was == now:
             return ()
         if (was, now) not in self._moves:
@@ -99,7 +99,7 @@ class TheoryRefinement:
 
 
 def sequences(abstraction: Abstraction) -> Sequence[tuple[str, ...]]:
-    """Return which actions, one after the other, a step of the model may be."""
+    """Return the sequences of action names that one step of the model may correspond to."""
     return [
         *((action.name,) for action in abstraction.specification.actions),
         *abstraction.bridge.together,
@@ -107,7 +107,7 @@ def sequences(abstraction: Abstraction) -> Sequence[tuple[str, ...]]:
 
 
 def side_by_side(structures: Sequence[Structure]) -> Structures:
-    """Return some structures over the same elements side by side."""
+    """Convert structures over the same elements to columns."""
     relations: dict[str, dict[tuple[Any, ...], int]] = {name: {} for name in structures[0].relations}
     functions: dict[str, dict[tuple[Any, ...], dict[Any, int]]] = {
         name: {} for name in structures[0].functions
@@ -125,7 +125,7 @@ def side_by_side(structures: Sequence[Structure]) -> Structures:
 
 
 def fails(structure: Structure, conjunct: Conjunct) -> str:
-    """Return for which elements a conjunct fails in a structure, in words; empty if it holds."""
+    """Return the elements for which a conjunct is false, as text, or "" if it holds."""
     chosen = structure.broken(conjunct.formula)
     if chosen is None:
         return ""
@@ -133,12 +133,12 @@ def fails(structure: Structure, conjunct: Conjunct) -> str:
 
 
 def format_choice(chosen: Mapping[Any, Any]) -> str:
-    """Return what variables stand for, in words."""
+    """Return an assignment of elements to variables as text."""
     return ", ".join(f"{variable} = {named(element)}" for variable, element in chosen.items())
 
 
 def refines(bridge: Bridge | Abstraction) -> Property:
-    """Claim that a model refines a theory, as a property that any check can decide.
+    """Return the property that a model refines a theory, for use in any check.
 
     >>> from everyway import check
     >>> from everyway.models.gray_lamport import TwoPhase
@@ -149,16 +149,16 @@ def refines(bridge: Bridge | Abstraction) -> Property:
     """
     abstraction = bridge if isinstance(bridge, Abstraction) else Abstraction(bridge)
     refinement = TheoryRefinement(abstraction)
-    promise = "Every step is one of the theory's, or changes nothing that it speaks of."
+    promise = "Every step is a step of the theory, or leaves the theory's state unchanged."
     return Property(NAME, PropertyKind.EVERY_STEP, refinement.of_step, promise, refines=refinement)
 
 
 def keeps(bridge: Bridge | Abstraction, conjuncts: Iterable[Conjunct] | None = None) -> tuple[Property, ...]:
-    """Claim, one by one, that conjuncts hold in every state of a model, seen through a bridge.
+    """Return one invariant for each conjunct: it holds in the structure of every reachable state.
 
     Args:
-        bridge: what the states stand for.
-        conjuncts: by default the theory's lemmas and goals.
+        bridge: maps states to structures.
+        conjuncts: the formulas to check; by default the theory's lemmas and goals.
     """
     abstraction = bridge if isinstance(bridge, Abstraction) else Abstraction(bridge)
     specification = abstraction.specification

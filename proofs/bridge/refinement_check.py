@@ -1,11 +1,11 @@
-"""Crossing a bridge: every reachable state and step of a model is compared with a theory, all of them at once.
+"""Refinement check: compares all reachable states and steps of a model with a theory at once.
 
-The model is explored on tables (``everyway.explorer.tables``), where a state is a row of numbers, one for each part.
-The bridge is asked what each part's values show, so a state's facts are a few look-ups. Many states show the same, so
-fewer structures than states, and fewer pairs of structures than steps, are left. These stand side by side in columns
-(``evaluation.py``), and each of the theory's conjuncts and actions is looked at once for all of them.
+The table engine (``everyway.explorer.tables``) stores a state as a row with one number for each part. The bridge is
+called once for each value of a part, so computing a state's facts takes a few look-ups. Many states map to the same
+structure, so only the distinct structures and pairs of structures are kept. They are stored as columns
+(``evaluation.py``), and each conjunct and action of the theory is evaluated once for all of them.
 
-What is found is decided again, in plain Python, by the properties of ``refinement.py`` before it is reported.
+Before a violation is reported, the properties in ``refinement.py`` confirm it in plain Python.
 """
 
 from __future__ import annotations
@@ -33,38 +33,38 @@ from .seen_states import SeenStates
 
 @frozen(eq=False)
 class Crossing:
-    """What came out of comparing a model with a theory, state by state and step by step."""
+    """The result of checking a model against a theory."""
 
     bridge: Bridge
     search: TableSearch
-    """The search of the model."""
+    """The search that explored the model."""
     refinement: Verdict
-    """Whether every start and every step is one of the theory's."""
+    """Whether the theory allows every initial state and every step."""
     kept: tuple[Verdict, ...]
     """Whether each lemma and goal holds in every state."""
     structures: int
-    """How many structures the states stand for."""
+    """The number of distinct structures that the states map to."""
     pairs: int
-    """How many pairs of different structures the steps lead from and to."""
+    """The number of distinct pairs of structures that steps connect, without stutters."""
     steps: int
-    """How many steps change something that the theory speaks of."""
+    """The number of model transitions that change the theory's state."""
     taken: Mapping[tuple[str, ...], int]
-    """How many of the pairs each action, or several actions one after the other, lead through."""
+    """For each action or sequence of actions, the number of pairs that it connects."""
     seconds: float
 
     @property
     def verdicts(self) -> tuple[Verdict, ...]:
-        """All of them."""
+        """The refinement verdict, followed by those of the lemmas and goals."""
         return (self.refinement, *self.kept)
 
     @property
     def outcome(self) -> Outcome:
-        """Violated if anything is, else unknown if anything is, else holds."""
+        """The worst outcome of all verdicts."""
         return Outcome.worst(verdict.outcome for verdict in self.verdicts)
 
     @property
     def never_taken(self) -> tuple[str, ...]:
-        """The theory's actions that no step of the model stands for."""
+        """The theory's actions that no step of the model maps to."""
         ever = {name for names, count in self.taken.items() if count for name in names}
         actions = self.bridge.theory.specification().actions
         return tuple(action.name for action in actions if action.name not in ever)
@@ -77,17 +77,17 @@ def cross(
     on_progress: ProgressCallback | None = None,
     **environment: Unpack[SystemOptions],
 ) -> Crossing:
-    """Compare every state and every step of a model with a theory.
+    """Compare every reachable state and step of a model with a theory.
 
     Args:
-        bridge: which structure each state stands for.
-        limits: when to stop although states are left; what is not violated is then unknown.
+        bridge: maps states to structures.
+        limits: limits of the search. If one is reached, properties without a violation are unknown.
         on_progress: called several times a second while the model is explored.
         environment: faults, timeouts and network, as for ``everyway.check``.
 
     Raises:
-        ModelError: if the model or the bridge breaks a rule.
-        UsageError: if the faults are none that the protocol can have.
+        ModelError: if the model or the bridge is invalid.
+        UsageError: if the faults do not apply to the protocol.
     """
     started = time.monotonic()
     explored = SeenStates(bridge, limits=limits, on_progress=on_progress, **environment)
@@ -108,7 +108,7 @@ def cross(
 
 
 class _Crossing:
-    """One comparison."""
+    """Decides refinement, lemmas and goals on an explored model."""
 
     def __init__(self, seen: SeenStates) -> None:
         self.seen = seen
@@ -116,7 +116,7 @@ class _Crossing:
         self.promise = refines(self.abstraction)
         self.grounding = Grounding(self.abstraction.specification, self.abstraction.elements)
         self.before, self.after, self.sources, self.steps = self._pairs()
-        """The pairs of different structures that steps lead from and to, each with the first step that does."""
+        """The distinct pairs of structures that steps connect, each with the first source state of such a step."""
 
     def _pairs(self) -> tuple[Any, Any, Any, int]:
         seen, count = self.seen, len(self.seen.shown)
@@ -160,7 +160,7 @@ class _Crossing:
         return None
 
     def _covered(self, left: Any, names: Sequence[tuple[str, ...]], taken: dict[tuple[str, ...], int]) -> Any:
-        """Return which of some pairs actions of these names lead through; count them."""
+        """Return the positions in ``left`` of the pairs that the named actions connect, and count them in ``taken``."""
         before = self.seen.side_by_side(self.before[left])
         after = self.seen.side_by_side(self.after[left])
         same = self.grounding.same(before, after)
@@ -200,7 +200,7 @@ class _Crossing:
     def _violated(self, prop: Property, path: Any, violation: Any) -> Verdict:
         if violation is None:
             raise EverywayError(
-                f"internal error: columns say that '{prop.name}' is violated in {path[-1].state}, the plain semantics "
-                f"says that it is not."
+                f"internal error: the bit-parallel check finds '{prop.name}' violated in {path[-1].state}, but the "
+                f"reference semantics does not."
             )
         return Verdict(prop, Outcome.VIOLATED, path, violation, True)

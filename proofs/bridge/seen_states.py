@@ -1,4 +1,4 @@
-"""What the explored states of a model show of a theory: each different structure once, side by side."""
+"""Explores a model and collects the distinct structures that its states map to."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from .mapping import Abstraction, Bridge
 
 
 class SeenStates:
-    """The structures that the reachable states of a model stand for, side by side.
+    """The structures of a model's reachable states, stored as columns.
 
-    Args: see ``cross``.
+    The arguments are those of ``check_refinement``.
     """
 
     def __init__(
@@ -40,13 +40,13 @@ class SeenStates:
             on_progress=on_progress,
         ).run()
         self.shown, self.first, self.stands_for = self._distinct(self._facts())
-        """For each structure its atoms; the first state that stands for it; and for each state its structure."""
+        """The atoms of each structure, the first state of each structure, and the structure of each state."""
         self.structures = self.side_by_side(np.arange(len(self.shown)))
 
     def side_by_side(self, numbers: Any) -> Structures:
-        """Return some of the structures, by their numbers, side by side.
+        """Return the structures with the given numbers as columns.
 
-        Raises ``ModelError`` if a function has no value in one, or two.
+        Raises ``ModelError`` if a function has no value, or two values, in one of them.
         """
         relations: dict[str, dict[tuple[Any, ...], Column]] = {}
         functions: dict[str, dict[tuple[Any, ...], dict[Any, Column]]] = {}
@@ -70,11 +70,11 @@ class SeenStates:
         return Structures(len(numbers), relations, functions)
 
     def bits(self, structure: int) -> int:
-        """Return the atoms of a structure, as a number."""
+        """Return a structure's atoms as a bit set."""
         return int.from_bytes(self.shown[structure].astype("<u8").tobytes(), "little")
 
     def where(self, column: Column) -> Any:
-        """Return the numbers of the structures that a column says are so, of as many as it has bits."""
+        """Return the positions of the set bits in a column."""
         size = max(1, (column.bit_length() + 7) // 8)
         bits = np.frombuffer(column.to_bytes(size, "little"), np.uint8)
         return np.flatnonzero(np.unpackbits(bits, bitorder="little"))
@@ -103,7 +103,7 @@ class SeenStates:
                     self.abstraction.structure(self.bits(int(numbers[self.where(wrong)[0]])))  # raises
 
     def _facts(self) -> Any:
-        """Return for each state the atoms that it shows, as words of 64 bits."""
+        """Return the true atoms of each state, as a row of 64-bit words."""
         tables, model, abstraction = self.search.tables, self.search.model, self.abstraction
         words = max(1, -(-len(abstraction.atoms) // 64))
         rows = self.search.store.read("rows", slice(0, self.search.store.count))

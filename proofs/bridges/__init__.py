@@ -1,4 +1,4 @@
-"""The bridges from protocols to theories, one file each, by the names of the models in ``everyway list``."""
+"""The built-in bridges, one per file, registered under the model names of ``everyway list``."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ BRIDGES: Mapping[str, str] = {
     "paxos": "paxos:PaxosBridge",
     "raft": "raft:RaftBridge",
 }
-"""Where each is found: module and name."""
+"""Maps a model's name to its bridge, as "module:class"."""
 
 
 def bridge_from(model: str) -> type[Bridge]:
-    """Return the bridge from a model, by the model's name.
+    """Return the built-in bridge for the model with this name.
 
     Raises ``UsageError`` if there is none.
     """
@@ -29,7 +29,7 @@ def bridge_from(model: str) -> type[Bridge]:
     if model not in BRIDGES:
         raise UsageError(
             f"there is no bridge from '{model}'.{did_you_mean(model, BRIDGES)} There are bridges from "
-            f"{', '.join(BRIDGES)}; one of your own is named as path/to/file.py:Class."
+            f"{', '.join(BRIDGES)}; name your own as path/to/file.py:Class."
         )
     module, _, name = BRIDGES[model].partition(":")
     found: type[Bridge] = getattr(importlib.import_module(f"{__name__}.{module}"), name)
@@ -37,7 +37,7 @@ def bridge_from(model: str) -> type[Bridge]:
 
 
 def bridges_to(theory: type[Theory]) -> tuple[type[Bridge], ...]:
-    """Return the bridges to a theory: those that come with everyway, and those that stand in its own module."""
+    """Return the bridges to a theory: the built-in ones, and those defined in the theory's own module."""
     known = [bridge_from(model) for model in BRIDGES]
     module = importlib.import_module(theory.__module__)
     own = [kind for kind in vars(module).values() if isinstance(kind, type) and issubclass(kind, Bridge)]
@@ -45,7 +45,7 @@ def bridges_to(theory: type[Theory]) -> tuple[type[Bridge], ...]:
 
 
 def protocol_of(bridge: type[Bridge]) -> type[Protocol]:
-    """Return the protocol that a bridge is from: the textbook's."""
+    """Return the protocol class that a bridge maps from, without any variant."""
     protocol = type(bridge.instance()).textbook()
     assert issubclass(protocol, Protocol)
     return protocol

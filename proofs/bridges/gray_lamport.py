@@ -1,4 +1,4 @@
-"""Gray and Lamport's two-phase commit, explored, as the theory of two-phase commit."""
+"""Bridge from Gray and Lamport's model of two-phase commit to the theory of two-phase commit."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ STATES = {
 
 @frozen(eq=False)
 class GrayLamportBridge(Bridge):
-    """States and messages stand for themselves, as the network forgets none."""
+    """Maps states and messages directly. No history variable is needed, because messages are never removed."""
 
     theory = TwoPhaseCommit
     protocol: TwoPhase

@@ -1,4 +1,4 @@
-"""Paxos, explored, as the theory of Paxos."""
+"""Bridge from the Paxos model to the theory of Paxos."""
 
 from __future__ import annotations
 
@@ -19,17 +19,18 @@ Theory = theory.Paxos
 
 
 def promises(event: Event) -> Iterator[tuple[NodeId, int]]:
-    """Yield which acceptor promises which number."""
+    """Yield the acceptor and the proposal number if the step handles a prepare request."""
     if event.node is not None and event.action.handler and isinstance(event.message, Prepare):
         yield event.node, event.message.proposal.number
 
 
 @frozen(eq=False)
 class PaxosBridge(Bridge):
-    """Requests stand for themselves, as the network forgets none; votes are what acceptors ever accepted.
+    """Maps requests directly, because messages are never removed. Votes are all proposals that were ever accepted.
 
-    It is remembered who promised what, as a crash may keep the answer from leaving. A value is chosen as soon as a
-    majority has accepted it, so the vote that completes one is two steps of the theory; and when a learner says so.
+    A history variable records the promises, because a crash can prevent the reply from being sent. A value is chosen
+    when a learner reports it, or as soon as a majority has accepted it. The vote that completes a majority is therefore
+    two steps of the theory.
     """
 
     theory = Theory
@@ -49,7 +50,7 @@ class PaxosBridge(Bridge):
 
     @property
     def proposals(self) -> list[Proposal]:
-        """Every proposer's own."""
+        """The proposal of each proposer."""
         return [self.protocol.proposal(k) for k in range(1, self.protocol.proposers + 1)]
 
     @property
@@ -59,7 +60,7 @@ class PaxosBridge(Bridge):
 
     @property
     def quorums(self) -> tuple[frozenset[str], ...]:
-        """The sets of acceptors that are large enough."""
+        """The minimal quorums of acceptors."""
         return majorities(self.protocol.acceptor_names, self.protocol.quorum)
 
     def elements(self) -> Mapping[type[Sort], Sequence[Element]]:
@@ -84,7 +85,10 @@ class PaxosBridge(Bridge):
                     yield Theory.chosen, proposal.number, proposal.value
 
     def learned(self, learner: Learner) -> Iterator[Proposal]:
-        """Yield the proposals that a learner takes for chosen; its last of a value for which it has no other reason."""
+        """Yield the proposals that a learner considers chosen.
+
+        If it learned a value without hearing from a quorum, this is the highest proposal with that value.
+        """
         heard = [proposal for proposal, _ in learner.votes]
         accepted = {proposal for proposal in heard if heard.count(proposal) >= self.protocol.quorum}
         yield from accepted

@@ -1,4 +1,4 @@
-"""Raft, explored, as the theory of its elections."""
+"""Bridge from the Raft model to the theory of Raft's leader election."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ Theory = theory.RaftElection
 
 
 def votes(event: Event) -> Iterator[tuple[NodeId, int, NodeId]]:
-    """Yield whom the server that acts has voted for in its term."""
+    """Yield the acting server, its term and the candidate that it voted for, if any."""
     if isinstance(event.after, Server) and event.after.voted_for is not None:
         yield event.after.id, event.after.term, event.after.voted_for
 
 
 @frozen(eq=False)
 class RaftBridge(Bridge):
-    """A vote counts as granted once it is on disk, though a crash may keep the answer from leaving.
+    """Treats a vote as granted once it is on disk, even if a crash prevents the reply from being sent.
 
-    It is remembered whom each server ever voted for, as a server keeps only its vote in the current term.
+    A history variable records all votes, because a server stores only its vote in the current term.
     """
 
     theory = Theory

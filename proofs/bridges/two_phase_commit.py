@@ -1,4 +1,4 @@
-"""Two-phase commit, explored, as the theory of two-phase commit."""
+"""Bridge from the two-phase commit model to the theory of two-phase commit."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ PHASES = {
 
 
 def noted(event: Event) -> Iterator[NodeId]:
-    """Yield whose yes the coordinator counts."""
+    """Yield the participant whose yes vote the coordinator counts in this step."""
     before, envelope = event.before, event.action.envelope
     is_counting = isinstance(before, Coordinator) and before.phase is Phase.WAITING
     if is_counting and event.action.handler and envelope and isinstance(envelope.message, Yes):
@@ -35,17 +35,17 @@ def noted(event: Event) -> Iterator[NodeId]:
 
 
 def decided(event: Event) -> Iterator[Decision]:
-    """Yield what the coordinator has decided."""
+    """Yield the coordinator's decision, if it has one."""
     if isinstance(event.after, Coordinator) and event.after.decision:
         yield event.after.decision
 
 
 @frozen(eq=False)
 class TwoPhaseCommitBridge(Bridge):
-    """A participant is a resource manager, whose yes stands for "prepared"; the coordinator is the transaction manager.
+    """Maps participants to resource managers, yes votes to "prepared", and the coordinator to the transaction manager.
 
-    It is remembered whose votes the coordinator counted, which a crash has it forget, and what it decided. The last yes
-    is counted, and leads to the decision, in one step.
+    History variables record the coordinator's decision and the votes that it counted, which it loses in a crash. The
+    model counts the last yes vote and decides in a single step.
     """
 
     theory = Theory

@@ -1,4 +1,4 @@
-"""An invariant that was found: what is left of the candidates, what was dropped where, and what it proves."""
+"""The result of invariant inference: the remaining candidates, the dropped ones, and the goals that follow."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from everyway.proofs.language.structure import Structure
 
 
 class Stage(Enum):
-    """Where a candidate was dropped."""
+    """The stage at which a candidate was dropped."""
 
     EXPLORED = "explored"
-    """It is false in a state that can be reached."""
+    """It is false in a reachable state."""
     INITIATION = "initiation"
     """It is false in some initial state."""
     CONSECUTION = "consecution"
     """Some step makes it false."""
     UNKNOWN = "unknown"
-    """z3 could not tell."""
+    """z3 could not decide it."""
 
 
 @frozen(eq=False)
@@ -32,42 +32,42 @@ class Dropped:
     conjunct: Conjunct
     stage: Stage
     where: tuple[int, int] = (-1, -1)
-    """For what was explored: in which of the given structures it is false, and the number of the first one there."""
+    """For ``EXPLORED``: the index of the sample, and that of its first structure in which the candidate is false."""
     state: Structure | None = None
-    """For what z3 refuted: a state in which it is false, initial or after the step."""
+    """If z3 refuted it: the initial state or successor state in which it is false."""
     action: Action | None = None
-    """The action whose step makes it false, or of which z3 could not tell."""
+    """The action that falsifies it, or for which z3 gave no answer."""
     why: str = ""
-    """Why it is unknown."""
+    """For ``UNKNOWN``: why z3 gave no answer."""
 
 
 @frozen(eq=False)
 class Invariant:
-    """What is left of the candidates."""
+    """The candidates that form an inductive invariant, with statistics of the search."""
 
     specification: Specification
     kept: tuple[Conjunct, ...]
-    """Inductive, all together; the last ones follow from those before them."""
+    """Their conjunction is inductive. Candidates that follow from the others come last."""
     dropped: tuple[Dropped, ...]
     trivial: int
-    """How many candidates follow from the axioms alone; they are left out."""
+    """The number of candidates that were omitted because they follow from the axioms alone."""
     goals: Mapping[str, Outcome]
-    """For each goal whether what is kept implies it; refuted means that it does not."""
+    """Whether ``kept`` implies each goal. ``REFUTED`` means only that it does not, not that the goal is false."""
     needed: tuple[Conjunct, ...]
-    """Enough of what is kept to be inductive and to imply the goals that are implied."""
+    """A subset of ``kept`` that is inductive and implies the proved goals."""
     candidates: int
-    """How many candidates were looked at, of a template's those that no shorter one made superfluous."""
+    """The number of candidates examined, not counting clauses that a shorter clause subsumes."""
     structures: int
-    """In how many explored structures they were asked."""
+    """The number of explored structures on which they were evaluated."""
     silent: tuple[str, ...]
-    """The relations that never hold of anything there, so that the template leaves them out."""
+    """Relations that are empty in every explored structure, and are therefore omitted from the template."""
     queries: int
-    """How often z3 was asked."""
+    """The number of z3 queries."""
     seconds: float
 
     @property
     def outcome(self) -> Outcome:
-        """Proved if all goals are; refuted if what is kept does not imply one; otherwise unknown."""
+        """Proved if all goals are, refuted if the invariant does not imply some goal, and otherwise unknown."""
         found = set(self.goals.values())
         if Outcome.REFUTED in found:
             return Outcome.REFUTED
@@ -75,5 +75,5 @@ class Invariant:
 
     @property
     def proves(self) -> Specification:
-        """The specification with what is needed for its lemmas, to be proved as a whole."""
+        """The specification with ``needed`` as its lemmas, ready for ``prove``."""
         return evolve(self.specification, lemmas=self.needed)

@@ -1,14 +1,12 @@
-"""Finding an inductive invariant among candidates: Houdini (Flanagan & Leino, "Houdini, an annotation assistant for
-ESC/Java", FME 2001).
+"""Houdini: finds the largest inductive subset of a set of candidate invariants.
 
-First the explored states speak: whatever is false in a state that can be reached goes. Then z3 does: whatever is false
-in some initial state goes, and whatever a step from a state in which all that is left holds makes false; again and
-again, until nothing more goes. What remains is inductive, and no set of candidates that is has more in it. What z3
-cannot tell goes, too, and is said; then there may be such a set.
+Flanagan & Leino, "Houdini, an annotation assistant for ESC/Java", FME 2001. Candidates that are false in an explored
+state are dropped first. Then z3 drops those that are false in an initial state, and those that a step can falsify from
+a state in which all remaining candidates hold, until a fixed point is reached. A candidate that z3 cannot decide is
+also dropped and reported; a larger inductive subset may then exist.
 
-Each counterexample of z3's is kept as a state in which candidates are asked before z3 is. Which candidates an answer
-"unsat" rests on is kept, too: it stands as long as these do. So a candidate that follows from others need not be looked
-at any more, until one of these goes.
+Two caches save queries. New candidates are evaluated on z3's earlier counterexamples before z3 is called. And each
+"unsat" answer is stored with its unsat core, and stays valid until a candidate in that core is dropped.
 """
 
 from __future__ import annotations
@@ -35,12 +33,12 @@ from .invariant import Dropped, Invariant, Stage
 from .template import Clause, Examples, Language, Template
 
 ROUNDS = 100
-"""So often z3 may look for instances of quantifiers that a model violates."""
+"""Maximum iterations of z3's model-based quantifier instantiation."""
 LIMITS = SolverLimits(timeout=10.0, effort=1_000_000)
-"""z3's effort bounds a query, so that what is found is the same on every machine."""
+"""Default limits of a query. An effort limit, unlike a timeout, gives the same result on every machine."""
 
 Key = Clause | str
-"""A clause of the template, or the name of a candidate that was given."""
+"""Identifies a candidate: a clause of the template, or the name of an explicit candidate."""
 
 
 def find_invariant(
@@ -52,20 +50,20 @@ def find_invariant(
     limits: SolverLimits | None = None,
     watch: Callable[[str], None] | None = None,
 ) -> Invariant:
-    """Return the strongest inductive part of some candidates.
+    """Return the largest inductive subset of the candidates.
 
     Args:
-        specification: the theory; its lemmas play no part unless they are among the candidates.
-        candidates: closed formulas. The goals always are candidates.
-        template: all of its clauses are candidates, too, but for those that speak of a relation that never holds of
-            anything in the explored structures: of these they can tell nothing.
-        explored: structures that explored states stand for, with their elements; what is false in one is no invariant.
-            Several sizes keep out what is true of one size only.
-        limits: what one query may cost; by default ``LIMITS``.
-        watch: is called with what is being done.
+        specification: the theory. Its lemmas are ignored unless they are among the candidates.
+        candidates: closed formulas. The goals are always added.
+        template: adds all its clauses as candidates, except those about a relation that is empty in every explored
+            structure, because the structures give no evidence about them.
+        explored: the structures of explored states, with their elements. Candidates that are false in one are dropped.
+            Several sizes help to reject candidates that hold for only one size.
+        limits: the limits of each query; by default ``LIMITS``.
+        watch: called with progress messages.
 
     Raises:
-        Disagreement: if z3's states are none by the plain semantics.
+        Disagreement: if direct evaluation contradicts a counterexample from z3.
         UsageError: if the template has too many clauses.
     """
     silent = _never_true(specification, explored)
@@ -78,22 +76,22 @@ def find_invariant(
 
 @define(eq=False)
 class _Candidate:
-    """A candidate that is still in."""
+    """A candidate that has not been dropped."""
 
     conjunct: Conjunct
     formula: Any
-    """z3's, about the state before a step."""
+    """The z3 formula, over the state before a step."""
     indicator: Any
-    """Assumed where the candidate is."""
+    """A Boolean that enables the candidate when it is passed as an assumption."""
     symbols: frozenset[str]
     rests: dict[str, frozenset[Key]] = field(factory=dict)
-    """For each action that keeps it, on which candidates that rests."""
+    """For each action known to preserve the candidate, the unsat core of that proof."""
 
 
 def _never_true(
     specification: Specification, explored: Sequence[tuple[Structures, Elements]]
 ) -> tuple[str, ...]:
-    """Return the relations that can change and that hold of nothing in any explored structure."""
+    """Return the mutable relations that are empty in every explored structure."""
     return tuple(
         relation.name
         for relation in specification.relations
@@ -130,15 +128,15 @@ class _Search:
         self.kept: dict[Key, _Candidate] = {}
         self.dropped: dict[Key, Dropped] = {}
         self.implied: dict[Key, tuple[Conjunct, frozenset[Key]]] = {}
-        """What follows from candidates that are kept: from which."""
+        """Candidates that follow from kept candidates, each with its premises."""
         self.trivial: dict[Key, None] = {}
         self.covered: set[Clause] = set()
-        """The clauses of the template that are kept or follow from the axioms, under all names of variables."""
+        """Clauses that are kept or implied, under every renaming of their variables."""
         self.examples: list[Examples] = []
         self.states: list[Structure] = []
-        """Initial states, and states after a step, in which something was false; the last examples are these."""
+        """The counterexample states from z3. They correspond to the last entries of ``examples``."""
         self.waiting: list[tuple[Key, Conjunct]] = []
-        """What followed from a candidate that was dropped, to be looked at by itself."""
+        """Candidates whose premise was dropped, and which must be examined again."""
         self.queries = self.looked_at = 0
         self.consequences = _Known(self, self._solver([]))
         self.initial = self._solver([self.translation.formula(one.formula) for one in specification.initial])
@@ -146,7 +144,7 @@ class _Search:
 
     def _solver(self, assertions: Sequence[Any]) -> Any:
         solver = new_solver(self.translation.context, self.limits)
-        # Outside of the decidable fragment z3 may go on in here for long without a look at its clock.
+        # Outside the decidable fragment, this loop in z3 can run for a long time without checking the timeout.
         solver.set("mbqi.max_iterations", ROUNDS)
         for assertion in (*self.translation.background, *assertions):
             solver.add(assertion)
@@ -159,7 +157,7 @@ class _Search:
         silent: tuple[str, ...],
     ) -> Invariant:
         started = time.perf_counter()
-        self.watch("asking the explored states")
+        self.watch("evaluating candidates on the explored states")
         first: list[tuple[Key, Conjunct]] = []
         for name, conjunct in given.items():
             where = _first_falsified(conjunct, explored)
@@ -194,17 +192,17 @@ class _Search:
             time.perf_counter() - started,
         )
 
-    # Coming in.
+    # Adding candidates.
 
     def _add(self, fresh: Iterable[tuple[Key, Conjunct]]) -> None:
-        """Take in candidates that every initial state satisfies; of those that some does not, what says less."""
+        """Add the candidates that hold initially. Replace each of the others with its weakenings."""
         waiting = list(fresh)
         while waiting:
             key, conjunct = waiting.pop(0)
             if any(key in known for known in (self.kept, self.implied, self.dropped, self.trivial)):
                 continue
             self.looked_at += 1
-            self.watch(f"{len(self.kept)} candidates kept, asking about the start")
+            self.watch(f"{len(self.kept)} candidates kept, checking initial states")
             if not self._holds_so_far(key, conjunct):
                 waiting += self._weaker(key)
                 continue
@@ -235,7 +233,7 @@ class _Search:
             waiting += self._weaker(key)
 
     def _holds_so_far(self, key: Key, conjunct: Conjunct) -> bool:
-        """Return whether a candidate holds in all states in which others did not."""
+        """Return whether a candidate holds in all counterexample states so far, and drop it if not."""
         for number, state in enumerate(self.states):
             if isinstance(key, tuple):
                 holds = self.examples[number - len(self.states)].holds(key)
@@ -251,7 +249,7 @@ class _Search:
             self.covered |= self.language.images(key)
 
     def _weaker(self, key: Key) -> list[tuple[Key, Conjunct]]:
-        """Return what says less than a clause that was dropped, and is not said by another that is kept."""
+        """Return the weakenings of a dropped clause that no kept clause subsumes."""
         if self.language is None or not isinstance(key, tuple):
             return []
         language = self.language
@@ -268,15 +266,15 @@ class _Search:
             part in self.covered for size in range(1, len(clause) + 1) for part in combinations(clause, size)
         )
 
-    # Going out.
+    # Dropping candidates.
 
     def _refuted_by_a_step(self) -> bool:
-        """Look for a step that makes a candidate false; drop it and all others that are false after it."""
+        """Look for a step that falsifies a candidate. If there is one, drop all that it falsifies and return True."""
         for action in self.of_action.values():
             for key, candidate in list(self.kept.items()):
                 if key not in self.kept or action.keeps(candidate):
                     continue
-                self.watch(f"{len(self.kept)} candidates kept, asking about {action.action.name}")
+                self.watch(f"{len(self.kept)} candidates kept, checking {action.action.name}")
                 reply = action.ask(candidate)
                 if reply.answer is Answer.UNSAT:
                     continue
@@ -336,10 +334,10 @@ class _Search:
         else:
             self.waiting += again
 
-    # The end.
+    # Checking the goals.
 
     def _goals(self) -> tuple[dict[str, Outcome], tuple[Conjunct, ...]]:
-        """Return which goals follow from what is kept, and enough of it for those that do."""
+        """Return which goals follow from the kept candidates, and the candidates that their proofs need."""
         found: dict[str, Outcome] = {}
         needed: dict[Key, None] = {}
         for goal in self.specification.goals:
@@ -371,12 +369,12 @@ class _Search:
         return reply
 
     def core(self, reply: Any) -> frozenset[Key]:
-        """Return on which candidates an "unsat" rests."""
+        """Return the candidates in the unsat core of a reply."""
         named = {one.indicator.decl().name(): key for key, one in self.kept.items()}
         return frozenset(named[indicator.decl().name()] for indicator in reply.core)
 
     def _structure(self, model: Any, parameters: Mapping[Sort, Any]) -> tuple[Structure, dict[Sort, Any]]:
-        """Return the state that a model describes, and what parameters stand for in it."""
+        """Return the state that a z3 model describes, and the values of the parameters in it."""
         elements = {}
         for kind, sort in self.translation.sorts.items():
             universe = model.get_universe(sort)
@@ -391,7 +389,7 @@ class _Search:
         false: Conjunct | None,
         values: Mapping[Sort, Any] | None = None,
     ) -> None:
-        """See by the plain semantics that a state is what z3 says."""
+        """Confirm by direct evaluation that a state from z3 satisfies ``true`` and violates ``false``."""
         for formula in true:
             if not state.holds(formula, values):
                 raise Disagreement(
@@ -404,7 +402,7 @@ class _Search:
 
 
 class _Known:
-    """A solver that is told of the candidates that are kept."""
+    """An incremental solver that assumes the candidates that are currently kept."""
 
     def __init__(self, search: _Search, solver: Any) -> None:
         self.search = search
@@ -412,7 +410,7 @@ class _Known:
         self.names: set[str] = set()
 
     def ask(self, assertion: Any) -> Any:
-        """Ask whether something can be while all that are kept hold."""
+        """Check whether an assertion is satisfiable together with all kept candidates."""
         kept = self.search.kept.values()
         for one in kept:
             name = one.indicator.decl().name()
@@ -423,7 +421,7 @@ class _Known:
 
 
 class _OfAction:
-    """What z3 is asked of one action."""
+    """The consecution queries for one action."""
 
     def __init__(self, search: _Search, action: Action) -> None:
         self.search = search
@@ -437,11 +435,11 @@ class _OfAction:
         )
 
     def keeps(self, candidate: _Candidate) -> bool:
-        """Return whether the action is known to keep a candidate."""
+        """Return whether the action is known to preserve a candidate."""
         return not candidate.symbols & self.touches or self.action.name in candidate.rests
 
     def ask(self, candidate: _Candidate) -> Any:
-        """Ask whether the action makes a candidate false, from a state in which all that are kept hold."""
+        """Check whether the action can falsify a candidate from a state in which all kept candidates hold."""
         search = self.search
         later = search.translation.formula(candidate.conjunct.formula, self.parameters, self.action.step)
         reply = self.known.ask(search.z3.Not(later))

@@ -1,12 +1,12 @@
-"""Templates: all clauses of a certain size that a theory's words can say, as candidates for an inductive invariant.
+"""Templates: all clauses up to a given size over a theory's vocabulary, as candidates for an inductive invariant.
 
-A clause is a disjunction of literals under quantifiers for all elements; a literal is an atom or its negation. The
-atoms are the relations that can change, equality and order, of a few variables of each sort; and what is derived, where
-it speaks of quorums "for some quorum". Clauses that differ only in the names of variables are one.
+A clause is a universally quantified disjunction of literals, and a literal is an atom or its negation. The atoms are
+the mutable relations, equality and order over a few variables of each sort, and the derived relations with their quorum
+arguments existentially quantified. Clauses that differ only in the names of variables are identified.
 
-Of two clauses one of which has all literals of the other, the longer one says less. So a search begins with those that
-have no true part, and goes on to longer ones where a shorter one turns out to be false (Yao, Tao, Gu, Nieh, Jana &
-Ryan, "DistAI: data-driven automated invariant learning for distributed protocols", OSDI 2021, section 4).
+Adding a literal weakens a clause. The search therefore starts with the minimal clauses that hold, and tries longer ones
+only when a shorter one is refuted (Yao, Tao, Gu, Nieh, Jana & Ryan, "DistAI: data-driven automated invariant learning
+for distributed protocols", OSDI 2021, section 4).
 """
 
 from __future__ import annotations
@@ -36,31 +36,31 @@ from everyway.proofs.language.specification import Conjunct, Specification
 from everyway.proofs.language.substitution import substituted
 
 Clause = tuple[int, ...]
-"""Literals in ascending order: twice an atom's number, and one more if it is negated."""
+"""Literals in ascending order. A literal is twice the atom's index, plus one if it is negated."""
 
 MOST_CLAUSES = 3_000_000
-"""More are not gone through."""
+"""Templates with more clauses than this are rejected."""
 
 
 @frozen
 class Template:
-    """Which clauses are candidates."""
+    """Defines the set of candidate clauses."""
 
     literals: int = 3
-    """How many literals a clause has at most."""
+    """Maximum number of literals in a clause."""
     variables: Mapping[type[Sort], int] = field(factory=dict)
-    """How many variables of a sort there are; for the others as many as ``variables_of`` says."""
+    """The number of variables of each sort. Missing sorts get the default from ``variables_of``."""
     relations: tuple[str, ...] = ()
     """Only these relations, functions and derived relations; by default all."""
     without: tuple[str, ...] = ()
-    """All but these."""
+    """Relations, functions and derived relations to exclude."""
 
 
 def variables_of(specification: Specification, kind: type[Sort]) -> int:
-    """Return how many variables of a sort a template has if nothing else is said.
+    """Return the default number of variables of a sort in a template.
 
-    As many as a relation or a goal speaks of at once; one more if the sort has no order, so that it can be said that
-    two elements are one. None of sorts that serve only the encoding.
+    This is the largest number that one relation, function or goal uses. An unordered sort gets one more than its
+    relations and functions use, so that a clause can state that two elements are equal. Auxiliary sorts get none.
     """
     if kind.is_auxiliary:
         return 0
@@ -72,14 +72,14 @@ def variables_of(specification: Specification, kind: type[Sort]) -> int:
 
 
 class Language:
-    """The atoms of a template, and its clauses.
+    """The atoms and clauses of a template.
 
     Args:
-        specification: the theory whose words are used.
-        template: which clauses there are.
+        specification: the theory that provides the vocabulary.
+        template: selects the clauses.
 
     Raises:
-        UsageError: if a relation is none of the theory's, or there would be too many clauses.
+        UsageError: if the template names an unknown relation, or has too many clauses.
     """
 
     def __init__(self, specification: Specification, template: Template) -> None:
@@ -97,7 +97,7 @@ class Language:
             2 * number + sign
             for number, atom in enumerate(self.atoms)
             for sign in (0, 1)
-            # x ≠ y in a disjunction says: if x = y. What follows then is said with one variable less.
+            # Skip x ≠ y: such a clause is equivalent to one with x substituted for y.
             if not (sign and isinstance(atom, Equal) and atom.left.function is None is atom.right.function)
         ]
         self._renamings = self._all_renamings()
@@ -105,7 +105,7 @@ class Language:
         if size > MOST_CLAUSES:
             raise UsageError(
                 f"{len(self.atoms)} atoms make {size:,} clauses of at most {template.literals} literals, more than "
-                f"{MOST_CLAUSES:,}: take fewer literals, variables or relations."
+                f"{MOST_CLAUSES:,}: use fewer literals, variables or relations."
             )
 
     # Atoms.
@@ -148,7 +148,7 @@ class Language:
         return product(*(self.variables[kind] for kind in sorts))
 
     def _derived(self, name: str, variables: tuple[Sort, ...], formula: Formula) -> Iterator[Formula]:
-        """Yield a derived relation of all variables; where it speaks of quorums, of some quorum."""
+        """Yield a derived relation applied to all variables, with quorum arguments existentially quantified."""
         some = tuple(variable for variable in variables if type(variable).is_auxiliary)
         others = [variable for variable in variables if not type(variable).is_auxiliary]
         for terms in self._terms([type(variable) for variable in others]):
@@ -161,7 +161,7 @@ class Language:
     # Clauses.
 
     def _all_renamings(self) -> list[dict[int, int]]:
-        """Return for each way to swap variables of a sort what becomes of each literal."""
+        """Return a mapping of literals for each permutation of the variables within their sorts."""
         place = {_key(atom, {}): number for number, atom in enumerate(self.atoms)}
         ways = [list(permutations(variables)) for variables in self.variables.values()]
         found = []
@@ -176,15 +176,15 @@ class Language:
         return found
 
     def canonical(self, clause: Sequence[int]) -> Clause:
-        """Return the clause that stands for all that differ from one in the names of variables only."""
+        """Return the canonical representative of a clause under renaming of variables."""
         return min(tuple(sorted(to[literal] for literal in clause)) for to in self._renamings)
 
     def images(self, clause: Clause) -> set[Clause]:
-        """Return all clauses that differ from one in the names of variables only."""
+        """Return all clauses that a renaming of variables produces from this one."""
         return {tuple(sorted(to[literal] for literal in clause)) for to in self._renamings}
 
     def minimal(self, examples: Sequence[Examples]) -> Iterator[Clause]:
-        """Yield the clauses that hold in all examples, while none that says more does."""
+        """Yield the clauses that hold in all examples and have no subclause that does."""
         covered: set[Clause] = set()
         for size in range(1, self.template.literals + 1):
             fresh: list[Clause] = []
@@ -200,7 +200,7 @@ class Language:
                 covered |= self.images(clause)
 
     def weaker(self, clause: Clause) -> set[Clause]:
-        """Return the clauses with one literal more."""
+        """Return the clauses that extend this one by one literal."""
         if len(clause) >= self.template.literals:
             return set()
         return {
@@ -229,7 +229,7 @@ class Language:
         return ForAll(bound, body) if bound else body
 
     def conjunct(self, clause: Clause) -> Conjunct:
-        """Return a clause as a conjunct; its name is made of its literals' numbers."""
+        """Return a clause as a conjunct, named after the numbers of its literals."""
         return Conjunct("clause-" + "-".join(map(str, clause)), self.formula(clause))
 
     # Examples.
@@ -243,7 +243,7 @@ class Language:
         return [variable for variables in self.variables.values() for variable in variables]
 
     def examples(self, structures: Structures, elements: Elements) -> Examples:
-        """Return structures in which clauses can be asked quickly."""
+        """Evaluate every literal on the structures, so that clauses can be tested quickly."""
         asked = self.compiled(elements)
         ranges = [elements[type(variable)] for variable in self._all_variables]
         columns = [0] * len(self.atoms)
@@ -263,14 +263,14 @@ class Language:
 
 @frozen(eq=False)
 class Examples:
-    """Structures, with what each literal says of them under every choice of elements for the variables."""
+    """The truth value of each literal in a set of structures, under every assignment to the variables."""
 
     literals: Mapping[int, Column]
-    """Bit by choice, and for each choice by structure."""
+    """One column for each literal, ordered by assignment and then by structure."""
     everywhere: Column
 
     def holds(self, clause: Clause) -> bool:
-        """Return whether a clause holds in all of them."""
+        """Return whether a clause holds in all the structures."""
         return self._column(clause) == self.everywhere
 
     def _column(self, clause: Clause) -> Column:
@@ -281,7 +281,7 @@ class Examples:
 
 
 def _variables(formula: Formula) -> Iterator[Sort]:
-    """Yield the terms without arguments of an atom."""
+    """Yield the variables of an atom."""
 
     def of(term: Sort) -> Iterator[Sort]:
         if term.function is None:
@@ -301,7 +301,7 @@ def _variables(formula: Formula) -> Iterator[Sort]:
 
 
 def _key(atom: Formula, renamed: Mapping[int, Sort]) -> tuple[Any, ...]:
-    """Return what tells an atom from all others, after variables were renamed."""
+    """Return a key that identifies an atom after its variables are renamed."""
 
     def of(term: Sort) -> tuple[Any, ...]:
         if term.function is not None:
@@ -312,7 +312,7 @@ def _key(atom: Formula, renamed: Mapping[int, Sort]) -> tuple[Any, ...]:
         case Atom():
             return ("atom", atom.relation.name, *map(of, atom.arguments))
         case Defined():
-            # What is bound, such as a quorum, is not renamed.
+            # Bound variables, such as quorums, are not renamed.
             return ("derived", atom.name, *map(of, atom.arguments))
         case Equal():
             return ("equal", frozenset((of(atom.left), of(atom.right))))
@@ -320,7 +320,7 @@ def _key(atom: Formula, renamed: Mapping[int, Sort]) -> tuple[Any, ...]:
             return ("less", of(atom.left), of(atom.right))
         case Exists():
             return ("some", *_key(atom.body, renamed))
-    raise TypeError(f"no atom: {atom!r}")
+    raise TypeError(f"not an atom: {atom!r}")
 
 
 def _choose(n: int, k: int) -> int:

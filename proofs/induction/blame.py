@@ -1,4 +1,4 @@
-"""Blame: which tuples of a state, there or missing, make a formula fail."""
+"""Finds the present or missing tuples of a state that make a formula false."""
 
 from __future__ import annotations
 
@@ -25,19 +25,19 @@ from everyway.proofs.language.structure import Structure
 
 @frozen
 class Guilty:
-    """A tuple that a formula's value hangs on."""
+    """A tuple on which a formula's truth value depends."""
 
     relation: str
     arguments: tuple[Any, ...]
     is_there: bool
-    """Whether the relation holds of it; otherwise it is missing."""
+    """True if the tuple is in the relation, False if it is missing."""
 
 
 def blame(formula: Formula, state: Structure, values: Mapping[Sort, Any]) -> frozenset[Guilty]:
-    """Return the tuples because of which a formula has the value that it has in a state.
+    """Return the tuples that determine a formula's truth value in a state.
 
-    Of what exists a first witness is blamed, of what fails for some element the first such element; that nothing
-    exists, or that something holds of all, is nobody's fault.
+    A true existential blames its first witness, and a false universal its first counterexample. A false existential and
+    a true universal blame nothing.
     """
     return frozenset(_blame(formula, state, dict(values)))
 
@@ -56,7 +56,7 @@ def _blame(formula: Formula, state: Structure, values: dict[Sort, Any]) -> Itera
         case Or():
             inner = [part for part in formula.parts if not holds or state.holds(part, values)]
         case Implies():
-            # A conclusion that holds needs no premise.
+            # If the conclusion holds, the premise is irrelevant.
             is_needed = not holds or not state.holds(formula.conclusion, values)
             inner = [formula.premise] if is_needed else []
             inner += [] if holds and is_needed else [formula.conclusion]

@@ -1,6 +1,6 @@
-"""A counterexample to induction: a state with all lemmas, a step, and the conjunct that the state after it breaks.
+"""Counterexamples to induction: a state that satisfies all lemmas, and a step from it that violates a conjunct.
 
-Such a state may be unreachable; then a lemma is missing. Only the explorer can tell.
+The state may be unreachable, in which case a lemma is missing. Only exploring the protocol can show which.
 """
 
 from __future__ import annotations
@@ -14,32 +14,32 @@ from everyway.proofs.language.structure import Structure, Values, after
 
 
 class Disagreement(EverywayError):
-    """z3's counterexample is none by the plain semantics: a bug in everyway or in z3."""
+    """Direct evaluation contradicts a counterexample from z3. This is a bug in everyway or in z3."""
 
 
 @frozen(eq=False)
 class CounterexampleToInduction:
-    """The smallest that was found; its sorts cannot be smaller, one after the other."""
+    """A counterexample to one proof obligation, minimised one sort at a time."""
 
     conjunct: Conjunct
-    """What is broken."""
+    """The violated lemma or goal."""
     before: Structure
-    """The state before the step, or the only one, if the start breaks a lemma or the lemmas do not imply a goal."""
+    """The state before the step. For initiation and safety there is no step, and this is the only state."""
     action: Action | None = None
     values: tuple[tuple[str, str], ...] = ()
-    """The action's parameters and the elements that they stand for."""
+    """The action's parameters with their values."""
     after: Structure | None = None
     instance: tuple[tuple[str, str], ...] = ()
-    """The elements for which the conjunct fails, by its variables."""
+    """The conjunct's variables with the values for which it is false."""
 
     @property
     def broken(self) -> Structure:
-        """The state in which the conjunct is broken."""
+        """The state that violates the conjunct."""
         return self.before if self.after is None else self.after
 
     @property
     def step(self) -> str:
-        """The step in words, e.g. "vote(a = a1, b = b2)"; empty if there is none."""
+        """The step as text, such as "vote(a = a1, b = b2)", or "" if there is none."""
         if self.action is None:
             return ""
         given = ", ".join(f"{name} = {element}" for name, element in self.values)
@@ -54,10 +54,10 @@ def confirmed(
     values: Values,
     assumed: tuple[Conjunct, ...],
 ) -> CounterexampleToInduction:
-    """Return the counterexample after going through it by the plain semantics, without z3.
+    """Confirm a counterexample by direct evaluation, without z3, and return it.
 
-    Raises ``Disagreement`` if an axiom or an assumption fails in the state before, the action cannot be taken, or the
-    conjunct holds after all.
+    Raises ``Disagreement`` if ``before`` violates an axiom or an assumption, if the action is disabled, or if the
+    conjunct is not violated.
     """
     for known in (*specification.axioms, *assumed):
         if not before.holds(known.formula):

@@ -1,10 +1,11 @@
-"""The decidable fragment: whether z3 is bound to answer a query, given time.
+"""Tests whether a theory's queries lie in the fragment that z3 can always decide.
 
-A query is stratified if the sorts can be put in an order in which whatever is asked to exist depends on elements of
-earlier sorts only. Then only finitely many terms can be built, and instantiating the quantifiers with them decides the
-query (effectively propositional logic with several sorts; Padon, Losa, Sagiv & Shoham, Paxos made EPR, OOPSLA 2017,
-section 3). An edge from one sort to another says that for each element of the one some element of the other is asked
-for, or that a function leads from there to here. A cycle of edges leaves the fragment; z3 may still answer.
+A query is stratified if its sorts can be ordered so that each existential depends only on earlier sorts. Only finitely
+many terms can then be built, and instantiating the quantifiers with them decides the query (many-sorted effectively
+propositional logic; Padon, Losa, Sagiv & Shoham, Paxos made EPR, OOPSLA 2017, section 3).
+
+The quantifier alternation graph has an edge from sort A to sort B for each "for all A there exists B", and for each
+function from A to B. A query whose graph has a cycle is outside the fragment, though z3 may still decide it.
 """
 
 from __future__ import annotations
@@ -37,19 +38,19 @@ Edge = tuple[type[Sort], type[Sort]]
 
 @frozen
 class Cycle:
-    """Why a query is outside of the fragment."""
+    """A cycle in the quantifier alternation graph of a query."""
 
     query: str
     """For example "consecution of agreement under learn"."""
     sorts: tuple[type[Sort], ...]
-    """Each asks for an element of the next, and the last is the first again."""
+    """The sorts along the cycle. The last is the same as the first."""
 
     def __str__(self) -> str:
         return f"{' -> '.join(kind.word() for kind in self.sorts)}, in the {self.query}"
 
 
 def leaves_fragment(specification: Specification) -> Cycle | None:
-    """Return a cycle of the first query that is not stratified; None if z3 decides every query, given time."""
+    """Return a cycle of the first query that is not stratified, or None if all are."""
     background = {edge for axiom in specification.axioms for edge in _edges(axiom.formula, True)}
     lemmas = {edge for lemma in specification.lemmas for edge in _edges(lemma.formula, True)}
     initial = {edge for conjunct in specification.initial for edge in _edges(conjunct.formula, True)}
@@ -72,14 +73,14 @@ def leaves_fragment(specification: Specification) -> Cycle | None:
 
 def _cycle(edges: set[Edge]) -> tuple[type[Sort], ...] | None:
     graph: dict[type[Sort], set[type[Sort]]] = {}
-    # In an order of their own, so that the same cycle is told every time.
+    # Sorted, so that every run reports the same cycle.
     for start, end in sorted(edges, key=lambda edge: [kind.__name__ for kind in edge]):
         graph.setdefault(end, set()).add(start)
     try:
         TopologicalSorter(graph).prepare()
     except CycleError as error:
         found: list[type[Sort]] = error.args[1]
-        # Begun with the sort that comes first by name.
+        # Rotate the cycle to start at the alphabetically first sort.
         ring = found[:-1]
         first = ring.index(min(ring, key=lambda kind: kind.__name__))
         turned = ring[first:] + ring[:first]
@@ -90,9 +91,10 @@ def _cycle(edges: set[Edge]) -> tuple[type[Sort], ...] | None:
 def _edges(
     formula: Formula, asserted: bool, after: Step | None = None, scope: tuple[type[Sort], ...] = ()
 ) -> Iterator[Edge]:
-    """Yield the edges of a formula that is asserted or denied, about the state after a step if one is given.
+    """Yield the graph edges of a formula, or of its negation if ``asserted`` is False.
 
-    ``scope`` holds the sorts of the variables that stand for all elements around it.
+    If ``after`` is given, the formula refers to the state after that step. ``scope`` holds the sorts of the enclosing
+    universal quantifiers.
     """
     match formula:
         case Atom():

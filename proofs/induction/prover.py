@@ -1,8 +1,8 @@
-"""Induction: the lemmas hold at the start, every action keeps them, and they imply the goals.
+"""Proof by induction: the lemmas hold initially, every action preserves them, and they imply the goals.
 
-Then the goals hold in every reachable state, for any number of elements. Each obligation is one query to z3: whether
-there is a state, or a step, that breaks it. "unsat" means that there is none at all. "sat" comes with a counterexample
-to induction. What z3 cannot tell is unknown, and then nothing is proved.
+The goals then hold in every reachable state, for any number of elements. Each proof obligation is one z3 query for a
+state or step that violates it. "unsat" proves the obligation, and "sat" gives a counterexample to induction. If z3
+cannot decide a query, the theorem is not proved.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from .translation import Translation
 
 
 class Outcome(Enum):
-    """What is known of an obligation, or of a theorem."""
+    """The result of a proof obligation or of a whole proof."""
 
     PROVED = "proved"
     REFUTED = "refuted"
@@ -42,22 +42,22 @@ class Part(Enum):
 
 @frozen(eq=False)
 class Obligation:
-    """One thing to be shown, and what came out."""
+    """A proof obligation and its result."""
 
     part: Part
     conjunct: Conjunct
     outcome: Outcome
     seconds: float
     action: Action | None = None
-    """For consecution: the action that is to keep the conjunct."""
+    """For consecution: the action that must preserve the conjunct."""
     why: str = ""
-    """Why it is unknown."""
+    """Why z3 gave no answer, if the outcome is unknown."""
     counterexample: CounterexampleToInduction | None = None
-    """For a refuted obligation; None also if no finite counterexample was found within the limits."""
+    """Set if the obligation is refuted and a finite counterexample was found within the limits."""
 
     @property
     def name(self) -> str:
-        """What is to be shown, e.g. "consecution of agreement under learn"."""
+        """The obligation's name, such as "consecution of agreement under learn"."""
         return f"{self.part.value} of {self.conjunct.name}" + (
             f" under {self.action.name}" if self.action else ""
         )
@@ -65,24 +65,24 @@ class Obligation:
 
 @frozen(eq=False)
 class Firing:
-    """Whether an action can be taken in some state with all lemmas; if not, it was kept for no reason at all."""
+    """Whether an action is enabled in some state that satisfies the lemmas. If not, it preserves them vacuously."""
 
     action: Action
     can: bool | None
-    """None if z3 could not tell."""
+    """None if z3 could not decide."""
     seconds: float
     why: str = ""
 
 
 @frozen(eq=False)
 class Proof:
-    """What came out of trying to prove a specification's goals by induction."""
+    """The result of an attempt to prove a specification's goals by induction."""
 
     specification: Specification
     obligations: tuple[Obligation, ...]
     firings: tuple[Firing, ...]
     can_start: bool | None
-    """Whether some state satisfies the axioms and the initial condition; None if z3 could not tell."""
+    """Whether some state satisfies the axioms and the initial condition; None if z3 could not decide."""
     seconds: float
 
     @property
@@ -95,31 +95,29 @@ class Proof:
 
     @property
     def refuted(self) -> tuple[Obligation, ...]:
-        """The obligations that failed, those of goals first."""
+        """The refuted obligations, with those of goals first."""
         failed = [obligation for obligation in self.obligations if obligation.outcome is Outcome.REFUTED]
         goals = {goal.name for goal in self.specification.goals}
         return tuple(sorted(failed, key=lambda obligation: obligation.conjunct.name not in goals))
 
     @property
     def vacuities(self) -> tuple[str, ...]:
-        """What makes the proof say less than it seems to, in sentences."""
+        """Warnings that the proof may be vacuous, one sentence each."""
         found = []
         if self.can_start is False:
-            found.append(
-                "No state satisfies the axioms and the initial condition: everything holds of nothing."
-            )
+            found.append("No state satisfies the axioms and the initial condition: the proof is vacuous.")
         found += [
-            f"The action {firing.action.name} can never be taken: in no state with the lemmas does its guard hold."
+            f"The action {firing.action.name} can never be taken: its guard is false wherever the lemmas hold."
             for firing in self.firings
             if firing.can is False
         ]
         found += [
-            f"z3 could not tell whether the action {firing.action.name} can be taken ({firing.why})."
+            f"z3 could not decide whether the action {firing.action.name} can be taken ({firing.why})."
             for firing in self.firings
             if firing.can is None
         ]
         if self.can_start is None:
-            found.append("z3 could not tell whether there is an initial state.")
+            found.append("z3 could not decide whether there is an initial state.")
         return tuple(found)
 
 
@@ -134,14 +132,14 @@ def prove(
     """Try to prove that the goals hold in every reachable state.
 
     Args:
-        specification: what to prove; ``Theory.specification()`` makes it.
-        limits: what one query may cost; a query that costs more is unknown.
+        specification: the result of ``Theory.specification()``.
+        limits: the limits of each query. A query that exceeds them is unknown.
         queries: a folder in which every query is saved as SMT-LIB 2, for other solvers.
-        minimises: whether refuted obligations get a counterexample, made small by further queries.
-        watch: called with the name of each obligation before z3 is asked.
+        minimises: whether to compute a minimal counterexample for each refuted obligation, with further queries.
+        watch: called with the name of each obligation before it is checked.
 
     Raises:
-        Disagreement: if a counterexample of z3's is none by the plain semantics.
+        Disagreement: if direct evaluation contradicts a counterexample from z3.
         OSError: if a query cannot be saved.
     """
     started = time.perf_counter()

@@ -1,4 +1,4 @@
-"""The smallest state: of the states that satisfy a query, one with few elements and few tuples."""
+"""Minimises counterexamples: finds a state with few elements and tuples that satisfies a query."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from everyway.proofs.solver import Answer, SolverLimits, check, new_solver
 from .translation import Translation
 
 _MOST_ELEMENTS = 8
-"""Of one sort; a state with more is shown as z3 found it."""
+"""The largest size that is tried for a sort. If a sort needs more elements, no counterexample is shown."""
 
 
 def smallest(
@@ -21,10 +21,10 @@ def smallest(
     parameters: dict[Sort, Any],
     limits: SolverLimits,
 ) -> tuple[Structure, dict[Sort, str]] | None:
-    """Return a state that satisfies the assertions, and what the parameters stand for in it.
+    """Return a minimal state that satisfies the assertions, and the values of the parameters in it.
 
-    Each sort in turn gets as few elements as it can; then each tuple in turn is left out if it can be. So no single
-    tuple can be left out of the result. Returns None if z3 finds no finite state within the limits.
+    The sorts are minimised one at a time. Then each tuple is removed if possible, so no single tuple can be removed
+    from the result. Returns None if z3 finds no finite state within the limits.
     """
     solver = new_solver(translation.context, limits)
     for assertion in assertions:
@@ -43,7 +43,7 @@ def smallest(
 
 
 def _bounded(translation: Translation, solver: Any, kind: type[Sort]) -> list[Any] | None:
-    """Give a sort as few elements as it can have, for good; return constants for them."""
+    """Permanently restrict a sort to its smallest possible size, and return constants for its elements."""
     z3 = translation.z3
     constants = [translation.new(kind, kind.initial()) for _ in range(_MOST_ELEMENTS)]
     for count in range(1, _MOST_ELEMENTS + 1):
@@ -65,7 +65,7 @@ def _bounded(translation: Translation, solver: Any, kind: type[Sort]) -> list[An
 def _with_few_tuples(
     translation: Translation, solver: Any, elements: dict[type[Sort], list[Any]], model: Any
 ) -> Any:
-    """Leave out of the relations, one after the other, what can be left out; return the model of what is left."""
+    """Greedily remove tuples from the relations while the query stays satisfiable, and return the final model."""
     z3 = translation.z3
     relations = sorted(translation.specification.relations, key=lambda relation: relation.is_fixed)
     for relation in relations:
@@ -89,7 +89,7 @@ def _with_few_tuples(
 def structure_of(
     translation: Translation, model: Any, elements: dict[type[Sort], list[Any]], parameters: dict[Sort, Any]
 ) -> tuple[Structure, dict[Sort, str]]:
-    """Read a state off a model; what the action's parameters stand for comes first among the elements of its sort."""
+    """Convert a z3 model to a structure. In an unordered sort, the values of the parameters are numbered first."""
     z3 = translation.z3
 
     def value(term: Any) -> Any:
@@ -131,7 +131,7 @@ def structure_of(
 
 
 def _letters(sorts: tuple[type[Sort], ...]) -> dict[type[Sort], str]:
-    """Return what the elements of each sort are called; two sorts with the same letter get their whole names."""
+    """Return the prefix for each sort's element names. Sorts that share a letter use their full names."""
     letters = {kind: kind.initial() for kind in sorts}
     taken = list(letters.values())
     return {

@@ -1,8 +1,8 @@
-"""The translation: a specification's formulas as z3's, about the state before a step or after it.
+"""Translates a specification's formulas to z3, for the state before or after a step.
 
-The state after a step has no symbols of its own. What a formula says of it is rewritten to what it says of the state
-before (the weakest precondition, Dijkstra 1975): ``voted(x, c, w)`` after a vote is ``voted(x, c, w)`` before it, or
-x, c, w are what was voted. So what a step does not change stays the same without an axiom for it.
+The state after a step has no symbols of its own. A formula about it is rewritten to its weakest precondition (Dijkstra
+1975). For example, ``voted(x, c, w)`` holds after a vote if it held before, or if x, c and w are the vote's arguments.
+No frame axioms are needed.
 """
 
 from __future__ import annotations
@@ -32,14 +32,14 @@ from everyway.proofs.language.step import Step
 from everyway.proofs.language.symbol import Relation
 
 Terms = Mapping[Sort, Any]
-"""z3's terms for variables."""
+"""Maps variables to z3 terms."""
 
 
 class Translation:
-    """A specification in a z3 context of its own, so that one proof cannot disturb another."""
+    """A specification translated to z3. Each has its own context, so that proofs cannot affect each other."""
 
     def __init__(self, specification: Specification) -> None:
-        import z3  # only when it is needed: that takes a while
+        import z3  # imported lazily because it is slow to load
 
         self.z3: Any = z3
         self.specification = specification
@@ -76,7 +76,7 @@ class Translation:
         ]
 
     def new(self, kind: type[Sort], name: str) -> Any:
-        """Return a new constant; no two have the same name, so that no quantifier captures what is not its own."""
+        """Return a fresh constant. Names are unique, so that no quantifier captures another variable."""
         return self.z3.Const(f"{name}!{next(self._count)}", self.sorts[kind])
 
     def parameters(self, variables: tuple[Sort, ...]) -> dict[Sort, Any]:
@@ -84,17 +84,17 @@ class Translation:
         return {variable: self.new(type(variable), variable.name) for variable in variables}
 
     def formula(self, formula: Formula, terms: Terms | None = None, after: Step | None = None) -> Any:
-        """Return a formula as z3's.
+        """Translate a formula to z3.
 
         Args:
-            formula: what to translate.
-            terms: z3's terms for its free variables, and for the parameters of the step.
-            after: the step after which it is to hold; None for the state before.
+            formula: the formula to translate.
+            terms: z3 terms for its free variables and for the step's parameters.
+            after: the step after which the formula is evaluated, or None for the state before.
         """
         return self._formula(formula, dict(terms or {}), after)
 
     def term(self, term: Sort, terms: Terms, after: Step | None = None) -> Any:
-        """Return a term as z3's."""
+        """Translate a term to z3. The arguments are as for ``formula``."""
         if term.function is None:
             return terms[term]
         arguments = [self.term(argument, terms, after) for argument in term.arguments]
@@ -141,7 +141,7 @@ class Translation:
                 body = self._formula(formula.body, terms | bound, after)
                 quantified = z3.ForAll if isinstance(formula, ForAll) else z3.Exists
                 return quantified(list(bound.values()), body)
-        raise TypeError(f"no formula: {formula!r}")
+        raise TypeError(f"not a formula: {formula!r}")
 
     def _atom(
         self, relation: Relation, arguments: list[Any], terms: dict[Sort, Any], after: Step | None
@@ -150,7 +150,7 @@ class Translation:
         holds = self.symbols[relation.name](*arguments)
         for edit in after.edits if after else ():
             if edit.relation is relation:
-                # The edit's condition speaks of the state before the step, whatever is asked about the one after.
+                # An edit's condition always refers to the state before the step.
                 here = terms | dict(zip(edit.variables, arguments, strict=True))
                 touched = self._formula(edit.formula, here, None)
                 holds = z3.Or(holds, touched) if edit.adds else z3.And(holds, z3.Not(touched))

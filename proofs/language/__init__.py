@@ -1,6 +1,6 @@
-"""The words that theories are written in: sorts, relations, actions, axioms, lemmas and goals, as plain values.
+"""The language of theories: sorts, relations, actions, axioms, lemmas and goals.
 
-Nothing here needs z3: a theory can be read, printed and evaluated on finite structures without it.
+These are plain values. A theory can be printed and evaluated on finite structures without z3.
 """
 
 from everyway.language.deprecation import deprecated

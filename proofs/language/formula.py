@@ -33,17 +33,17 @@ class Formula:
         return self.body if isinstance(self, Not) else Not(self)
 
     def implies(self, conclusion: Formula) -> Formula:
-        """Return: if this holds, so does the conclusion."""
+        """Return the implication from this formula to ``conclusion``."""
         return Implies(self, _checked(conclusion))
 
     def iff(self, other: Formula) -> Formula:
-        """Return: this holds exactly if the other one does."""
+        """Return the equivalence of this formula and ``other``."""
         return Iff(self, _checked(other))
 
     def __bool__(self) -> NoReturn:
         raise ModelError(
-            f"the formula '{self}' is neither true nor false until it is evaluated: write &, | and ~ instead of and, "
-            f"or and not; a < b < c as (a < b) & (b < c); and no Python if."
+            f"the formula '{self}' has no Python truth value: write &, | and ~ instead of and, or and not, write "
+            f"a < b < c as (a < b) & (b < c), and do not use a formula in an if statement."
         )
 
     def __str__(self) -> str:
@@ -52,14 +52,14 @@ class Formula:
 
 @frozen(eq=False, str=False)
 class Truth(Formula):
-    """What always holds, or never."""
+    """The constant true or false."""
 
     value: bool
 
 
 @frozen(eq=False, str=False)
 class Atom(Formula):
-    """A relation holds of some elements."""
+    """A relation applied to terms."""
 
     relation: Relation
     arguments: tuple[Sort, ...]
@@ -67,7 +67,7 @@ class Atom(Formula):
 
 @frozen(eq=False, str=False)
 class Defined(Formula):
-    """A derived relation: a name for a formula."""
+    """A derived relation applied to terms, with its expanded definition as ``body``."""
 
     name: str
     arguments: tuple[Sort, ...]
@@ -121,7 +121,7 @@ class Implies(Formula):
 
 @frozen(eq=False, str=False)
 class Iff(Formula):
-    """Both sides hold, or none."""
+    """The equivalence of two formulas."""
 
     left: Formula
     right: Formula
@@ -129,7 +129,7 @@ class Iff(Formula):
 
 @frozen(eq=False, str=False)
 class ForAll(Formula):
-    """The body holds whatever elements the variables stand for."""
+    """Universal quantification."""
 
     variables: tuple[Sort, ...] = field()
     body: Formula = field()
@@ -137,7 +137,7 @@ class ForAll(Formula):
 
 @frozen(eq=False, str=False)
 class Exists(Formula):
-    """The body holds for some elements."""
+    """Existential quantification."""
 
     variables: tuple[Sort, ...] = field()
     body: Formula = field()
@@ -148,50 +148,50 @@ FALSE = Truth(False)
 
 
 def all_of(*parts: Formula) -> Formula:
-    """Return: all of these hold; with none of them, what always holds."""
+    """Return the conjunction of the formulas, or ``TRUE`` if there are none."""
     flat = [part for whole in parts for part in _parts(_checked(whole), And)]
     return flat[0] if len(flat) == 1 else And(tuple(flat)) if flat else TRUE
 
 
 def any_of(*parts: Formula) -> Formula:
-    """Return: at least one of these holds; with none of them, what never holds."""
+    """Return the disjunction of the formulas, or ``FALSE`` if there are none."""
     flat = [part for whole in parts for part in _parts(_checked(whole), Or)]
     return flat[0] if len(flat) == 1 else Or(tuple(flat)) if flat else FALSE
 
 
 def never(*parts: Formula) -> Formula:
-    """Return: these do not hold all at once."""
+    """Return the formula "not all of these hold at once"."""
     return ~all_of(*parts)
 
 
 @frozen(eq=False)
 class Premise:
-    """What is given; ``then`` says what follows from it."""
+    """The left side of an implication, which ``then`` completes."""
 
     formula: Formula
 
     def then(self, *conclusions: Formula) -> Formula:
-        """Return: if the premise holds, so do all the conclusions."""
+        """Return the implication from the premise to the conjunction of the conclusions."""
         return Implies(self.formula, all_of(*conclusions))
 
 
 def given(*premises: Formula) -> Premise:
-    """Begin an implication: ``given(a, b).then(c)`` holds unless a and b hold and c does not."""
+    """Begin an implication: ``given(a, b).then(c)`` means that a and b together imply c."""
     return Premise(all_of(*premises))
 
 
 def for_all(*sorts_and_body: Any) -> Formula:
-    """Return: the body holds for all elements, as in ``for_all(Ballot, Value, lambda b, v: ...)``."""
+    """Return a universally quantified formula, as in ``for_all(Ballot, Value, lambda b, v: ...)``."""
     return ForAll(*_bound(sorts_and_body))
 
 
 def exists(*sorts_and_body: Any) -> Formula:
-    """Return: the body holds for some elements, as in ``exists(Acceptor, lambda a: ...)``."""
+    """Return an existentially quantified formula, as in ``exists(Acceptor, lambda a: ...)``."""
     return Exists(*_bound(sorts_and_body))
 
 
 def empty(*relations: Relation) -> Formula:
-    """Return: these relations hold of nothing, as relations do at the start of most systems."""
+    """Return the formula "these relations are empty", which is the usual initial condition."""
     found = []
     for relation in relations:
         variables = variables_for(relation.sorts)
@@ -217,14 +217,16 @@ def _bound(sorts_and_body: tuple[Any, ...]) -> tuple[tuple[Sort, ...], Formula]:
 
 
 def bound(sorts: tuple[type[Sort], ...], body: Callable[..., Formula]) -> tuple[tuple[Sort, ...], Formula]:
-    """Return new variables of these sorts, named as the function names them, and what the function makes of them.
+    """Call ``body`` with fresh variables, named after its parameters. Return the variables and the formula.
 
-    Raises ``ModelError`` if the function takes another number of variables, or does not return a formula.
+    Raises ``ModelError`` if it does not take one parameter for each sort, or does not return a formula.
     """
     names = list(inspect.signature(body).parameters)
     if len(names) != len(sorts):
         listed = ", ".join(kind.word() for kind in sorts)
-        raise ModelError(f"a function of {len(names)} variables was given for {len(sorts)} sorts ({listed}).")
+        raise ModelError(
+            f"the function must take one variable for each sort ({listed}), but takes {len(names)}."
+        )
     variables = tuple(kind(name) for kind, name in zip(sorts, names, strict=True))
     return variables, _checked(body(*variables))
 
@@ -232,8 +234,8 @@ def bound(sorts: tuple[type[Sort], ...], body: Callable[..., Formula]) -> tuple[
 def _checked(formula: Any) -> Formula:
     if not isinstance(formula, Formula):
         raise ModelError(
-            f"a formula is needed, not {formula!r}. Relations are called, as in self.voted(a, b, v), and what always "
-            f"or never holds is TRUE or FALSE of the language, not Python's True or False."
+            f"a formula is needed, not {formula!r}. Call a relation, as in self.voted(a, b, v). For constants, use "
+            f"TRUE or FALSE from everyway.proofs.language, not Python's True or False."
         )
     return formula
 
@@ -253,11 +255,11 @@ PLAIN_SIGNS: Mapping[str, str] = {
     "≠": "!=",
     "≤": "<=",
 }
-"""What stands for a formula's signs where only ASCII can be shown."""
+"""ASCII replacements for the logical symbols."""
 
 
 def format_formula(formula: Formula, *, ascii_only: bool = False) -> str:
-    """Return a formula as a reader of logic would write it."""
+    """Return a formula in standard logical notation, with words for the symbols if ``ascii_only`` is set."""
     text = _text(formula, 0)
     if ascii_only:
         for sign, word in PLAIN_SIGNS.items():
@@ -265,7 +267,7 @@ def format_formula(formula: Formula, *, ascii_only: bool = False) -> str:
     return text
 
 
-# How tight each form binds: what stands inside a tighter one needs brackets.
+# Precedence levels, lowest first. A formula inside one of higher precedence needs parentheses.
 _QUANTIFIED, _IFF, _IMPLIES, _OR, _AND, _NOT = range(6)
 
 
@@ -301,7 +303,7 @@ def _text(formula: Formula, outside: int) -> str:
             sign = "∀" if isinstance(formula, ForAll) else "∃"
             words = f"{sign} {declared(formula.variables)}: {_text(formula.body, _QUANTIFIED)}"
             return _bracketed(words, _QUANTIFIED, outside)
-    raise TypeError(f"no formula: {formula!r}")
+    raise TypeError(f"not a formula: {formula!r}")
 
 
 def declared(variables: tuple[Sort, ...]) -> str:

@@ -13,19 +13,20 @@ if TYPE_CHECKING:
 
 
 class Sort:
-    """Base of all sorts. ``class Acceptor(Sort)`` declares one; ``Acceptor("a")`` is a variable that ranges over it.
+    """Base class of sorts: unbounded sets of elements, such as all acceptors.
 
-    So a formula is written on terms, and a type checker sees when a ballot is given where an acceptor belongs.
-    ``==`` and ``!=`` of two terms are formulas.
+    ``class Acceptor(Sort)`` declares a sort. Its instances are terms: ``Acceptor("a")`` is a variable that ranges over
+    it. A type checker can therefore detect a ballot that is passed where an acceptor is expected. Comparing two terms
+    with ``==`` or ``!=`` builds a formula.
     """
 
     plural: ClassVar[str] = ""
-    """How several elements are called; by default the name with an s."""
+    """The plural noun for the elements; by default the singular plus "s"."""
     letter: ClassVar[str] = ""
-    """What the elements of a counterexample are called, followed by a number; by default the first letter."""
+    """The prefix of element names in counterexamples, such as "a" in "a1"; by default the first letter."""
     is_ordered: ClassVar[bool] = False
     is_auxiliary: ClassVar[bool] = False
-    """Whether the elements only serve the encoding, as quorums do, so that nobody counts them."""
+    """Whether the sort only serves the encoding, as quorums do. Reports omit it from "for any number of ..."."""
 
     __slots__ = ("arguments", "function", "name")
 
@@ -35,22 +36,22 @@ class Sort:
         self.name = name
         """The variable's name, or the function's."""
         self.function = function
-        """The function whose value this is; None for a variable."""
+        """The applied function, or None for a variable."""
         self.arguments = arguments
 
     @classmethod
     def word(cls) -> str:
-        """Return what one element is called, e.g. "acceptor"."""
+        """Return the singular noun for an element, such as "acceptor"."""
         return spaced(cls.__name__)
 
     @classmethod
     def words(cls) -> str:
-        """Return what several elements are called, e.g. "acceptors"."""
+        """Return the plural noun for the elements, such as "acceptors"."""
         return cls.plural or f"{cls.word()}s"
 
     @classmethod
     def initial(cls) -> str:
-        """Return the letter with which the elements of a counterexample begin."""
+        """Return the prefix of element names in counterexamples."""
         return cls.letter or cls.word()[0]
 
     def __eq__(self, other: object) -> Formula:  # type: ignore[override]
@@ -67,8 +68,8 @@ class Sort:
         if not isinstance(other, Sort) or type(other) is not type(self):
             text = type(other).word() if isinstance(other, Sort) else repr(other)
             raise ModelError(
-                f"{self} is a {type(self).word()} and cannot be compared with {other} ({text}): only two terms of "
-                f"the same sort can."
+                f"{self} is a {type(self).word()} and cannot be compared with {other} ({text}): both terms must "
+                f"have the same sort."
             )
         return other
 
@@ -85,7 +86,7 @@ class Sort:
 
 
 class Ordered(Sort):
-    """Base of sorts whose elements are totally ordered, e.g. ballots: ``<``, ``<=``, ``>`` and ``>=`` are formulas."""
+    """Base class of totally ordered sorts, such as ballots. ``<``, ``<=``, ``>`` and ``>=`` build formulas."""
 
     is_ordered = True
     __slots__ = ()
@@ -108,7 +109,7 @@ class Ordered(Sort):
 
 
 class Quorum(Sort):
-    """Base of sorts whose elements are sets of nodes; an axiom says what is known of them, e.g. that any two meet."""
+    """Base class of sorts whose elements are sets of nodes. Axioms state their properties, such as intersection."""
 
     is_auxiliary = True
     __slots__ = ()

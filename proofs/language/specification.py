@@ -1,4 +1,4 @@
-"""A specification: a first-order transition system as one plain value, with what is claimed of it."""
+"""Specifications: first-order transition systems with their lemmas and goals, as plain values."""
 
 from __future__ import annotations
 
@@ -20,22 +20,22 @@ class Conjunct:
     """As on the command line, e.g. "one-value-per-ballot"."""
     formula: Formula
     about: str = ""
-    """What it says, in a sentence."""
+    """A description in one sentence, from the method's docstring."""
 
     @property
     def variables(self) -> tuple[Sort, ...]:
-        """The variables that stand for all elements at the front of the formula."""
+        """The variables of the outermost universal quantifier, if there is one."""
         return self.formula.variables if isinstance(self.formula, ForAll) else ()
 
     @property
     def body(self) -> Formula:
-        """The formula behind these variables."""
+        """The formula without its outermost universal quantifier."""
         return self.formula.body if isinstance(self.formula, ForAll) else self.formula
 
 
 @frozen(eq=False)
 class Action:
-    """What may happen: for any elements that its parameters stand for, a step."""
+    """A named step with parameters. It can be taken with any values of the parameters that satisfy its guard."""
 
     name: str
     """As on the command line, e.g. "decide-to-commit"."""
@@ -55,7 +55,7 @@ class Derived:
 
 @frozen(eq=False)
 class Specification:
-    """A first-order transition system, its lemmas, which are to be inductive, and its goals, which are to follow."""
+    """A first-order transition system, with lemmas that should be inductive and goals that should follow from them."""
 
     name: str
     sorts: tuple[type[Sort], ...]
@@ -70,5 +70,5 @@ class Specification:
 
     @property
     def counted(self) -> tuple[type[Sort], ...]:
-        """The sorts that a reader would count: not quorums."""
+        """The sorts that are not auxiliary. Reports list them after "for any number of"."""
         return tuple(kind for kind in self.sorts if not kind.is_auxiliary)

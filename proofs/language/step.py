@@ -1,4 +1,4 @@
-"""A step: when an action may happen, and what it changes. What it does not mention stays as it is."""
+"""Steps: the guard and the updates of an action. Everything that a step does not update stays unchanged."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ from attrs import evolve, frozen
 
 from everyway.language.errors import ModelError
 
-from .formula import TRUE, Atom, Equal, Formula, all_of, bound
+from .formula import TRUE, Atom, Equal, Formula, all_of, bound, variables_for
 from .sort import Sort
 from .symbol import Function, Relation
 
 
 @frozen(eq=False)
 class Edit:
-    """One change of a relation: the tuples of which ``formula`` holds, in the state before, come in or go out."""
+    """An update of a relation: adds or removes the tuples that satisfy ``formula`` in the state before the step."""
 
     relation: Relation
     adds: bool
-    """Whether tuples come in; otherwise they go out."""
+    """True to add the tuples, False to remove them."""
     variables: tuple[Sort, ...]
     formula: Formula
 
 
 @frozen(eq=False)
 class Setting:
-    """One change of a function: its value at these arguments becomes another; all in terms of the state before."""
+    """An assignment to a function at some arguments. All terms are evaluated in the state before the step."""
 
     function: Function[Any]
     arguments: tuple[Sort, ...]
@@ -36,36 +36,37 @@ class Setting:
 
 @frozen(eq=False)
 class Step:
-    """A guard and changes. All conditions speak of the state before; later changes of a tuple win over earlier ones."""
+    """A guard and a list of updates.
+
+    All formulas and terms refer to the state before the step. If several updates affect a tuple, the last one wins.
+    """
 
     guard: Formula = TRUE
     edits: tuple[Edit, ...] = ()
     settings: tuple[Setting, ...] = ()
 
     def when(self, *guards: Formula) -> Step:
-        """Return the step with a stronger guard."""
+        """Return a copy of the step with additional guards."""
         return evolve(self, guard=all_of(self.guard, *guards) if self.guard is not TRUE else all_of(*guards))
 
     def add(self, *atoms: Formula) -> Step:
-        """Return the step that also makes these hold, as in ``.add(self.voted(a, b, v))``."""
+        """Return a copy of the step that also makes these atoms true, as in ``.add(self.voted(a, b, v))``."""
         return self._pointwise(atoms, adds=True)
 
     def remove(self, *atoms: Formula) -> Step:
-        """Return the step that also makes these not hold."""
+        """Return a copy of the step that also makes these atoms false."""
         return self._pointwise(atoms, adds=False)
 
     def add_all(self, relation: Relation, condition: Callable[..., Formula]) -> Step:
-        """Return the step that also adds every tuple of which the condition holds.
+        """Return a copy of the step that also adds every tuple that satisfies the condition.
 
         For example ``.add_all(self.left, lambda x, c: (x == a) & (c < b))``.
         """
         return self._bulk(relation, condition, adds=True)
 
     def remove_all(self, relation: Relation, condition: Callable[..., Formula] | None = None) -> Step:
-        """Return the step that also removes every tuple of which the condition holds; by default all."""
+        """Return a copy of the step that also removes every tuple that satisfies the condition; by default all."""
         if condition is None:
-            from .formula import variables_for
-
             return evolve(
                 self,
                 edits=(*self.edits, Edit(_mutable(relation), False, variables_for(relation.sorts), TRUE)),
@@ -73,10 +74,10 @@ class Step:
         return self._bulk(relation, condition, adds=False)
 
     def set(self, term: Sort, value: Sort) -> Step:
-        """Return the step that also gives a function another value, as in ``.set(self.term(s), t)``."""
+        """Return a copy of the step that also assigns to a function, as in ``.set(self.term(s), t)``."""
         if not isinstance(term, Sort) or term.function is None:
             raise ModelError(
-                f"set() needs the value of a function, as in .set(self.term(s), t), not {term!r}."
+                f"set() needs a function application, as in .set(self.term(s), t), not {term!r}."
             )
         return evolve(
             self,
@@ -84,13 +85,11 @@ class Step:
         )
 
     def _pointwise(self, atoms: tuple[Formula, ...], *, adds: bool) -> Step:
-        from .formula import variables_for
-
         edits = list(self.edits)
         for atom in atoms:
             if not isinstance(atom, Atom):
                 raise ModelError(
-                    f"a step adds and removes what a relation says, as in self.voted(a, b, v), not '{atom}'."
+                    f"add() and remove() need an applied relation, as in self.voted(a, b, v), not '{atom}'."
                 )
             variables = variables_for(atom.relation.sorts)
             same = [
@@ -106,7 +105,7 @@ class Step:
 
 
 def when(*guards: Formula) -> Step:
-    """Begin a step that may be taken when all guards hold; ``when()`` always may."""
+    """Begin a step that is enabled when all guards hold. ``when()`` is always enabled."""
     return Step().when(*guards)
 
 

@@ -1,4 +1,4 @@
-"""A structure: one state of a first-order system over finitely many elements, as a plain value."""
+"""Finite structures: concrete states of a first-order system, and the direct evaluation of formulas on them."""
 
 from __future__ import annotations
 
@@ -30,45 +30,45 @@ from .specification import Action, Specification
 from .step import Edit
 
 Values = Mapping[Sort, Any]
-"""What variables stand for: elements by the variable itself."""
+"""An assignment of elements to variables."""
 
 
 @frozen
 class Structure:
     """The elements of each sort, the tuples of each relation, and the values of each function.
 
-    Elements may be any hashable values. Those of an ordered sort stand in their order.
+    Elements may be any hashable values. Those of an ordered sort are listed in ascending order.
     """
 
     elements: Mapping[type[Sort], tuple[Any, ...]]
     relations: Mapping[str, frozenset[tuple[Any, ...]]]
-    """By the relation's name; a flag holds if its set contains the empty tuple."""
+    """The tuples of each relation, by name. A flag is true if its set contains the empty tuple."""
     functions: Mapping[str, Mapping[tuple[Any, ...], Any]] = field(factory=dict)
 
     def holds(self, formula: Formula, values: Values | None = None) -> bool:
-        """Return whether a formula holds here; ``values`` are what its free variables stand for.
+        """Return whether a formula holds in this structure, with ``values`` assigned to its free variables.
 
-        Raises ``ModelError`` for a variable that stands for nothing, or a relation that has no value here.
+        Raises ``ModelError`` if a variable has no value, or the structure lacks a relation.
         """
         return self._holds(formula, dict(values or {}))
 
     def value(self, term: Sort, values: Values) -> Any:
-        """Return the element that a term stands for."""
+        """Return the value of a term, with ``values`` assigned to its variables."""
         if term.function is None:
             if term not in values:
-                raise ModelError(f"variable {term} stands for nothing here.")
+                raise ModelError(f"variable {term} is not bound by a quantifier and has no value.")
             return values[term]
         arguments = tuple(self.value(argument, values) for argument in term.arguments)
         return self.functions[term.name][arguments]
 
     def choices(self, variables: tuple[Sort, ...]) -> Iterator[dict[Sort, Any]]:
-        """Yield every way in which variables can stand for elements, in the order of the elements."""
+        """Yield every assignment of elements to the variables, in the order of the elements."""
         domains = [self.elements[type(variable)] for variable in variables]
         for chosen in itertools.product(*domains):
             yield dict(zip(variables, chosen, strict=True))
 
     def broken(self, formula: Formula) -> dict[Sort, Any] | None:
-        """Return the first elements for which a closed formula fails, by its outermost variables; None if it holds."""
+        """Return the first assignment to a closed formula's outermost variables that falsifies it, or None."""
         variables, body = (formula.variables, formula.body) if isinstance(formula, ForAll) else ((), formula)
         return next((chosen for chosen in self.choices(variables) if not self._holds(body, chosen)), None)
 
@@ -77,7 +77,7 @@ class Structure:
         try:
             return self.relations[relation]
         except KeyError:
-            raise ModelError(f"the structure says nothing of the relation '{relation}'.") from None
+            raise ModelError(f"the structure has no relation '{relation}'.") from None
 
     def _holds(self, formula: Formula, values: dict[Sort, Any]) -> bool:
         match formula:
@@ -113,13 +113,13 @@ class Structure:
                 return self._holds(formula.left, values) == self._holds(formula.right, values)
             case Defined():
                 return self._holds(formula.body, values)
-        raise TypeError(f"no formula: {formula!r}")
+        raise TypeError(f"not a formula: {formula!r}")
 
 
 def after(structure: Structure, action: Action, values: Values) -> Structure:
-    """Return the state after an action whose guard holds; ``values`` are its parameters' elements.
+    """Return the state after an action, with ``values`` assigned to its parameters.
 
-    What the action does not change is the same.
+    The guard is not checked. Everything that the action does not update stays unchanged.
     """
     relations = dict(structure.relations)
     for edit in action.step.edits:
@@ -147,7 +147,7 @@ def _touched(structure: Structure, edit: Edit, values: Values) -> frozenset[tupl
 def steps(
     specification: Specification, structure: Structure
 ) -> Iterator[tuple[Action, dict[Sort, Any], Structure]]:
-    """Yield every step that can be taken in a state: the action, what its parameters stand for, the state after."""
+    """Yield every enabled step of a state as the action, the values of its parameters, and the next state."""
     for action in specification.actions:
         for chosen in structure.choices(action.parameters):
             if structure.holds(action.step.guard, chosen):

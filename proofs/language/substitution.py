@@ -1,4 +1,4 @@
-"""Substitution: a formula about particular elements, for a reader who wants to see what it says of them."""
+"""Substitution of terms for variables, used to show a formula for the elements of a counterexample."""
 
 from __future__ import annotations
 
@@ -47,9 +47,9 @@ def substituted(formula: Formula, terms: Mapping[Sort, Sort]) -> Formula:
             return ForAll(formula.variables, inside(formula.body))
         case Exists():
             return Exists(formula.variables, inside(formula.body))
-    raise TypeError(f"no formula: {formula!r}")
+    raise TypeError(f"not a formula: {formula!r}")
 
 
 def named(variables: Mapping[Sort, str]) -> dict[Sort, Sort]:
-    """Return terms that are called what the variables stand for, for ``substituted``."""
+    """Return a mapping for ``substitute`` that replaces each variable with a term named after its value."""
     return {variable: type(variable)(element) for variable, element in variables.items()}

@@ -15,9 +15,9 @@ S = TypeVar("S", bound=Sort)
 
 
 class Relation:
-    """A relation between elements of sorts: ``voted = Relation(Acceptor, Ballot, Value)``; without sorts, a flag.
+    """A relation over sorts, as in ``voted = Relation(Acceptor, Ballot, Value)``. Without sorts it is a flag.
 
-    ``self.voted(a, b, v)`` is the formula that says that it holds. A ``fixed`` one never changes.
+    ``self.voted(a, b, v)`` builds the formula that it holds for these terms. A ``fixed`` relation never changes.
     """
 
     def __init__(self, *sorts: type[Sort], fixed: bool = False) -> None:
@@ -29,7 +29,7 @@ class Relation:
         self.name = self.name or name
 
     def __call__(self, *arguments: Sort) -> Formula:
-        """Return the formula that says that the relation holds of these."""
+        """Return the formula that the relation holds for these terms."""
         from .formula import Atom
 
         return Atom(self, _fitting(self, arguments))
@@ -39,10 +39,10 @@ class Relation:
 
 
 class Function(Generic[S]):
-    """A total function: ``term = Function(Server, to=Term)``; ``self.term(s)`` is the element.
+    """A total function, as in ``term = Function(Server, to=Term)``. ``self.term(s)`` builds a term for its value.
 
-    A ``fixed`` one never changes.
-    Where a relation will do, take a relation: functions between sorts may leave the fragment that z3 decides.
+    A ``fixed`` function never changes. Prefer a relation where possible, because functions between sorts can take a
+    theory out of the fragment that z3 decides.
     """
 
     def __init__(self, *sorts: type[Sort], to: type[S], fixed: bool = False) -> None:
@@ -55,7 +55,7 @@ class Function(Generic[S]):
         self.name = self.name or name
 
     def __call__(self, *arguments: Sort) -> S:
-        """Return the term for the function's value at these."""
+        """Return the term for the function's value at these arguments."""
         return self.to(self.name, self, _fitting(self, arguments))
 
     def __repr__(self) -> str:

@@ -1,4 +1,4 @@
-"""A theory: a class that reads like the protocol's description, from which a specification is made.
+"""Theories: classes that describe a protocol in first-order logic, and their conversion to specifications.
 
     class Vote(Theory):
         voted = Relation(Node, Value)
@@ -16,8 +16,8 @@
         def one_vote(self, n: Node, v: Value, w: Value) -> Formula:
             return given(self.voted(n, v), self.voted(n, w)).then(v == w)
 
-The parameters of a method are variables; those of a formula stand for all elements. A variant is a subclass that
-overrides methods and has a ``variant`` name, like the variants of protocols.
+A method's parameters are variables. In a formula they are universally quantified. As with protocols, a variant is
+a subclass that overrides methods and sets ``variant`` to its name.
 """
 
 from __future__ import annotations
@@ -46,17 +46,17 @@ def _as(role: str, method: Method) -> Method:
 
 
 def axiom(method: Method) -> Method:
-    """Declare what is known of fixed relations, e.g. that any two quorums share a node."""
+    """Declare an assumption about fixed relations, such as that any two quorums share a node."""
     return _as("axiom", method)
 
 
 def initially(method: Method) -> Method:
-    """Declare what holds at the start; several such methods all hold."""
+    """Declare an initial condition. If there are several, all of them hold."""
     return _as("initially", method)
 
 
 def action(method: Method) -> Method:
-    """Declare what may happen: a method that returns a step, begun with ``when``."""
+    """Declare an action: a method that returns a step built with ``when``."""
     return _as("action", method)
 
 
@@ -66,7 +66,7 @@ def lemma(method: Method) -> Method:
 
 
 def goal(method: Method) -> Method:
-    """Declare what is to be proved; it must follow from the lemmas. Under ``@lemma`` it is a lemma, too."""
+    """Declare a goal, which must follow from the lemmas. Combine with ``@lemma`` to make it a lemma as well."""
     return _as("goal", method)
 
 
@@ -78,7 +78,7 @@ class derived:  # noqa: N801  a decorator
         self.__doc__ = method.__doc__
 
     def __get__(self, theory: Theory | None, owner: type) -> Any:
-        """Return what applies the relation to terms."""
+        """Return a function that applies the relation to terms."""
         if theory is None:
             return self
 
@@ -93,27 +93,28 @@ class derived:  # noqa: N801  a decorator
 
 
 class Theory:
-    """Base of all theories: relations and functions as class attributes, and decorated methods.
+    """Base class of theories. Relations and functions are class attributes; the rest are decorated methods.
 
-    The docstring's first paragraph is the theorem in words.
+    The first paragraph of the subclass's docstring states the theorem, and is printed in reports.
     """
 
     variant: ClassVar[str] = ""
     """For a theory that deviates from its base class: the variant's name."""
     note: ClassVar[str] = ""
-    """What a proof of it does not say, in a sentence or two; told with the verdict."""
+    """A sentence or two on the limits of the theorem, printed with the verdict."""
 
     @classmethod
     def specification(cls) -> Specification:
-        """Return the theory as one plain value.
+        """Return the theory as a ``Specification``.
 
-        Raises ``ModelError`` if a method's parameters have no sorts, or it returns something else than it should.
+        Raises ``ModelError`` if the theory is invalid, for example if a parameter has no sort or a method returns the
+        wrong type.
         """
         return _specification(cls)
 
     @classmethod
     def textbook(cls) -> type[Theory]:
-        """Return the theory that this one is a variant of; itself if it is none."""
+        """Return the theory that this one is a variant of, or this theory if it is not a variant."""
         return next(kind for kind in cls.__mro__ if issubclass(kind, Theory) and not kind.variant)
 
     @classmethod
@@ -175,7 +176,7 @@ def _specification(cls: type[Theory]) -> Specification:
 
 
 def _members(cls: type[Theory]) -> list[tuple[str, Any]]:
-    """Return the attributes in the order in which they were first declared; an override keeps the place."""
+    """Return the class attributes in order of first declaration. An override keeps the original position."""
     names = dict.fromkeys(
         name for kind in reversed(cls.__mro__) if issubclass(kind, Theory) for name in vars(kind)
     )
@@ -187,7 +188,7 @@ def _parameters(cls: type[Theory], method: Callable[..., Any]) -> tuple[Sort, ..
     try:
         hints = get_type_hints(method)
     except NameError as error:
-        raise ModelError(f"{where}: {error}. Sorts are declared at the top of the module.") from error
+        raise ModelError(f"{where}: {error}. Declare sorts at module level.") from error
     variables = []
     for name in list(inspect.signature(method).parameters)[1:]:
         kind = hints.get(name)
@@ -217,7 +218,7 @@ def _action(theory: Theory, method: Callable[..., Any]) -> Action:
     step = method(theory, *parameters)
     if not isinstance(step, Step):
         raise ModelError(
-            f"{type(theory).__name__}.{method.__name__} returned {step!r}, but an action must return a step, begun "
+            f"{type(theory).__name__}.{method.__name__} returned {step!r}, but an action must return a step, built "
             f"with when(...)."
         )
     return Action(_name(method), parameters, step, _first_paragraph(method))
@@ -247,7 +248,7 @@ def _sorts(
 
 
 def _check(made: Specification) -> None:
-    """Raise ``ModelError`` for what would make a proof say something else than it seems to."""
+    """Raise ``ModelError`` for errors in a theory that would make its proof misleading."""
     for what, found in (("an action", made.actions), ("an @initially", made.initial), ("a goal", made.goals)):
         if not found:
             raise ModelError(f"{made.name} has no method declared as {what}.")
@@ -256,8 +257,8 @@ def _check(made: Specification) -> None:
         for symbol in symbols(axiom.formula):
             if not symbol.is_fixed:
                 raise ModelError(
-                    f"{made.name}: axiom {axiom.name} speaks of {symbol!r}, which can change; make that fixed, or "
-                    f"the axiom a lemma."
+                    f"{made.name}: axiom {axiom.name} uses {symbol!r}, which can change; declare it with fixed=True, "
+                    f"or make the axiom a lemma."
                 )
     formulas = [c.formula for c in (*made.axioms, *made.initial, *made.lemmas, *made.goals)]
     formulas += [action.step.guard for action in made.actions]
@@ -265,11 +266,11 @@ def _check(made: Specification) -> None:
     for formula in formulas:
         for symbol in symbols(formula):
             if id(symbol) not in own:
-                raise ModelError(f"{made.name}: {symbol!r} is used but is none of its attributes.")
+                raise ModelError(f"{made.name}: {symbol!r} is used but is not an attribute of this theory.")
 
 
 def symbols(formula: Formula) -> Iterator[Relation | Function[Any]]:
-    """Yield the relations and functions that a formula speaks of, derived relations by what defines them."""
+    """Yield the relations and functions that a formula uses, expanding derived relations."""
 
     def of_term(term: Sort) -> Iterator[Function[Any]]:
         if term.function is not None:

@@ -1,1 +1,1 @@
-"""Output formats for proofs: wording, state tables, pictures and JSON."""
+"""Output formats for proofs: shared wording, state tables and pictures."""

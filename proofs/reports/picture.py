@@ -1,6 +1,6 @@
-"""The picture of a counterexample to induction: the state before, the step, and the state after, side by side.
+"""Draws a counterexample to induction: the state before, the step, and the state after, side by side.
 
-What the step changes stands on a ground of its own; what takes part in the breach has a red ring.
+Changed tuples have a coloured background. Tuples that cause the violation have a red outline.
 """
 
 from __future__ import annotations
@@ -27,35 +27,35 @@ _SIZE = 13.0
 _SMALL = 11.5
 _ROW = 25.0
 _GAP = 22.0
-"""Between the columns of a table."""
+"""Space between the columns of a table, in pixels."""
 _INSIDE = 16.0
-"""From the edge of a panel to what is in it."""
+"""Padding inside a panel, in pixels."""
 _BETWEEN_TABLES = 14.0
 _HEAD = 46.0
-"""The height of a panel's own heading."""
+"""Height of a panel's heading, in pixels."""
 _NARROWEST = 560.0
 _NARROWEST_STEP = 150.0
 
 
 def checked_suffix(path: Path) -> str:
-    """Return the format that a file's name asks for, or explain which there are.
+    """Return the file's suffix in lower case, if it names a supported format.
 
     Raises ``UnknownFormat``, a ``UsageError``.
     """
     suffix = path.suffix.lower()
     if suffix not in FORMATS:
-        asked = f"'{path.suffix}'" if path.suffix else "a name without an ending"
+        asked = f"'{path.suffix}'" if path.suffix else "a name without a suffix"
         raise UnknownFormat(
-            f"cannot draw {path.name}: {asked} is no format for counterexamples to induction. Use .svg or .png."
+            f"cannot draw {path.name}: {asked} is not supported for counterexamples to induction. Use .svg or .png."
         )
     return suffix
 
 
 def save(theory: type[Theory], proof: Proof, obligation: Obligation, path: Path, theme: ThemeName) -> Path:
-    """Save the picture of a refuted obligation's counterexample; the folder is made if it is not there.
+    """Save the picture of a refuted obligation's counterexample, creating the folder if necessary.
 
     Raises:
-        UnknownFormat: for another format than SVG and PNG.
+        UnknownFormat: if the format is neither SVG nor PNG.
         ValueError: if the obligation has no counterexample.
         OSError: if the file cannot be written.
     """
@@ -126,10 +126,10 @@ class _Painter:
         canvas.title(headline, title(self.theory), summary, is_violation=True)
         top = 57 + 16 * len(summary) + 4
         bottom = top + _HEAD + self._height() + 10
-        broken = says_broken(self.counterexample, ascii_only=True)  # fonts lack the signs of logic
+        broken = says_broken(self.counterexample, ascii_only=True)  # fonts lack the logical symbols
         kind = "goal" if self.counterexample.conjunct in self.proof.specification.goals else "lemma"
-        last = f"a {kind} is broken"
-        first = "at the start" if self.obligation.part is Part.INITIATION else "all lemmas hold"
+        last = f"a {kind} is violated"
+        first = "initial state" if self.obligation.part is Part.INITIATION else "all lemmas hold"
         if is_step:
             right = width - PAD - panel
             self._panel(PAD, top, panel, bottom, "before", first, self.portrait.before, is_broken=False)
@@ -140,8 +140,8 @@ class _Painter:
             self._panel(PAD, top, panel, bottom, "a state", words, self.portrait.before, is_broken=True)
         y = bottom + 20
         if self.portrait.empty:
-            where = "both states" if is_step else "it"
-            for line in wrapped(f"In {where} nothing is {', '.join(self.portrait.empty)}.", 12, room):
+            where = "both states" if is_step else "this state"
+            for line in wrapped(f"Empty in {where}: {', '.join(self.portrait.empty)}.", 12, room):
                 canvas.text(PAD, y, line, 12, theme.soft, "start", italic=True)
                 y += 16
         sentence = tuple(wrapped(broken.sentence, 14, room - 34, bold=True))
@@ -188,7 +188,7 @@ class _Painter:
             y = self._table(table, columns, left + _INSIDE, y) + _BETWEEN_TABLES
 
     def _table(self, table: Table, columns: _Columns, left: float, top: float) -> float:
-        """Paint a table; return where it ends."""
+        """Paint a table and return the y coordinate of its bottom edge."""
         canvas, theme = self.canvas, self.theme
         y = top
         if _has_heads(table):
@@ -201,9 +201,8 @@ class _Painter:
         for row in table.rows:
             x = left
             canvas.text(x, y + 17, row.element, _SIZE, theme.ink, "start", bold=True)
-            for cell, width in zip(
-                row.cells, columns.widths, strict=False
-            ):  # the width of the column before it
+            # Advance by the width of the previous column.
+            for cell, width in zip(row.cells, columns.widths, strict=False):
                 x += width + _GAP
                 self._cell(cell, x, y)
             y += _ROW
@@ -231,7 +230,7 @@ class _Painter:
             if sign:
                 canvas.text(at, y + 17, sign, _SIZE, ink, "start", bold=True)
                 at += text_width(sign, _SIZE, bold=True)
-            if mark.text == YES:  # a path: fonts lack the character
+            if mark.text == YES:  # drawn as a path, because fonts lack the character
                 canvas.tick(at + 6, y + 12.5, 4, ink, 2)
             else:
                 canvas.text(at, y + 17, mark.text, _SIZE, ink, "start", bold=is_chip)
@@ -268,7 +267,7 @@ def _mark_width(mark: Mark) -> float:
 
 
 def _columns(pair: tuple[Table, Table]) -> _Columns:
-    """Return widths in which both states of a table have room."""
+    """Return column widths that fit a table both before and after the step."""
     first = pair[0]
     widths = [
         max(

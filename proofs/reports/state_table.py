@@ -1,7 +1,7 @@
-"""A portrait: the states of a counterexample to induction as tables, which the terminal and the picture show alike.
+"""Lays out the states of a counterexample to induction as tables, for both the terminal and the picture.
 
-There is a table for each sort: a row for each of its elements, and a column for each relation that begins with it. A
-cell holds what else stands in the tuples. Relations that are empty in both states are named, not shown.
+Each sort has a table, with a row for each element and a column for each relation whose first argument has that sort. A
+cell holds the remaining arguments of the tuples. Relations that are empty in both states are only listed by name.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ NOTHING = "·"
 
 @frozen
 class Mark:
-    """What one tuple puts into a cell."""
+    """One tuple in a cell."""
 
     text: str
     change: Change = ""
     """Whether the step adds it, or removes it."""
     is_blamed: bool = False
-    """Whether it takes part in what is broken."""
+    """Whether it contributes to the violation."""
 
 
 @frozen
@@ -44,25 +44,25 @@ class Row:
 
 @frozen
 class Table:
-    """What a state says of the elements of one sort."""
+    """The relations and functions of a state for the elements of one sort."""
 
     title: str
-    """The sort; empty for what belongs to no element."""
+    """The name of the sort, or "" for the table of flags and constants."""
     columns: tuple[str, ...]
     rows: tuple[Row, ...]
 
 
 @frozen
 class Portrait:
-    """A state, or two states and the step between them, as tables."""
+    """The tables of a counterexample's state, or of its states before and after the step."""
 
     elements: tuple[str, ...]
-    """What there is, in words: "acceptor a1", "majority q1 = {a1}", "ballots b1 < b2"."""
+    """Descriptions of the elements, such as "acceptor a1", "majority q1 = {a1}" and "ballots b1 < b2"."""
     before: tuple[Table, ...]
     after: tuple[Table, ...]
     """The same tables with the marks of the state after; empty if there is no step."""
     empty: tuple[str, ...]
-    """Relations that hold of nothing."""
+    """The names of the empty relations."""
 
 
 def portrait(specification: Specification, counterexample: CounterexampleToInduction) -> Portrait:
@@ -89,7 +89,7 @@ def portrait(specification: Specification, counterexample: CounterexampleToInduc
         )
     return Portrait(
         _elements(specification, before, sets),
-        # What is broken is broken in the state after: nothing before it is to blame.
+        # The violation is in the state after the step, so no tuple before it is blamed.
         _tables(specification, before, after, shown, frozenset()),
         _tables(specification, after, before, shown, blamed, is_after=True),
         tuple(empty),
@@ -97,12 +97,12 @@ def portrait(specification: Specification, counterexample: CounterexampleToInduc
 
 
 def has_changes(table: Table) -> bool:
-    """Return whether the step adds or removes something that stands in a table."""
+    """Return whether the step adds or removes a tuple in this table."""
     return any(mark.change for row in table.rows for cell in row.cells for mark in cell)
 
 
 def _set_relations(specification: Specification) -> dict[str, type[Sort]]:
-    """Return the fixed relations that only say which elements a quorum has, by name, with the sort of the quorum."""
+    """Return the fixed relations that define quorum membership, by name, each with the quorum's sort."""
     return {
         relation.name: relation.sorts[1]
         for relation in specification.relations
@@ -144,7 +144,7 @@ def _tables(
         return Mark(text or YES, change if is_new else "", Guilty(name, chosen, True) in blamed)
 
     def cell(name: str, element: Any, marks: tuple[Mark, ...]) -> tuple[Mark, ...]:
-        """Return the marks; in an empty cell, what is blamed for missing there."""
+        """Return the marks. An empty cell gets a blamed placeholder if a missing tuple causes the violation."""
         start = () if element is None else (element,)
         is_missed = any(
             one.relation == name and not one.is_there and one.arguments[:1] == start for one in blamed
@@ -215,11 +215,11 @@ def _in_order(state: Structure, specification: Specification, name: str) -> list
 
 
 def _blamed(counterexample: CounterexampleToInduction) -> frozenset[Guilty]:
-    """Return the tuples because of which the conjunct is broken."""
+    """Return the tuples that cause the violation."""
     return blame(counterexample.conjunct.body, counterexample.broken, instance_values(counterexample))
 
 
 def instance_values(counterexample: CounterexampleToInduction) -> dict[Sort, str]:
-    """Return what the conjunct's variables stand for where it is broken."""
+    """Return the values of the conjunct's variables for which it is violated."""
     elements = [element for _, element in counterexample.instance]
     return dict(zip(counterexample.conjunct.variables, elements, strict=True))

@@ -1,4 +1,4 @@
-"""The words of a proof's report, which the terminal and the picture share."""
+"""Text that the terminal report and the picture of a proof share."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from .state_table import instance_values
 
 
 def title(theory: type[Theory]) -> str:
-    """Return what the theory is of, e.g. "Paxos (ignore-highest)"."""
+    """Return a theory's title, such as "Paxos (ignore-highest)"."""
     name = theory.textbook().__name__
     words = "".join(f" {letter}" if letter.isupper() else letter for letter in name).strip()
     words = words[0] + words[1:].lower()
@@ -23,7 +23,7 @@ def title(theory: type[Theory]) -> str:
 
 
 def covers(proof: Proof) -> str:
-    """Return for what the theorem is, e.g. "for any number of acceptors, ballots and values"."""
+    """Return the scope of a theorem, such as "for any number of acceptors, ballots and values"."""
     return f"for any number of {enumerated([kind.words() for kind in proof.specification.counted])}"
 
 
@@ -41,33 +41,30 @@ def headline(proof: Proof) -> str:
 
 @frozen
 class Broken:
-    """What a counterexample breaks."""
+    """The description of a violated conjunct."""
 
     sentence: str
     formula: str
-    """The conjunct, of the elements for which it fails."""
+    """The conjunct, with the violating elements substituted."""
 
 
 def says_broken(counterexample: CounterexampleToInduction, *, ascii_only: bool = False) -> Broken:
-    """Return what a counterexample breaks, in words and of the very elements."""
+    """Describe the conjunct that a counterexample violates, as a sentence and as a formula."""
     conjunct = counterexample.conjunct
-    where = "the state after it" if counterexample.action else "this state"
+    where = "after the step" if counterexample.action else "in this state"
     instance = substituted(conjunct.body, named(instance_values(counterexample)))
     about = f": {conjunct.about}" if conjunct.about else ""
     return Broken(
         f"{conjunct.name}{about}",
-        f"In {where} this fails: {format_formula(instance, ascii_only=ascii_only)}",
+        f"False {where}: {format_formula(instance, ascii_only=ascii_only)}",
     )
 
 
 def may_be_reached(obligation: Obligation) -> str:
-    """Return what a counterexample says of the protocol, and what it does not."""
+    """Return a note on whether the counterexample is reachable, and what follows for the protocol."""
     if obligation.part is Part.INITIATION:
-        return f"It is a state at the start: {obligation.conjunct.name} does not hold in the protocol."
-    return (
-        "Nobody knows yet whether such states are ever reached. If they are, the protocol is wrong; if not, a lemma is "
-        "missing."
-    )
+        return f"This is an initial state, so {obligation.conjunct.name} does not hold in the protocol."
+    return "Such a state may be unreachable. If it is reachable, the protocol is wrong; if not, a lemma is missing."
 
 
 def says_changes(step: Step, *, ascii_only: bool = False) -> str:
@@ -76,7 +73,7 @@ def says_changes(step: Step, *, ascii_only: bool = False) -> str:
     for edit in step.edits:
         verb = "adds" if edit.adds else "removes"
         parts = edit.formula.parts if isinstance(edit.formula, And) else (edit.formula,)
-        # What add() and remove() were told: each variable is one term.
+        # add() and remove() produce one equation for each variable; recover their arguments.
         terms = {part.left: part.right for part in parts if isinstance(part, Equal)}
         name = edit.relation.name
         if edit.formula is TRUE:

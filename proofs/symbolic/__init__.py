@@ -1,8 +1,11 @@
-"""Promises decided by a solver rather than by going through all states: bounded and inductive.
+"""SAT-based checking of invariants: bounded model checking and k-induction.
 
-``automata.py`` closes the nodes' handlers into automata, ``frames.py`` writes moments and steps as clauses for
-``sat.py``, ``claims.py`` learns what a property says of a moment. ``bounded.py`` looks for shortest violations,
-``induction.py`` for a proof, ``deciding.py`` does both.
+- ``automata.py``: builds a local automaton from each node's handlers.
+- ``frames.py``: encodes states and steps as clauses for the solver in ``sat.py``.
+- ``claims.py``: encodes a property by evaluating it on proposed states.
+- ``bounded.py``: finds shortest violations.
+- ``induction.py``: finds proofs.
+- ``deciding.py``: combines the two.
 """
 
 from .automata import Automata

@@ -1,9 +1,11 @@
-"""Node automata: every value that a node could take, whatever arrives, found without going through global states.
+"""Local automata: over-approximates each node's states without exploring global states.
 
-A handler's answer depends on its node's own state and the message alone. So values and messages are closed under
-handlers: whatever value a node may have and whatever message was ever sent to it, the handler is asked. That takes as
-many questions as there are such pairs, and not as many as there are global states; but some of the values may never
-be reached, because what leads to them never happens together.
+A handler's result depends only on the node's state and the message. The automata are therefore the closure of local
+states and messages under the handlers: each known state of a node is combined with each message ever sent to it. This
+takes one handler call for each such pair, regardless of the number of global states. Some of the local states may be
+unreachable, because the state and message that produce them never occur together.
+
+In this package, a *value* is the index of a node's local state.
 """
 
 from __future__ import annotations
@@ -15,7 +17,6 @@ from attrs import define, evolve, field, frozen
 from everyway.explorer.reads import Read
 from everyway.language import (
     Action,
-    EverywayError,
     ModelError,
     Network,
     Node,
@@ -33,7 +34,7 @@ MOST_QUESTIONS = 300_000
 
 @frozen(eq=False)
 class Move:
-    """One thing that a node may do with one of its values."""
+    """A transition of one node's automaton."""
 
     source: int
     target: int
@@ -44,7 +45,7 @@ class Move:
 
 @define(eq=False)
 class Label:
-    """What a node may do on one occasion: the same outcome of the same handler, for each value that has it."""
+    """The transitions of a node that share a trigger, a handler and an outcome of that handler."""
 
     node: int
     takes: int
@@ -54,7 +55,7 @@ class Label:
 
 @frozen(eq=False)
 class Flaw:
-    """A pair that the model has no proper answer for; it must never come together."""
+    """A local state and trigger for which the handler raises a model error. The pair must be unreachable."""
 
     node: int
     value: int
@@ -63,13 +64,13 @@ class Flaw:
 
 
 class Automata:
-    """The automata of a system's nodes, closed up to a number of rounds.
+    """The local automata of a system's nodes, built incrementally in rounds.
 
     Args:
-        system: the system; see ``refuse_others`` for which are understood.
+        system: the system. ``require_supported`` lists the restrictions.
 
     Raises:
-        UsageError: for a system that is not of the kind that is understood.
+        UsageError: if the system is not supported.
     """
 
     def __init__(self, system: System) -> None:
@@ -81,13 +82,13 @@ class Automata:
         self.starts: list[tuple[int, ...]] = []
         self.values: list[list[Node]] = [[] for _ in self.names]
         self.levels: list[list[int]] = [[] for _ in self.names]
-        """After how many steps at the least each value may be taken."""
+        """For each value, a lower bound on the number of steps needed to reach it."""
         self.envelopes: list[Envelope] = []
         self.envelope_levels: list[int] = []
         self.labels: list[Label] = []
         self.violations: list[Flaw] = []
         self.rounds = 0
-        """So many rounds were done: what can be the case after so many steps is known."""
+        """The number of completed rounds. The automata cover all runs of up to this many steps."""
         self.is_closed = False
         """Whether another round would find nothing new."""
         self.questions = 0
@@ -103,19 +104,19 @@ class Automata:
 
     @property
     def count(self) -> int:
-        """How many values all nodes have together."""
+        """The total number of local states."""
         return sum(map(len, self.values))
 
     def close(self) -> None:
-        """Do all rounds.
+        """Run rounds until a fixed point is reached.
 
-        Raises ``UsageError`` if there are too many questions.
+        Raises ``UsageError`` if that takes too many handler calls.
         """
         while not self.is_closed:
             self.grow()
 
     def grow(self) -> None:
-        """Do one round: ask every node about every value and message that is known, if it was not asked before."""
+        """Run one round: call the handlers for every new combination of a known local state and a trigger."""
         level = self.rounds + 1
         before = self.count, len(self.envelopes)
         for node in range(len(self.names)):
@@ -135,8 +136,8 @@ class Automata:
         self.questions += 1
         if self.questions > MOST_QUESTIONS:
             raise UsageError(
-                f"the nodes' own states have no end: after {MOST_QUESTIONS:,} questions {self.names[node]} still takes "
-                f"new ones. Bound what a node counts or collects whatever arrives, or explore the system instead."
+                f"{self.names[node]} still reaches new states after {MOST_QUESTIONS:,} handler calls. Bound its "
+                f"counters and collections for every possible message, or use `everyway check`."
             )
         state = self.values[node][value]
         behaviour, outcomes = self.system._behaviour, ()  # type: tuple[Any, Any]
@@ -176,12 +177,12 @@ class Automata:
             self._to[self.names.index(envelope.to)].append(number)
         return self._envelope_numbers[envelope]
 
-    # Steps, once closed.
+    # Steps of the closed automata.
 
     def steps(
         self, values: tuple[int, ...], copies: dict[int, int]
     ) -> list[tuple[int, tuple[int, ...], dict[int, int]]]:
-        """Return every step from a moment: the number of its label, and the values and what is in flight after it."""
+        """Return every step from a global state, as its label's index, the new values and the messages in flight."""
         if not self._moves:
             for number, label in enumerate(self.labels):
                 for move in label.moves:
@@ -204,13 +205,13 @@ class Automata:
     # Worlds.
 
     def world_of(self, values: tuple[int, ...], in_flight: dict[int, int]) -> World:
-        """Return the world in which the nodes have these values, and so many copies of each envelope are in flight."""
+        """Return the world with these local states and these numbers of copies of each envelope in flight."""
         states = tuple(self.values[i][value] for i, value in enumerate(values))
         copies = [self.envelopes[number] for number in sorted(in_flight) for _ in range(in_flight[number])]
         return self.system.with_messages(evolve(self.world, states=states), copies)
 
     def alike(self, read: Read, value: int) -> frozenset[int]:
-        """Return the values of a node that look like one of them to a read."""
+        """Return the values of a node that a read cannot distinguish from ``value``."""
         node = read.position
         if not read.field:
             return frozenset([value])
@@ -218,36 +219,32 @@ class Automata:
         return frozenset(v for v, state in enumerate(self.values[node]) if getattr(state, read.field) == seen)
 
     def mailbox(self, node: int) -> list[int]:
-        """Return the envelopes to a node."""
+        """Return the indices of the envelopes addressed to a node."""
         return self._to[node]
 
 
 def refuse_others(system: Any) -> None:
-    """Raise ``UsageError`` for a system that is not of the kind that is understood, and say why."""
+    """Raise ``UsageError``, with the reason, if symbolic checking does not support the system."""
     where = "symbolic checking"
     if not isinstance(system, System):
-        raise UsageError(f"{where} is for protocols, whose nodes it takes apart; explore {system} instead.")
+        raise UsageError(f"{where} supports only protocols made of nodes; use `everyway check` for {system}.")
     for kind, budget in system.faults:
         if budget:
-            raise UsageError(f"{where} knows no {kind} yet; explore the system instead, or leave them out.")
+            raise UsageError(f"{where} does not support {kind}; omit them, or use `everyway check`.")
     if system.networks not in ({Network.BAG}, {Network.SET}):
         names = " and ".join(sorted(network.value for network in system.networks))
-        raise UsageError(f"{where} knows the networks bag and set, not {names}; explore the system instead.")
+        raise UsageError(f"{where} supports the networks bag and set, not {names}; use `everyway check`.")
     if any(issubclass(kind, Process) for kind in system.node_classes):
-        raise UsageError(f"{where} knows no calls of a Process yet; explore the system instead.")
+        raise UsageError(f"{where} does not support Process nodes; use `everyway check`.")
     if system.roster.observers:
-        raise UsageError(f"{where} knows no observers, which see all nodes; explore the system instead.")
+        raise UsageError(f"{where} does not support observers; use `everyway check`.")
     if any(world.in_flight() for world in system.initial()):
-        raise UsageError(f"{where} begins with no message in flight; explore the system instead.")
+        raise UsageError(f"{where} does not support initial messages in flight; use `everyway check`.")
     if system.roster.layout.names:
-        raise UsageError(f"{where} knows no variables that nodes share yet; explore the system instead.")
+        raise UsageError(f"{where} does not support shared variables; use `everyway check`.")
     has_timeouts = any(handlers_for(kind, Occasion.TIMEOUT) for kind in system.node_classes)
     if has_timeouts and system.timeouts is Timeouts.LATE:
         raise UsageError(
-            f"{where} knows no late timeouts, which depend on all nodes at once; take --timeouts early or never."
+            f"{where} does not support timeouts that fire only when nothing else can happen; use --timeouts early "
+            f"or --timeouts never."
         )
-
-
-def raised(violation: Flaw, names: tuple[str, ...]) -> EverywayError:
-    """Return the error that a flaw is."""
-    return ModelError(f"at {names[violation.node]}: {violation.error}")

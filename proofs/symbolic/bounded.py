@@ -1,7 +1,7 @@
-"""Bounded model checking: a shortest run that breaks a promise, looked for length by length by a solver.
+"""Bounded model checking: finds a shortest violation by trying each run length in turn.
 
-Biere, Cimatti, Clarke & Zhu, "Symbolic model checking without BDDs" (TACAS 1999). A run of some length is a formula
-over as many frames; that no run of a length breaks the promise is said by the solver.
+Biere, Cimatti, Clarke & Zhu, "Symbolic model checking without BDDs" (TACAS 1999). The runs of length k are a formula
+over k + 1 frames. If it is unsatisfiable together with a violation, no such run violates the property.
 """
 
 from __future__ import annotations
@@ -24,20 +24,20 @@ FIRST_CAP = 2
 
 @frozen
 class BoundedAnswer:
-    """What is known of the runs up to some length."""
+    """The result of bounded model checking."""
 
     depth: int
-    """No run of at most so many steps breaks the promise; -1 if not even that is known."""
+    """No run of up to this many steps violates the property; -1 if even the initial states were not checked."""
     path: tuple[Visit, ...] | None
-    """A shortest run that breaks it."""
+    """A shortest counterexample, if one was found."""
     why: str = ""
-    """What ended the search before the length that was asked for."""
+    """Why the search stopped before the requested depth, if it did."""
     clauses: int = 0
     questions: int = 0
 
 
 class Bounded:
-    """The search for a run that breaks a promise, one length after the other."""
+    """An incremental bounded model checker for one property."""
 
     def __init__(self, automata: Automata, claim: Claim) -> None:
         self.automata = automata
@@ -64,7 +64,7 @@ class Bounded:
         return self._moments[depth]
 
     def at(self, depth: int) -> tuple[Visit, ...] | None:
-        """Return a run of exactly so many steps at whose end the promise is broken; None if there is none.
+        """Return a run of exactly ``depth`` steps that ends in a violation, or None if there is none.
 
         Raises ``SolverGaveUpError``.
         """
@@ -77,7 +77,7 @@ class Bounded:
                 if not exactly:
                     self.solver.add(-watch.broken)
                     return None
-                # Only runs with more copies in flight than are counted break it, if any do: count further.
+                # Any violation needs more copies of a message than the counters can hold, so double the cap.
                 self._cap *= 2
                 self._restart()
                 return self.at(depth)
@@ -92,12 +92,14 @@ class Bounded:
             return self._path(solution, depth)
 
     def _path(self, solution: frozenset[int], depth: int) -> tuple[Visit, ...]:
-        """Return the run of a solution, taken again by the plain semantics."""
+        """Return the run that a solution encodes, after replaying it with the reference semantics."""
         system = self.automata.system
         worlds = [self.frames.world_in(frame, solution) for frame in self._moments[: depth + 1]]
         start = next((world for world in system.initial() if _alike(world, worlds[0])), None)
         if start is None:
-            raise EverywayError("internal error: the run that the solver found does not begin at a start.")
+            raise EverywayError(
+                "internal error: the run that the solver found does not begin in an initial state."
+            )
         path = [Visit(None, start)]
         here: World = start
         for number, world in enumerate(worlds[1:]):
@@ -117,8 +119,8 @@ class Bounded:
             path.append(step)
             here = world_of(step)
         if not self.claim.is_broken(here):
-            list(system.steps(here))  # raises what the model is to be blamed for
-            raise EverywayError("internal error: the run that the solver found breaks nothing.")
+            list(system.steps(here))  # raises the model error, if a handler fails here
+            raise EverywayError("internal error: the run that the solver found is not a violation.")
         return tuple(path)
 
     def _actions(self, solution: frozenset[int], number: int) -> list[object]:
@@ -149,25 +151,25 @@ def search(
     first: int = 0,
     on_progress: Callable[[int], None] | None = None,
 ) -> BoundedAnswer:
-    """Look for a shortest run that breaks the promise, of at most so many steps.
+    """Search for a shortest counterexample of at most ``depth`` steps.
 
     Args:
-        bounded: the search; it may have been used before.
-        depth: the greatest length.
-        deadline: when to stop, by ``time.monotonic``.
-        first: shorter runs are known not to break it.
-        on_progress: is called with each length that was done.
+        bounded: the checker, which may have been used before.
+        depth: the maximum run length.
+        deadline: when to stop, as a value of ``time.monotonic``.
+        first: the first length to try. Shorter runs must be known to satisfy the property.
+        on_progress: called with each completed length.
     """
     done = first - 1
     for length in range(first, depth + 1):
         left = None if deadline is None else deadline - time.monotonic()
         if left is not None and left <= 0:
-            return _answer(bounded, done, why="the time was up")
+            return _answer(bounded, done, why="the time limit was reached")
         bounded.solver.limit(left)
         try:
             path = bounded.at(length)
         except SolverGaveUpError:
-            return _answer(bounded, done, why="the time was up")
+            return _answer(bounded, done, why="the time limit was reached")
         if path is not None:
             return BoundedAnswer(done, path, "", bounded.solver.clauses, bounded.solver.questions)
         done = length

@@ -1,8 +1,8 @@
-"""What a property says of frames, learned question by question.
+"""Encodes a Python predicate as clauses, lazily.
 
-A predicate is plain Python. It is asked about a world that the solver proposed; what it read of the world, and what it
-said, becomes a clause: all worlds that look alike to these reads get the same answer. Until then the solver may assume
-either, so a proposal is only believed once the predicate itself was asked.
+The predicate is evaluated on a state that the solver proposed. The fields that it read and its result become a clause:
+all states that agree on those fields give the same result. Until then the solver may assume either result, so a
+proposed violation is accepted only after the predicate has confirmed it.
 """
 
 from __future__ import annotations
@@ -24,32 +24,32 @@ from .frames import Frame
 from .sat import Solver
 
 MOST_COMBINATIONS = 4_096
-"""A part of a promise about every node or pair is asked about so many combinations of values at once."""
+"""A per-node or per-pair predicate is tabulated in advance if it has at most this many combinations of values."""
 MOST_LESSONS = 20_000
-"""What a property says is learned in so many pieces at the most."""
+"""Maximum number of clauses to learn for one property."""
 
 
 class TooManyLessonsError(UsageError):
-    """The property looks at so much at once that it cannot be learned piece by piece."""
+    """The property reads too much of the state to be learned clause by clause."""
 
 
 @frozen(eq=False)
 class Lesson:
-    """Worlds that look alike in these ways get this answer."""
+    """A learned fact: a part of the property has this result in all states that match these reads."""
 
     part: int
     values: tuple[tuple[int, frozenset[int]], ...]
-    """A node has one of these values."""
+    """Pairs of a node and the set of values that it may have."""
     mailboxes: tuple[tuple[int, tuple[tuple[int, int], ...]], ...]
-    """In flight to a node are so many copies of these envelopes, and of no others."""
+    """Pairs of a node and the exact contents of its mailbox, as envelopes with their numbers of copies."""
     is_broken: bool
 
 
 @define(eq=False)
 class Claim:
-    """One property of states, in parts: it is broken where one of its parts is.
+    """An invariant split into parts. It is violated if any part is.
 
-    Raises ``UsageError`` for a property that is not about single states.
+    Raises ``UsageError`` if the property is not an invariant.
     """
 
     prop: Property
@@ -62,8 +62,8 @@ class Claim:
     def __attrs_post_init__(self) -> None:
         if self.prop.kind not in (PropertyKind.ALWAYS, PropertyKind.NEVER):
             raise UsageError(
-                f"symbolic checking decides promises about every state (always, never), and '{self.prop.name}' is of "
-                f"another kind ({self.prop.kind.value}); explore the system instead."
+                f"symbolic checking supports only invariants (always, never), but '{self.prop.name}' is of the "
+                f"kind '{self.prop.kind.value}'; use `everyway check`."
             )
         predicate = self.prop.predicate
         if isinstance(predicate, Quantified) and self.prop.when is None:
@@ -77,17 +77,17 @@ class Claim:
 
     @property
     def parts(self) -> int:
-        """How many parts it has."""
+        """The number of parts."""
         return len(self._questions)
 
     def is_broken(self, world: World) -> bool:
-        """Return whether the property does not allow a world."""
+        """Return whether a state violates the property."""
         return any(question(world) for question in self._questions)
 
     def table(self, part: int, frame: Frame) -> list[tuple[tuple[int, frozenset[int]], ...]] | None:
-        """Return when a part is broken, as combinations of values of its nodes; None if that must be learned.
+        """Return the combinations of values that violate a part, or None if the part must be learned lazily.
 
-        A part of a promise about every node or every pair depends on the values of its nodes and on nothing else.
+        A part of a per-node or per-pair property depends only on the values of its own nodes.
         """
         if not self._quantified:
             return None
@@ -117,7 +117,7 @@ class Claim:
         return found
 
     def ask(self, part: int, values: tuple[int, ...], copies: dict[int, int], world: World) -> Lesson:
-        """Ask one part about a world, and note what it said."""
+        """Evaluate one part on a state, and record the result with the reads that it depends on."""
         says, reads = recorded([world], self._questions[part])
         seen: dict[int, frozenset[int]] = {}
         boxes: dict[int, tuple[tuple[int, int], ...]] = {}
@@ -132,8 +132,8 @@ class Claim:
         self.lessons.append(lesson)
         if len(self.lessons) > MOST_LESSONS:
             raise TooManyLessonsError(
-                f"'{self.prop.name}' looks at so much at once that {MOST_LESSONS:,} questions did not do. If it is "
-                f"about every node or every pair of nodes, say so: @every(Kind) or @every_pair(Kind)."
+                f"'{self.prop.name}' reads too much of the state to be encoded in {MOST_LESSONS:,} clauses. If it is "
+                f"about every node or every pair of nodes, declare it with @every(Kind) or @every_pair(Kind)."
             )
         return lesson
 
@@ -143,14 +143,14 @@ def _question(prop: Property) -> Callable[[World], bool]:
         try:
             return prop.is_premise_met(world) and prop.judge(world) is not None
         except ModelError:
-            return True  # told by the replay if it is reached, and to be shown unreachable if it is not
+            return True  # treated as a violation: replay reports the error, or induction shows that it is unreachable
 
     return is_broken
 
 
 @define(eq=False)
 class Watch:
-    """A claim on one frame: literals that say which of its parts are broken there."""
+    """The encoding of a property in one frame: a literal for each part, which is true if that part is violated."""
 
     claim: Claim
     solver: Solver
@@ -158,13 +158,15 @@ class Watch:
     cap: int
     parts: list[int] = field(factory=list)
     are_capped: set[bool] = field(factory=set)
-    """The answers of lessons about as many copies of an envelope as are counted: more copies count as these here, but
-    the property was not asked about more."""
+    """The results that were learned with a message counter at its cap.
+
+    The clause also applies to larger numbers of copies, on which the property was not evaluated.
+    """
     broken: int = 0
-    """A literal that is true if the claim is broken in the frame, or the model has no answer there."""
+    """A literal that is true if the property is violated in the frame, or a handler fails there."""
     _flaws: list[tuple[int, Any]] = field(factory=list)
     _known: set[int] = field(factory=set)
-    """The parts of which everything is known here."""
+    """The parts that are fully tabulated for this frame."""
     _learned: int = 0
     _groups: dict[tuple[int, frozenset[int]], int] = field(factory=dict)
 
@@ -188,7 +190,7 @@ class Watch:
         self.learn()
 
     def _tabulate(self) -> None:
-        """Tell the solver of the parts that are known for all values."""
+        """Add clauses for the parts that can be tabulated in advance."""
         for part, literal in enumerate(self.parts):
             table = self.claim.table(part, self.frame)
             if table is None:
@@ -206,14 +208,14 @@ class Watch:
             self.solver.add(-literal, *ways)
 
     def learn(self) -> None:
-        """Tell the solver what was learned since."""
+        """Add clauses for the facts that were learned since the last call."""
         for lesson in self.claim.lessons[self._learned :]:
             literals = [-self._group(node, values) for node, values in lesson.values]
             is_possible = True
             is_capped = False
             for node, held in lesson.mailboxes:
                 there = dict(held)
-                # Envelopes that were not known when the lesson was learned are none of those that were there.
+                # Envelopes discovered after this fact was learned had no copies in flight.
                 for envelope in {*there, *self.claim.automata.mailbox(node)}:
                     count = there.get(envelope, 0)
                     copies = self.frame.copies.get(envelope, ())
@@ -245,7 +247,7 @@ class Watch:
     def doubts(
         self, solution: frozenset[int], values: tuple[int, ...], copies: dict[int, int], world: World
     ) -> bool:
-        """Ask the parts that a solution takes for broken; return whether one of them was wrongly so taken."""
+        """Evaluate the parts that a solution claims are violated, and return whether any claim was spurious."""
         wrong = False
         for part, literal in enumerate(self.parts):
             if part in self._known or literal not in solution:

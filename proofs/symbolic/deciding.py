@@ -1,4 +1,4 @@
-"""Deciding a promise without going through all states: a violation by bounded search, or a proof by induction."""
+"""Decides an invariant symbolically: finds a violation by bounded model checking, or a proof by k-induction."""
 
 from __future__ import annotations
 
@@ -24,35 +24,35 @@ from .sat import SolverGaveUpError
 DEPTH = 20
 MOST_K = 3
 FIRST_DEPTH = 8
-"""Runs of so many steps are looked at before a proof is tried: most mistakes show there."""
+"""Runs of up to this many steps are searched before a proof is tried, because most bugs appear early."""
 
 
 @frozen
 class SymbolicVerdict:
-    """What a solver says of a promise."""
+    """The result of symbolic checking for one property."""
 
     property: Property
     outcome: Outcome
-    """``HOLDS`` only by an inductive proof whose base and step were both refuted; ``VIOLATED`` with a run."""
+    """``HOLDS`` requires both the base case and the inductive step. ``VIOLATED`` comes with a run."""
     depth: int
-    """No run of at most so many steps breaks it; -1 if that is not known of any."""
+    """No run of up to this many steps violates the property; -1 if nothing is known."""
     path: tuple[Visit, ...] | None = None
-    """A shortest run that breaks it, taken by the plain semantics."""
+    """A shortest counterexample, confirmed by the reference semantics."""
     broken: Broken | None = None
     k: int | None = None
-    """How many steps the induction looks back."""
+    """The number of steps that the induction assumes."""
     lemmas: tuple[str, ...] = ()
-    """What the induction rests on, in words: an inductive set by itself."""
+    """The lemmas of the proof, as text. They are inductive on their own."""
     why: str = ""
-    """For unknown: why there is no proof, and what stopped the search."""
+    """If the outcome is unknown: why the proof failed or the search stopped."""
     seconds: float = 0.0
     values: int = 0
-    """How many values all nodes have together."""
+    """The total number of local states."""
     messages: int = 0
     clauses: int = 0
-    """Of the bounded search."""
+    """The number of clauses in the bounded search."""
     questions: int = 0
-    """That handlers were asked."""
+    """The number of handler calls."""
 
     @builtins.property
     def length(self) -> int | None:
@@ -69,18 +69,18 @@ def decide(
     max_seconds: Duration | None = None,
     on_progress: Callable[[str], None] | None = None,
 ) -> SymbolicVerdict:
-    """Decide a promise about every state: look for a shortest run that breaks it, and for a proof that none does.
+    """Search for a shortest violation of an invariant, and for a proof that there is none.
 
     Args:
         system: a protocol without faults and observers, on a bag or a set network.
-        prop: the promise, an ``always`` or ``never``.
-        depth: how long the runs are that are looked at.
-        most_k: how many steps an induction may look back.
-        max_seconds: how long all of it may take.
-        on_progress: is told what is being done.
+        prop: an ``always`` or ``never`` property.
+        depth: the maximum run length of the bounded search.
+        max_k: the largest k for k-induction.
+        max_seconds: the overall time limit.
+        on_progress: called with progress messages.
 
     Raises:
-        UsageError: for systems and promises that are not understood; exploring them is what is left.
+        UsageError: if the system or the property is not supported.
     """
     max_seconds = parse_duration(max_seconds, "max_seconds")
     depth = parse_count(depth, "depth")
@@ -105,14 +105,14 @@ def decide(
         )
 
     def looked(until: int) -> SymbolicVerdict | None:
-        """Look at runs up to a length; return the verdict if one breaks the promise, or the search ended early."""
+        """Search runs of up to ``until`` steps. Return a verdict if one is a violation or the search stopped early."""
         first = facts.get("depth", -1) + 1
         answer = search(
             bounded,
             until,
             deadline=deadline,
             first=first,
-            on_progress=lambda length: report(f"no run of {length} steps breaks it"),
+            on_progress=lambda length: report(f"no run of {length} steps violates it"),
         )
         facts["depth"] = answer.depth
         if answer.path is not None:
@@ -126,7 +126,7 @@ def decide(
             return ended
         why = ""
         try:
-            report("closing the nodes' automata")
+            report("computing each node's states")
             automata.close()
             refuse_repeats(automata)
             induction = Induction(automata)
@@ -145,7 +145,7 @@ def decide(
         except TooManyLessonsError as error:
             why = str(error)
         except SolverGaveUpError:
-            why = "the time was up before a proof was found"
+            why = "the time limit was reached before a proof was found"
         ended = looked(depth)
         if ended is not None:
             return ended

@@ -1,9 +1,8 @@
-"""Frames: one moment of a run in propositional variables, and what a step makes of one moment of the next.
+"""The propositional encoding of states (frames) and of the steps between them.
 
-A variable says for each value of each node whether the node has it, and for each envelope and number whether at least
-so many copies are in flight. Counting ends at a cap: there a copy more changes nothing, and when one is taken there may
-be as many left as before. So nothing that can happen is left out; and where the cap was never passed, what happens in
-the frames is exactly what the system does.
+A frame has one variable for each local state of each node, and a unary counter for the copies of each envelope in
+flight. Counters saturate at a cap: sending another copy changes nothing there, and delivering one may leave the counter
+at the cap. The encoding therefore over-approximates the system, and is exact for runs that never exceed the cap.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ from .sat import Solver
 
 @frozen(eq=False)
 class Frame:
-    """One moment."""
+    """The variables of one global state."""
 
     values: tuple[dict[int, int], ...]
     """For each node the variable of each value that it may have."""
@@ -33,18 +32,18 @@ class Taken:
     """The step between two frames."""
 
     labels: dict[int, int]
-    """For each label the variable that says that it is taken."""
+    """For each label, the variable that is true if the step has this label."""
     overflow: int
-    """A literal that is true if a copy was put at the cap, or one was taken and the cap is still reached."""
+    """A literal that is true if a counter saturates: a copy is sent at the cap, or delivered without a decrement."""
 
 
 class Frames:
-    """Makes frames and steps in a solver.
+    """Adds frames and steps to a solver.
 
     Args:
-        automata: what the nodes do.
-        solver: takes the clauses.
-        cap: how many copies of an envelope are counted; on a ``set`` network it is 1.
+        automata: the local automata of the nodes.
+        solver: receives the clauses.
+        cap: the maximum of each message counter. It is always 1 on a ``set`` network.
     """
 
     def __init__(self, automata: Automata, solver: Solver, cap: int) -> None:
@@ -53,7 +52,7 @@ class Frames:
         self.cap = 1 if automata.is_set else cap
 
     def frame(self, level: int | None) -> Frame:
-        """Return a frame in which every node has one value; with a level, of those that may be taken after it."""
+        """Return a new frame. If ``level`` is given, include only what may be reachable within that many steps."""
         automata, solver = self.automata, self.solver
         values = []
         for node in range(len(automata.names)):
@@ -72,7 +71,7 @@ class Frames:
         return Frame(tuple(values), copies)
 
     def begin(self, frame: Frame) -> None:
-        """Claim that a frame is a start."""
+        """Assert that a frame is an initial state."""
         solver = self.solver
         chosen = solver.several(len(self.automata.starts))
         solver.add(*chosen)
@@ -83,7 +82,7 @@ class Frames:
             solver.add(-copies[0])
 
     def step(self, before: Frame, after: Frame) -> Taken:
-        """Claim that one step leads from a frame to another."""
+        """Assert that one step leads from ``before`` to ``after``."""
         automata, solver = self.automata, self.solver
         labels: dict[int, int] = {}
         sending: dict[int, list[int]] = {}
@@ -135,7 +134,7 @@ class Frames:
         taking: list[int],
         overflows: list[int],
     ) -> None:
-        """Claim how many copies of an envelope are in flight after a step."""
+        """Assert how a step updates the counter of one envelope."""
         solver = self.solver
         puts = solver.any_of(sending) if sending else self._never()
         if self.automata.is_set:
@@ -150,15 +149,15 @@ class Frames:
             was = old[k]
             fewer = old[k - 1] if k else self._always()
             more = old[k + 1] if k + 1 < self.cap else None
-            # Both or neither: as many as before.
+            # Sent and delivered, or neither: the counter is unchanged.
             solver.add(-puts, -takes, -was, now)
             solver.add(-puts, -takes, was, -now)
             solver.add(puts, takes, -was, now)
             solver.add(puts, takes, was, -now)
-            # Put: as many as were one below.
+            # Sent: increment.
             solver.add(-puts, takes, -fewer, now)
             solver.add(-puts, takes, fewer, -now)
-            # Taken: as many as were one above; at the cap there may be as many left.
+            # Delivered: decrement, except that a saturated counter may stay at the cap.
             solver.add(puts, -takes, was, -now)
             if more is not None:
                 solver.add(puts, -takes, -more, now)
@@ -206,9 +205,9 @@ class Frames:
 
 
 def refuse_repeats(automata: Automata) -> None:
-    """See that no step sends the same message twice to the same node, which frames do not count.
+    """Raise ``UsageError`` if a step sends the same message twice to one node on a bag network.
 
-    Raises ``UsageError`` if one does, on a bag.
+    The counters can only grow by one in each step.
     """
     from everyway.language import UsageError
 
@@ -218,6 +217,6 @@ def refuse_repeats(automata: Automata) -> None:
         for move in label.moves:
             if move.sends and max(Counter(move.sends).values()) > 1:
                 raise UsageError(
-                    f"symbolic checking does not count a message that one step sends twice to the same node, as "
-                    f"{automata.names[label.node]} does in '{move.action}'; explore the system instead."
+                    f"symbolic checking does not support sending the same message twice to one node in one step, as "
+                    f"{automata.names[label.node]} does in '{move.action}'; use `everyway check`."
                 )

@@ -1,13 +1,14 @@
-"""Proofs by induction: a promise that k steps cannot break, strengthened by lemmas that are found on the way.
+"""k-induction, strengthened with inferred lemmas.
 
-Sheeran, Singh & Stålmarck, "Checking safety properties using induction and a SAT-solver" (FMCAD 2000): if no run of
-fewer than k steps breaks a promise (base), and no run of k steps from *anywhere* breaks it at its end after keeping it
-before (step), no run breaks it. Anywhere is too much by itself: there, what never happens together does.
+Sheeran, Singh & Stålmarck, "Checking safety properties using induction and a SAT-solver" (FMCAD 2000). A property is
+invariant if no run of fewer than k steps violates it (base case), and no run of k steps from an arbitrary state
+violates it only at the end (inductive step). On its own the step usually fails, because arbitrary states include
+unreachable ones.
 
-So lemmas come first: pairs, then triples, of facts that are never true together. The facts are that a node's field has
-a value, that a set that a node holds has a member, that a message is in flight. Those that were seen together on
-random walks are dropped; of the others, those are kept that every step keeps if all of them were true before (Flanagan
-& Leino, "Houdini, an annotation assistant for ESC/Java", FME 2001).
+Lemmas exclude such states. A lemma says that two or three facts are never true together. A fact is that a node's field
+has a value, that a set has a member, or that a message is in flight. Candidates that random walks refute are dropped,
+and the largest inductive subset of the rest is kept (Flanagan & Leino, "Houdini, an annotation assistant for ESC/Java",
+FME 2001).
 """
 
 from __future__ import annotations
@@ -36,13 +37,13 @@ MOST_VALUES_OF_A_FIELD = 24
 MOST_VALUES_OF_A_NODE = 8
 WALKS = 12
 STEPS, STEPS_PER_NODE = 100, 40
-"""So long is a walk: long enough to go round all nodes."""
+"""The length of a random walk is the first number plus the second for each node, enough to visit all nodes."""
 STEPS_ON = 40
 
 
 @frozen
 class Fact:
-    """Something that may be true of a world."""
+    """An atomic statement about a state: either about a node or about an envelope."""
 
     node: int = -1
     values: frozenset[int] = frozenset()
@@ -57,44 +58,44 @@ class Fact:
 
 
 Lemma = tuple[Fact, ...]
-"""Facts that are never all true; a single one if it is never true."""
+"""Facts that are never all true at once."""
 
 
 @frozen
 class Proof:
-    """An inductive proof, or how far it got."""
+    """The result of one attempt at k-induction."""
 
     is_proved: bool
     k: int
-    """How many steps the induction looks back; 0 if the lemmas alone imply the promise."""
+    """The number of steps that the induction assumes; 0 if the lemmas alone imply the property."""
     lemmas: tuple[str, ...]
-    """Those that the proof rests on, in words."""
+    """The lemmas that the proof uses, as text."""
     why: str = ""
-    """Where there is no proof: why not."""
+    """Why the proof failed, if it did."""
 
 
 def describe_lemma(lemma: Lemma) -> str:
-    """Return a lemma in words."""
+    """Return a lemma as text."""
     facts = "; ".join(map(str, lemma))
     return f"never {facts}" if len(lemma) == 1 else f"never together: {facts}"
 
 
 @define(eq=False)
 class Induction:
-    """The lemmas of a system and the proofs that rest on them."""
+    """Infers lemmas for a system and uses them in proofs by k-induction."""
 
     automata: Automata
     lemmas: list[Lemma] = field(factory=list)
     rounds: int = 0
     _met: set[tuple[int, ...]] = field(factory=set)
-    """For each state of the walks the facts that are true there."""
+    """For each state of the random walks, the indices of its true facts."""
     _size: int = 0
 
     def find_lemmas(self, size: int, deadline: float | None = None) -> bool:
-        """Find facts, at most so many at a time, that are never true together, as an inductive set.
+        """Infer an inductive set of lemmas with at most ``size`` facts each.
 
-        Returns whether all candidates could be looked at. Raises ``SolverGaveUpError`` if the time is up; what was
-        known before still is.
+        Returns whether all candidates were examined. Raises ``SolverGaveUpError`` at the deadline, and then leaves the
+        previous lemmas in place.
         """
         facts = list(_facts(self.automata, whole=size > 2))
         candidates = self._never_seen_together(facts[:MOST_FACTS], size)
@@ -103,7 +104,7 @@ class Induction:
         return len(facts) <= MOST_FACTS and len(candidates) == len(looked_at)
 
     def _never_seen_together(self, facts: list[Fact], size: int) -> list[Lemma]:
-        """Return sets of facts that no walk saw together, none of them with another of them in it."""
+        """Return the sets of facts that were never true together on a random walk, and that no lemma subsumes."""
         if self._size != size:
             self._size = size
             self._met.clear()
@@ -113,7 +114,7 @@ class Induction:
         numbers = {fact: number for number, fact in enumerate(facts)}
         known = {tuple(sorted(numbers[fact] for fact in lemma)) for lemma in self.lemmas}
         found: list[Lemma] = []
-        # What follows from a lemma with fewer facts is none; all else that was not seen is a candidate.
+        # Every unseen combination is a candidate, unless it contains a known lemma.
         possible: set[tuple[int, ...]] = {()}
         for count in range(1, size + 1):
             seen = {chosen for true in self._met for chosen in itertools.combinations(true, count)}
@@ -135,7 +136,7 @@ class Induction:
         return found
 
     def _inductive(self, candidates: list[Lemma], deadline: float | None) -> list[Lemma]:
-        """Return the greatest set of candidates that every step keeps if all of it was true before."""
+        """Return the largest inductive subset of the candidates."""
         solver = Solver()
         frames = Frames(self.automata, solver, FIRST_CAP)
         before, after = frames.frame(None), frames.frame(None)
@@ -146,7 +147,7 @@ class Induction:
             holds = solver.variable()
             solver.add(-holds, *(-here.literal(fact) for fact in lemma))
             assumed.append(holds)
-        # Whether a candidate is broken after the step; decided for many at once.
+        # One literal for each candidate that is violated after the step, so that one query covers them all.
         broken = [_all_of(solver, [there.literal(fact) for fact in lemma]) for lemma in candidates]
         sieve = _Sieve(candidates)
         chance = random.Random(1)
@@ -160,7 +161,7 @@ class Induction:
                 break
             values, copies = frames.values_in(after, solution), frames.copies_in(after, solution)
             sieve.drop(values, copies)
-            # What is left is true in that state, so it must be true wherever steps lead from there.
+            # The remaining candidates hold in this state, so they must also hold in its successors.
             for _ in range(STEPS_ON):
                 steps = self.automata.steps(values, copies)
                 if not steps:
@@ -170,7 +171,7 @@ class Induction:
         return [candidates[number] for number in sieve.kept]
 
     def check_lemmas(self) -> bool:
-        """Return whether the lemmas are true at the start and kept by every step, asked of a solver of its own."""
+        """Check with fresh solvers that the lemmas hold initially and that every step preserves them."""
         solver = Solver()
         frames = Frames(self.automata, solver, FIRST_CAP)
         start = frames.frame(None)
@@ -197,9 +198,9 @@ class Induction:
             solver.add(*(-facts.literal(fact) for fact in lemma))
 
     def prove(self, claim: Claim, k: int, deadline: float | None = None) -> Proof:
-        """Try to prove that k steps from anywhere do not break a promise that they kept before.
+        """Try to prove the inductive step: k steps that satisfy the property cannot lead to a violation.
 
-        Raises ``SolverGaveUpError`` if the time is up, and ``TooManyLessonsError``.
+        Raises ``SolverGaveUpError`` at the deadline, and ``TooManyLessonsError`` if the property cannot be encoded.
         """
         solver = Solver()
         frames = Frames(self.automata, solver, FIRST_CAP)
@@ -216,10 +217,10 @@ class Induction:
             _limit(solver, deadline)
             solution = solver.solve([watches[-1].broken])
             if solution is None:
-                # What was assumed of the moments before must be true of any number of copies that counts as the
-                # highest, and so must what was found of the last.
+                # A result learned at a saturated counter may be wrong for more copies. The proof is unsound if it
+                # relies on one, either as an assumption in the earlier frames or as a conclusion in the last.
                 if False in watches[-1].are_capped or any(True in watch.are_capped for watch in watches[:-1]):
-                    why = f"it looks at how many copies are in flight, counted up to {frames.cap}"
+                    why = f"it depends on the copies of a message in flight, which are counted only up to {frames.cap}"
                     return Proof(False, k, (), why)
                 return Proof(True, k, ())
             doubted = False
@@ -234,12 +235,12 @@ class Induction:
             for watch in watches:
                 watch.learn()
             if not doubted:
-                why = "a step from a state that may be out of reach breaks it"
+                why = "a step from a possibly unreachable state violates it"
                 return Proof(False, k, (), why)
 
 
 class _Sieve:
-    """Candidates, of which those are dropped whose facts are all true in some state."""
+    """Filters candidates: drops those whose facts are all true in some state."""
 
     def __init__(self, candidates: list[Lemma]) -> None:
         import numpy as np
@@ -257,11 +258,11 @@ class _Sieve:
 
     @property
     def kept(self) -> list[int]:
-        """The numbers of the candidates that are left."""
+        """The indices of the remaining candidates."""
         return [int(number) for number in self._kept]
 
     def drop(self, values: tuple[int, ...], copies: dict[int, int]) -> None:
-        """Drop the candidates that a state breaks."""
+        """Drop the candidates that a state violates."""
         truth = self._np.array([*(_is_true(fact, values, copies) for fact in self._facts), True])
         self._kept = self._kept[~truth[self._rows[self._kept]].all(axis=1)]
 
@@ -275,13 +276,13 @@ def _all_of(solver: Solver, literals: list[int]) -> int:
 
 
 def _same_node(facts: list[Fact], chosen: tuple[int, ...]) -> bool:
-    """Return whether facts are about one node alone: which of its values there are is known anyway."""
+    """Return whether several facts all concern one node. The automata already encode such combinations."""
     nodes = {facts[number].node for number in chosen}
     return len(chosen) > 1 and len(nodes) == 1 and -1 not in nodes
 
 
 def _misses(watch: Watch, values: tuple[int, ...], copies: dict[int, int], world: World) -> bool:
-    """Ask the parts that were taken for kept; return whether one of them is broken."""
+    """Return whether a state that was assumed to satisfy the property violates it, and learn from it if so."""
     if not watch.claim.is_broken(world):
         return False
     lessons = [watch.claim.ask(part, values, copies, world) for part in range(watch.claim.parts)]
@@ -293,12 +294,12 @@ def _limit(solver: Solver, deadline: float | None) -> None:
         return
     left = deadline - time.monotonic()
     if left <= 0:
-        raise SolverGaveUpError("the time was up")
+        raise SolverGaveUpError("the time limit was reached")
     solver.limit(left)
 
 
 class _Facts:
-    """Literals for the facts in one frame, true exactly if the facts are."""
+    """Creates literals that are equivalent to facts in one frame."""
 
     def __init__(self, solver: Solver, frame: Frame) -> None:
         self._solver = solver
@@ -322,7 +323,7 @@ def _is_true(fact: Fact, values: tuple[int, ...], copies: dict[int, int]) -> boo
 
 
 def _facts(automata: Automata, whole: bool) -> Iterator[Fact]:
-    """Yield the facts that lemmas may be about; with ``whole`` also that a node has one value and no other."""
+    """Yield the facts that lemmas may use. With ``whole``, include facts that fix a node's entire state."""
     seen: set[tuple[int, frozenset[int]]] = set()
     for node, name in enumerate(automata.names):
         everything = len(automata.values[node])
@@ -358,7 +359,7 @@ def _of_node(states: list[Any], name: str, whole: bool) -> Iterator[tuple[frozen
 
 
 def _walks(automata: Automata) -> Iterator[tuple[tuple[int, ...], dict[int, int]]]:
-    """Yield the states of random walks that rather do what was seldom done; the same in every process."""
+    """Yield the states of deterministic random walks that prefer rarely taken steps."""
     chance = random.Random(0)
     taken = [0] * len(automata.labels)
     for start in automata.starts:

@@ -1,7 +1,7 @@
-"""Propositional clauses, and z3 as the solver that decides them.
+"""An incremental SAT solver, backed by z3.
 
-Clauses are lists of whole numbers as in the DIMACS format, and are handed over as text: z3 reads hundreds of thousands
-of them a second, while terms that are built one by one in Python take ten times as long.
+Clauses are lists of integers, as in the DIMACS format, and are passed to z3 as text. z3 parses hundreds of thousands of
+clauses a second, which is ten times faster than building terms in Python.
 """
 
 from __future__ import annotations
@@ -16,18 +16,18 @@ _TRUE = re.compile(r"\(define-fun k!(\d+) \(\) Bool\s+true\)")
 
 
 class SolverGaveUpError(EverywayError):
-    """The solver could not decide a question in the time that it was given."""
+    """The solver did not decide a query within its time limit."""
 
 
 class Solver:
-    """Clauses that only ever grow, and the question whether they can be satisfied.
+    """An incremental SAT solver. Clauses can be added but not removed.
 
     Args:
-        seconds: how long the solver may take for one question; without a limit if None.
+        seconds: the time limit for each query, or None for no limit.
     """
 
     def __init__(self, seconds: float | None = None) -> None:
-        import z3  # only when it is needed: that takes a while
+        import z3  # imported lazily because it is slow to load
 
         self._z3: Any = z3
         self._context: Any = z3.Context()
@@ -41,23 +41,23 @@ class Solver:
         self._terms: dict[int, Any] = {}
 
     def limit(self, seconds: float | None) -> None:
-        """Say how long the solver may take for one question from now on."""
+        """Set the time limit for each subsequent query."""
         milliseconds = 2**32 - 1 if seconds is None else max(1, int(seconds * 1000))
         self._solver.set("timeout", milliseconds)
 
     def variable(self) -> int:
-        """Return a variable that is not yet used."""
+        """Return a fresh variable."""
         self.variables += 1
         return self.variables
 
     def several(self, count: int) -> list[int]:
-        """Return so many of them."""
+        """Return ``count`` fresh variables."""
         first = self.variables + 1
         self.variables += count
         return list(range(first, self.variables + 1))
 
     def add(self, *literals: int) -> None:
-        """Claim that one of the literals is true; a negative number is the negation of a variable."""
+        """Add a clause. A negative number is the negation of a variable."""
         self.clauses += 1
         self._waiting.append(" ".join(map(str, literals)) + " 0\n")
 
@@ -72,7 +72,7 @@ class Solver:
         return made
 
     def at_most_one(self, literals: Sequence[int]) -> None:
-        """Claim that no two of the literals are true (sequential counter, Sinz 2005)."""
+        """Assert that at most one of the literals is true (sequential counter, Sinz 2005)."""
         if len(literals) <= 5:
             for k, one in enumerate(literals):
                 for other in literals[k + 1 :]:
@@ -89,14 +89,14 @@ class Solver:
         self.add(-before, -literals[-1])
 
     def exactly_one(self, literals: Sequence[int]) -> None:
-        """Claim that one of the literals is true, and no other."""
+        """Assert that exactly one of the literals is true."""
         self.add(*literals)
         self.at_most_one(literals)
 
     def solve(self, assumptions: Iterable[int] = ()) -> frozenset[int] | None:
-        """Return the variables that are true in some solution in which the assumptions hold; None if there is none.
+        """Return the true variables of a solution under the assumptions, or None if there is no solution.
 
-        Raises ``SolverGaveUpError`` if that was not decided in time.
+        Raises ``SolverGaveUpError`` if the time limit is reached.
         """
         if self._waiting:
             head = f"p cnf {self.variables} {len(self._waiting)}\n"
@@ -108,7 +108,7 @@ class Solver:
             return None
         if answer != self._z3.sat:
             raise SolverGaveUpError(f"z3 gave up ({self._solver.reason_unknown()})")
-        # As text, for the same reason as the clauses.
+        # Parsing the model as text is much faster than reading its terms in Python.
         return frozenset(map(int, _TRUE.findall(self._solver.model().sexpr())))
 
     def _literal(self, literal: int) -> Any:

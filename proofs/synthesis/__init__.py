@@ -1,9 +1,16 @@
-"""CAP as a question to z3: is there any strategy for the replicas of a register that keeps these promises?
+"""The CAP theorem as a synthesis problem: does any strategy for a replicated register have these properties?
 
-``scenarios.py`` asks it of strategies of any memory, on three runs. The rest asks it of finite tables: ``strategy.py``
-has these and their families, ``runs.py`` the transition system of all their interleavings, ``demands.py`` what may be
-demanded and the explorer's verdict, ``relevance.py`` which choices a violation rests on, ``search.py`` the search that
-learns from violations, ``model.py`` the protocol made of a table. ``cap.py`` asks all questions.
+``scenarios.py`` answers this for strategies with unlimited memory, using three runs. The other modules search finite
+transition tables:
+
+- ``strategy.py``: tables and families of tables.
+- ``runs.py``: the transition system of a strategy.
+- ``demands.py``: the required properties, and their violations.
+- ``relevance.py``: the table entries that a violation depends on.
+- ``search.py``: the counterexample-guided search.
+- ``model.py``: converts a strategy to a protocol.
+
+``cap.py`` runs all the queries.
 """
 
 from .cap import QUESTIONS, CapReport, Question, Recheck, TableAnswer, prove_cap, rechecked, searched

@@ -1,4 +1,4 @@
-"""CAP: the theorem for strategies of any memory, and for tables of a few states found, or shown not to be there."""
+"""Proves the CAP theorem for arbitrary strategies, and searches small tables for each pair of its properties."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from .search import MOST_ROUNDS, Result, Synthesis, synthesise
 from .strategy import NOTHING, Family, Move, Strategy
 
 ROUNDS = (1, 4, 16)
-"""Within how many rounds an answer is demanded; beyond, the induction takes over."""
+"""The reply deadlines that are checked directly, in rounds. Induction covers all others."""
 
 
 @frozen
 class Question:
-    """Is there a strategy that meets these demands?"""
+    """A synthesis problem: is there a strategy that meets these demands?"""
 
     name: str
     words: str
     demands: tuple[Demand, ...]
     expected: Result
-    """What the theorem says, for families that are large enough."""
+    """The result that the theorem predicts for a large enough family."""
 
 
 def _demands(*promised: tuple[Promise, bool]) -> tuple[Demand, ...]:
@@ -38,25 +38,25 @@ def _demands(*promised: tuple[Promise, bool]) -> tuple[Demand, ...]:
 QUESTIONS = (
     Question(
         "CAP",
-        "consistent and available although the network may be cut in two",
+        "consistent and available under a partition",
         _demands((Promise.CONSISTENT, True), (Promise.AVAILABLE, True)),
         Result.NONE,
     ),
     Question(
         "CA",
-        "consistent and available while the network is whole",
+        "consistent and available without a partition",
         _demands((Promise.CONSISTENT, False), (Promise.AVAILABLE, False)),
         Result.FOUND,
     ),
     Question(
         "CP",
-        "consistent although the network may be cut in two, available while it is whole",
+        "consistent under a partition, and available without one",
         _demands((Promise.CONSISTENT, True), (Promise.AVAILABLE, False)),
         Result.FOUND,
     ),
     Question(
         "AP",
-        "available although the network may be cut in two; reads are valid, and converge while it is whole",
+        "available under a partition, with valid reads that converge without one",
         _demands((Promise.AVAILABLE, True), (Promise.VALID, True), (Promise.CONVERGENT, False)),
         Result.FOUND,
     ),
@@ -65,7 +65,7 @@ QUESTIONS = (
 
 @frozen
 class Recheck:
-    """What the full explorer says of a strategy that was found, as a protocol like any other."""
+    """The result of checking a synthesised strategy as an ordinary protocol."""
 
     partitions: bool
     verdicts: tuple[tuple[str, str], ...]
@@ -73,7 +73,7 @@ class Recheck:
     states: int
 
     def outcome(self, name: str) -> str:
-        """Return the outcome of a property; of "available" the worst of all replicas."""
+        """Return a property's outcome. For "available", return the worst outcome over all replicas."""
         outcomes = [word for prop, word in self.verdicts if prop == name or prop.startswith(f"{name} at ")]
         if not outcomes:
             return "unknown"
@@ -82,17 +82,17 @@ class Recheck:
 
 @frozen
 class TableAnswer:
-    """What was found for one question about tables."""
+    """The result of one synthesis problem."""
 
     question: Question
     synthesis: Synthesis
     model: SynthesisedRegister | None = None
     rechecks: tuple[Recheck, ...] = ()
-    """Of a strategy that was found: with the network whole, and with a partition at any moment, for ever."""
+    """If a strategy was found: its checks without a partition, and with a permanent one at any moment."""
 
     @property
     def is_confirmed(self) -> bool:
-        """Whether the full explorer confirms what was demanded of the strategy."""
+        """Whether the independent checks confirm that the strategy meets its demands."""
         for demand in self.question.demands:
             for recheck in self.rechecks:
                 if recheck.partitions is demand.partitions:
@@ -104,24 +104,24 @@ class TableAnswer:
 
 @frozen
 class CapReport:
-    """The answers to all questions."""
+    """All results of ``prove_cap``."""
 
     replicas: int
     theorem: tuple[ScenarioAnswer, ...]
-    """Of strategies of any memory."""
+    """The results for strategies with unlimited memory."""
     induction: Induction
     tables: tuple[TableAnswer, ...]
-    """Of finite tables."""
+    """The results for finite tables."""
 
     @property
     def is_theorem_proved(self) -> bool:
-        """Whether z3 refuted all strategies of any memory, for any number of rounds."""
+        """Whether z3 ruled out all strategies, with any memory and for any number of rounds."""
         refuted = [answer for answer in self.theorem if _is_cap(answer)]
         return bool(refuted) and self.induction.is_proved and all(a.result == "unsat" for a in refuted)
 
     @property
     def outcome(self) -> str:
-        """What it comes to: "proved", "unknown" where something was given up, or "refuted", which would be news."""
+        """The overall result: "proved", "unknown" if a limit was reached, or "refuted" if CAP was contradicted."""
         wrong = [a for a in self.theorem if a.result not in ("unknown", "unsat" if _is_cap(a) else "sat")]
         contradicted = [
             a for a in self.tables if a.question.name == "CAP" and a.synthesis.result is Result.FOUND
@@ -151,22 +151,22 @@ def prove_cap(
     max_seconds: Duration | None = None,
     seed: int = 0,
 ) -> CapReport:
-    """Show that no register is consistent and available although the network may be cut in two.
+    """Prove that no register is both consistent and available under network partitions.
 
-    Once for strategies of any memory, by three runs that no strategy survives; and once for all tables of a size, by
-    looking at all interleavings of each that z3 proposes. Giving up any of the three, strategies are found; each is
-    turned into a model and checked by the full explorer.
+    The theorem is proved twice: for strategies with unlimited memory, by three runs that no strategy handles correctly,
+    and for all tables of the given size, by checking every interleaving of each candidate. Strategies are then
+    synthesised for each pair of properties, converted to models, and checked again.
 
     Args:
-        replicas: how many; 2 or 3 are feasible.
-        states: how many states each replica's table has; the theorem does not depend on it.
-        messages: how many different messages the tables may send.
-        max_rounds: after so many proposals a search for tables is given up.
-        max_seconds: likewise after so long, for each question.
-        seed: of the solver.
+        replicas: the number of replicas. Only 2 and 3 are feasible.
+        states: the number of states in each replica's table. The first proof does not depend on it.
+        messages: the number of message types.
+        max_rounds: the maximum number of candidates in each search.
+        max_seconds: the time limit of each search.
+        seed: the solver's random seed.
 
     Raises:
-        UsageError: for sizes that make no sense.
+        UsageError: if a size is too small.
     """
     max_rounds = parse_count(max_rounds, "max_rounds")
     max_seconds = parse_duration(max_seconds, "max_seconds")
@@ -174,7 +174,7 @@ def prove_cap(
     family = Family(replicas, states, messages)
     theorem = [ask(replicas, rounds, both) for rounds in ROUNDS if replicas == 2 or rounds < 16]
     theorem += [ask(replicas, 1, (one,)) for one in both]
-    # To answer within one round is to answer within more, too.
+    # A reply within one round also meets every longer deadline.
     theorem.append(ask(replicas, 1, both, is_cut=False))
     tables = [
         _answered(question, family, max_rounds=max_rounds, max_seconds=max_seconds, seed=seed)
@@ -192,10 +192,10 @@ def _answered(question: Question, family: Family, **limits: Any) -> TableAnswer:
 
 
 def searched(question: Question, family: Family, *, seed: int = 0, **limits: Any) -> Synthesis:
-    """Return what is found for a question.
+    """Solve a synthesis problem, and simplify the strategy if one is found.
 
-    Where a strategy is to be expected it is first looked for among those that do nothing of their own accord, of which
-    there are far fewer; that there is none is only said of the whole family. One that is found is made plainer.
+    If a strategy is expected, the much smaller family without spontaneous steps is searched first. A negative result
+    always covers the whole family.
     """
     spent = 0
     if question.expected is Result.FOUND:
@@ -208,7 +208,7 @@ def searched(question: Question, family: Family, *, seed: int = 0, **limits: Any
 
 
 def plainer(synthesis: Synthesis) -> Synthesis:
-    """Return a strategy that was found without what it can do without: each choice is dropped if it may be."""
+    """Simplify a strategy by removing each state change, message and reply that the demands do not need."""
     strategy, used = synthesis.strategy, synthesis.used
     assert strategy is not None
     for cell in sorted(used):
@@ -222,7 +222,7 @@ def plainer(synthesis: Synthesis) -> Synthesis:
 
 
 def _plainer(state: int, move: Move) -> list[Move]:
-    """Return the plainer moves than one, plainest first."""
+    """Return the simplifications of a table entry, simplest first."""
     silent = (0,) * len(move.sends)
     candidates = {
         Move(after, sends, reply): None
@@ -237,7 +237,7 @@ def _plainer(state: int, move: Move) -> list[Move]:
 
 
 def rechecked(model: SynthesisedRegister, partitions: bool) -> Recheck:
-    """Return what the table engine says of a model: all its promises, on all runs and all fair runs."""
+    """Check all promises of a synthesised model with the table engine, including liveness."""
     faults = Faults(partitions=at_most(1), heals=at_most(0)) if partitions else Faults()
     system = System(model, faults)
     exploration = explore(Check(system, model.promises()))

@@ -1,4 +1,4 @@
-"""What may be demanded of a strategy, and the explorer's verdict on it: every violation, with its run."""
+"""The properties that can be required of a strategy, and the search for runs that violate them."""
 
 from __future__ import annotations
 
@@ -16,43 +16,43 @@ from .strategy import Cell, Family, Strategy, name_of
 
 
 class Promise(Enum):
-    """What a strategy promises; the value is how a reader says it."""
+    """A property of a register. The value is its name in reports."""
 
     CONSISTENT = "linearizable"
-    """The answers look as if there were one copy."""
+    """The replies are those of a single copy of the register."""
     AVAILABLE = "available"
-    """Every request is answered at last, on every fair run."""
+    """Every request is eventually answered, on every fair run."""
     VALID = "valid"
-    """A read returns 0, or 1 once the write was asked for."""
+    """A read returns 0, or 1 if the write has been requested."""
     CONVERGENT = "convergent"
-    """From some time after the write was acknowledged on, every read returns 1, on every fair run."""
+    """On every fair run, all reads eventually return 1 after the write is acknowledged."""
 
 
 @frozen
 class Demand:
-    """A promise, and whether it must be kept although the network may be cut in two."""
+    """A required property, and whether it must also hold under partitions."""
 
     promise: Promise
     partitions: bool
 
     def __str__(self) -> str:
-        when = "although the network may be cut in two" if self.partitions else "while the network is whole"
+        when = "under a partition" if self.partitions else "without a partition"
         return f"{self.promise.value} {when}"
 
 
 @frozen
 class Violation:
-    """A run on which a strategy breaks a demand."""
+    """A run on which a strategy violates a demand."""
 
     demand: Demand
     path: tuple[tuple[object, RunState], ...]
-    """Each step's reaction, None at the start, and the state that it led to."""
+    """Pairs of a step (None for the initial state) and the resulting state."""
     loop: int | None = None
-    """Where the run goes round for ever from."""
+    """For a liveness violation, the index in ``path`` at which the loop starts."""
     replica: int = -1
-    """Whose client waits for ever, or got the answer that breaks the promise."""
+    """The replica whose client waits forever or receives the wrong reply."""
     overflow: bool = False
-    """Whether the run ends with a second message on a link: it leaves the family, whatever is demanded."""
+    """Whether the run ends with two messages on one link, which excludes the strategy regardless of the demands."""
 
 
 ONE_MESSAGE = always(lambda state: state.overflow < 0, name="one message on a link")
@@ -61,7 +61,7 @@ MOST_STATES = 200_000
 
 
 def _valid(state: RunState) -> bool:
-    """No read returned 1 before the write was asked for."""
+    """No read returned 1 before the write was requested."""
     return state.wrote or not HISTORIES.broken(state.history)
 
 
@@ -70,7 +70,7 @@ VALID = always(_valid, name=Promise.VALID.value)
 
 def _answered(replica: int) -> Property:
     def is_not_waiting(state: RunState) -> bool:
-        # Where the strategy leaves the family the run is cut short, which is no reason to call it stuck.
+        # A run that overflows a link is truncated, which must not count as waiting forever.
         return not state.waiting[replica] or state.overflow >= 0
 
     return always_eventually(is_not_waiting, name=f"{name_of(replica)} answers")
@@ -88,7 +88,7 @@ CONVERGES = [_converges(replica) for replica in range(8)]
 
 
 def _asked(demand: Demand, family: Family) -> dict[str, tuple[Property, int]]:
-    """Return the properties that make up a demand, each with the replica that it is about, by name."""
+    """Return the properties that make up a demand, by name, each with the replica that it concerns."""
     match demand.promise:
         case Promise.CONSISTENT:
             made = [(LINEARIZABLE, -1)]
@@ -106,10 +106,10 @@ def _asked(demand: Demand, family: Family) -> dict[str, tuple[Property, int]]:
 
 
 def violations(strategy: Strategy, demands: tuple[Demand, ...]) -> tuple[list[Violation], frozenset[Cell]]:
-    """Return a violation of each part of the demands that a strategy breaks, and the cells that are ever used.
+    """Return the violations of the demands by a strategy, and the table cells that its runs use.
 
-    The strategy's runs are explored, all of them, once for each kind of environment that the demands speak of.
-    Environments are looked at in turn until one has a violation.
+    All runs are explored, once for each environment that the demands need. The search stops after the first environment
+    that has a violation.
     """
     used: set[Cell] = set()
     found: list[Violation] = []
@@ -141,7 +141,7 @@ def violations(strategy: Strategy, demands: tuple[Demand, ...]) -> tuple[list[Vi
 
 
 def _environments(demands: tuple[Demand, ...]) -> Iterator[tuple[bool, bool, list[Demand]]]:
-    """Yield each environment that is spoken of, with what is demanded there; the smallest first."""
+    """Yield each environment that the demands need, with its demands, smallest first."""
     for partitions in (False, True):
         for keeps_reading in (False, True):
             together = [

@@ -1,7 +1,6 @@
-"""A strategy as a model: a protocol whose replicas look up in its tables what to do; and the same as a Python file.
+"""Converts a strategy to a protocol whose replicas follow its tables, or to a Python file with that protocol.
 
-So what was found by synthesis is checked like any other protocol: by the table engine, with all fair runs, faults and
-pictures.
+A synthesised strategy can then be checked like any other protocol, with liveness, faults and pictures.
 """
 
 from __future__ import annotations
@@ -40,13 +39,16 @@ from everyway.language import (
 from .strategy import NOTHING, READ, RECEIVE, TICK, WRITE, Cell, Family, Move, Occasion, Strategy, name_of
 
 Rows = tuple[tuple[int, str, int, tuple[tuple[NodeId, int], ...], int | None], ...]
-"""The table of a replica: state, occasion ("write", "read", "tick", "1 from N2"), next state, which message is sent to
-whom, and the answer or None. Where there is no row, nothing is done."""
+"""A replica's table.
+
+Each row has the state, the trigger ("write", "read", "tick", "1 from N2"), the next state, the messages to send, and
+the reply or None. A missing row means that the replica does nothing.
+"""
 
 
 @frozen
 class Signal(Message):
-    """A message, of which only the number tells what it says."""
+    """A message whose only content is its type number."""
 
     number: int
 
@@ -56,12 +58,12 @@ class Signal(Message):
 
 @frozen(cache_hash=True)
 class Table:
-    """What a replica does."""
+    """A replica's transition table."""
 
     rows: Rows
 
     def row(self, state: int, occasion: str) -> tuple[int, tuple[tuple[NodeId, int], ...], int | None]:
-        """Return the next state, what is sent, and the answer."""
+        """Return the next state, the messages to send, and the reply."""
         for at, when, after, sends, reply in self.rows:
             if at == state and when == occasion:
                 return after, sends, reply
@@ -70,7 +72,7 @@ class Table:
 
 @frozen
 class TableReplica(Node):
-    """Does what its table says; its client waits for the first answer."""
+    """A replica that follows its table. Its client waits for the first reply to each request."""
 
     table: Table = field(repr=False)
     requests: tuple[str, ...]
@@ -78,7 +80,7 @@ class TableReplica(Node):
     waiting: str = durable("")
     wrote: bool = durable(False)
     answer: int | None = durable(None)
-    """The last answer to its client, for the diagram; forgotten at the next request."""
+    """The last reply to the client, shown in diagrams. The next request clears it."""
 
     role: ClassVar[str] = "replica"
 
@@ -98,7 +100,7 @@ class TableReplica(Node):
 
     @choice
     def tick(self) -> Steps:
-        """Do something of its own accord, if the table says so."""
+        """Take a spontaneous step, if the table has one."""
         step = self.reacting(TICK)
         return None if step.state == self and not step.sends else step
 
@@ -108,7 +110,7 @@ class TableReplica(Node):
         return self.reacting(f"{message.number} from {sender}")
 
     def reacting(self, occasion: str) -> Step:
-        """Return the step that the table says."""
+        """Return the step that the table specifies for a trigger."""
         after, sends, reply = self.table.row(self.state, occasion)
         reacted = evolve(self, state=after)
         if reply is not None and self.waiting:
@@ -127,7 +129,7 @@ class TableReplica(Node):
 
 
 def calls(event: Event) -> Iterator[Happening]:
-    """Yield which operation a step begins and ends."""
+    """Yield the invocations and responses of operations in a step."""
     before, after, client = event.before, event.after, event.node
     if client is None or not isinstance(before, TableReplica) or not isinstance(after, TableReplica):
         return
@@ -148,7 +150,7 @@ def _nobody_waits_at(name: NodeId) -> Property:
         return bool(getattr(world[name], "waiting", ""))
 
     def is_answered(world: World) -> bool:
-        """It is answered at last."""
+        """The client is eventually answered."""
         return not getattr(world[name], "waiting", "")
 
     return leads_to(waits, name=f"available at {name}")(is_answered)
@@ -156,14 +158,14 @@ def _nobody_waits_at(name: NodeId) -> Property:
 
 @always
 def one_message_on_a_link(world: World) -> bool:
-    """No second message is sent while one is on its way to the same replica."""
+    """No link ever holds two messages."""
     under_way = [(envelope.sender, envelope.to) for envelope in world.in_flight(Signal)]
     return max(map(under_way.count, under_way), default=0) <= 1
 
 
 @always
 def valid(world: World) -> bool:
-    """A read returns 1 only once the write was asked for."""
+    """A read returns 1 only after the write has been requested."""
     has_seen = any(replica.answer == 1 and READ in replica.requests for replica in world.nodes(TableReplica))
     return not has_seen or any(replica.wrote for replica in world.nodes(TableReplica))
 
@@ -180,7 +182,7 @@ def every_reader_has_read_the_write(world: World) -> bool:
 
 
 convergent: Property = eventually_always(every_reader_has_read_the_write, name="convergent")
-"""For clients that read again and again, ``KEEPS_READING``."""
+"""Requires the fairness ``KEEPS_READING``, under which clients read repeatedly."""
 KEEPS_READING = Fairness(exempt={"write"})
 
 
@@ -195,11 +197,11 @@ def a_read_sees_the_write(world: World) -> bool:
 
 @frozen
 class SynthesisedRegister(Protocol):
-    """A register whose replicas do what tables say. N1's client writes 1 once, the others' clients read."""
+    """A register whose replicas follow tables. N1's client writes 1 once, and the other clients read."""
 
     fairness: ClassVar[Fairness] = Fairness(exempt={"write", "read"})
     tables: ClassVar[dict[NodeId, Rows]] = {}
-    """For each replica its table."""
+    """The table of each replica."""
     reads_everywhere: ClassVar[bool] = False
 
     def nodes(self) -> dict[NodeId, Node]:
@@ -215,7 +217,7 @@ class SynthesisedRegister(Protocol):
         return {"history": Linearizability(Register(0), calls)}
 
     def promises(self) -> Iterable[Property]:
-        """Return consistency, availability at each replica, and what the family of strategies demands."""
+        """Return consistency, availability at each replica, validity, and two sanity checks."""
         return [
             linearizable,
             *(_nobody_waits_at(name) for name in self.tables),
@@ -244,7 +246,7 @@ def rows_of(strategy: Strategy, replica: int) -> Rows:
 
 
 def does_something(cell: Cell, move: Move) -> bool:
-    """Return whether a move changes the state, sends or answers."""
+    """Return whether a table entry changes the state, sends a message or replies."""
     return move.next != cell.state or any(move.sends) or move.reply != NOTHING
 
 
@@ -255,7 +257,7 @@ def _key(occasion: Occasion) -> str:
 
 
 def protocol_of(strategy: Strategy, words: str) -> SynthesisedRegister:
-    """Return the protocol in which every replica does what the strategy says."""
+    """Return a protocol that implements the strategy, with ``words`` as its docstring."""
     family = strategy.family
     tables = {name_of(replica): rows_of(strategy, replica) for replica in range(family.replicas)}
     body: dict[str, Any] = {
@@ -270,7 +272,7 @@ def protocol_of(strategy: Strategy, words: str) -> SynthesisedRegister:
 
 
 def as_python(strategy: Strategy, name: str, words: str) -> str:
-    """Return the protocol as the text of a Python file that ``everyway check`` takes.
+    """Return the source of a Python file with the strategy's protocol, for ``everyway check``.
 
     Args:
         strategy: what the replicas do.
@@ -280,8 +282,8 @@ def as_python(strategy: Strategy, name: str, words: str) -> str:
     lines = [
         f'"""{words}',
         "",
-        "Found by everyway prove cap. Each row: state, occasion, next state, which message is sent to whom, the",
-        "answer. Where there is no row, nothing is done.",
+        "Found by everyway prove cap. Each row has the state, the trigger, the next state, the messages to send,",
+        "and the reply. A missing row means that the replica does nothing.",
         '"""',
         "",
         "from everyway.proofs.synthesis import SynthesisedRegister",

@@ -1,10 +1,10 @@
-"""Which choices of a strategy a violation rests on: any other strategy that makes these is broken by the same run.
+"""Generalises a counterexample: finds the table entries that a violation depends on.
 
-Only what the run looks at counts. What is sent and never arrives does not; nor does the state after a replica's last
-step. A violation that rests on fewer choices rules out more strategies at once.
+Any strategy that agrees on these entries has the same violation, so fewer entries rule out more strategies. Only
+entries that affect the run count. Messages that never arrive do not, nor does a replica's state after its last step.
 
-What does not count may be chosen otherwise without saving the strategy. It may lead to one more message under way:
-that never arrives in the run in question, and if a second one is sent on top of it, the strategy has left the family.
+Changing an irrelevant entry cannot fix the strategy. At most it sends one more message, which never arrives in this
+run. If another message is then sent on the same link, the overflow excludes the strategy anyway.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class _Event:
 
 
 def relevant(strategy: Strategy, violation: Violation) -> frozenset[Part]:
-    """Return the choices that a violation rests on."""
+    """Return the choices that a violation depends on."""
     return _Relevance(strategy, violation).parts()
 
 
@@ -54,14 +54,14 @@ class _Relevance:
         self._followed: set[int] = set()
 
     def parts(self) -> frozenset[Part]:
-        """Return the choices."""
+        """Return the relevant choices."""
         if self.violation.loop is None:
             self._of_a_stem()
         else:
             self._of_a_loop(self.violation.loop)
         return frozenset(self._parts)
 
-    # Runs that end with something bad.
+    # Safety violations.
 
     def _of_a_stem(self) -> None:
         last = self.events[-1]
@@ -74,7 +74,7 @@ class _Relevance:
         elif self.violation.demand.promise is Promise.VALID:
             self._use_answer(last)
         else:
-            # Dropping an answer from a history cannot make what is left harder to explain: all of them count.
+            # A linearizability violation may depend on any reply, so all of them are relevant.
             for event in self.events:
                 if self._answers(event):
                     self._use_answer(event)
@@ -83,19 +83,19 @@ class _Relevance:
         return self._is_awaited(event) and not event.after.waiting[event.replica]
 
     def _use_answer(self, answer: _Event) -> None:
-        """Use an answer, and that nothing was answered before it: from the request on, as the first answer counts."""
+        """Mark a reply as relevant, and also the absence of an earlier reply to the same request."""
         for event in self._since_request(answer):
             self._use(event, Part(event.cell, "reply"))
 
     def _since_request(self, last: _Event) -> Iterator[_Event]:
-        """Yield a replica's steps up to one, back to the request that its client is waiting for there."""
+        """Yield a replica's steps in reverse, from ``last`` back to the pending request."""
         for event in reversed(self.events):
             if event.number <= last.number and event.replica == last.replica:
                 yield event
                 if event.cell.occasion.kind in (WRITE, READ):
                     return
 
-    # Runs that go round for ever.
+    # Liveness violations.
 
     def _of_a_loop(self, loop: int) -> None:
         path, replica = self.violation.path, self.violation.replica
@@ -104,22 +104,22 @@ class _Relevance:
         own = set(side)
         for event in self.events:
             if event.replica not in own:
-                continue  # it counts only if something that it sent arrives on this side
+                continue  # relevant only if one of its messages reaches this side of the partition
             self._use(event, Part(event.cell, "next"))
             for other in side:
-                # A message more would have to be delivered at last, or the run would not be fair.
+                # Not sending is relevant too: in a fair run, an extra message would have to be delivered.
                 if other != event.replica:
                     self._use(event, Part(event.cell, "send", other))
         everybody = self.violation.demand.promise is Promise.CONVERGENT
         for event in self.events:
-            # Whoever asked again had been answered, and who waits in the end was not answered since.
+            # A client that sends another request needs its reply, and one that waits forever needs the lack of one.
             counts = event.replica == replica or self._asks_later(event)
             if self._is_awaited(event) and event.replica in own and (everybody or counts):
                 self._use(event, Part(event.cell, "reply"))
         self._rest(loop, side)
 
     def _is_awaited(self, event: _Event) -> bool:
-        """Return whether an answer would be one that somebody waits for."""
+        """Return whether a client is waiting for a reply during this step."""
         return bool(event.before.waiting[event.replica]) or event.cell.occasion.kind in (WRITE, READ)
 
     def _asks_later(self, event: _Event) -> bool:
@@ -131,7 +131,7 @@ class _Relevance:
         )
 
     def _rest(self, loop: int, side: list[int]) -> None:
-        """Use that a replica's tick does nothing somewhere in the loop, where the loop has no tick of it."""
+        """For each replica with no tick in the loop, mark an idle tick as relevant, because it makes the loop fair."""
         path = self.violation.path
         round_trip = [state for _, state in path[loop:]]
         for replica in side:
@@ -154,7 +154,7 @@ class _Relevance:
         answers = move.reply != NOTHING and bool(state.waiting[cell.replica])
         return move.next == cell.state and not any(move.sends) and not answers
 
-    # What a choice rests on itself.
+    # Dependencies between choices.
 
     def _use(self, event: _Event, part: Part) -> None:
         self._parts.add(part)
@@ -169,7 +169,7 @@ class _Relevance:
             source = self._sender_of(sender, event.replica, event.number)
             self._use(source, Part(source.cell, "send", event.replica))
         elif kind in (WRITE, READ) and (past := self._past_request(event)) is not None:
-            # A client asks again only once it was answered.
+            # A client sends its next request only after a reply.
             for answered in self._between(past, event):
                 self._use(answered, Part(answered.cell, "reply"))
 
@@ -184,12 +184,12 @@ class _Relevance:
         )
 
     def _sender_of(self, sender: int, to: int, number: int) -> _Event:
-        """Return the step that sent what is on a link before a step."""
+        """Return the step that sent the message that is on a link before step ``number``."""
         for event in reversed(self.events):
             is_earlier = event.number < number and event.replica == sender
             if is_earlier and self.strategy.moves[event.cell].sends[to - (to > sender)]:
                 return event
-        raise AssertionError("what is under way was sent")
+        raise AssertionError("a message in flight has no sending step")
 
     def _past_request(self, event: _Event) -> _Event | None:
         return next(
@@ -204,7 +204,7 @@ class _Relevance:
         )
 
     def _between(self, first: _Event, last: _Event) -> Iterator[_Event]:
-        """Yield a replica's steps from a request on while its client waits."""
+        """Yield a replica's steps between two requests during which its client is waiting."""
         for event in self.events:
             is_between = event.replica == first.replica and first.number <= event.number < last.number
             if is_between and self._is_awaited(event):

@@ -1,9 +1,9 @@
-"""The runs of a strategy: every interleaving of its replicas, their clients and the network, as a transition system.
+"""The transition system of a strategy: every interleaving of its replicas, their clients and the network.
 
-A client asks whenever it is not waiting: that of N1 writes 1 once, the others read again and again. The first answer
-counts. A link carries one message at a time, in any order with those on other links; a second message sent while the
-first is on its way is a state of its own, ``overflow``, which no strategy may reach. With partitions, the replicas may
-be split in two at any moment, for ever; what is on its way across the cut never arrives.
+A client may send a request whenever it is not waiting. N1's client writes 1 once, and the others read repeatedly. Only
+the first reply to a request counts. Each link holds one message, and links are independent. Sending on an occupied link
+leads to an ``overflow`` state, which no strategy may reach. With partitions, the replicas may be split into two groups
+at any moment, permanently, and messages between the groups never arrive.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ PARTITION = "partition"
 
 
 class Reaction(NamedTuple):
-    """One step: which replica reacts to what; or that the network is cut in two."""
+    """One step: a replica handles a trigger, or the network is partitioned."""
 
     replica: int
     occasion: Occasion
@@ -32,7 +32,7 @@ class Reaction(NamedTuple):
 
     @property
     def is_fault(self) -> bool:
-        """Whether the environment did it, which it need not do."""
+        """Whether this is a fault, which fairness never forces."""
         return self.occasion.kind == PARTITION
 
 
@@ -44,22 +44,22 @@ class RunState(NamedTuple):
     links: tuple[int, ...]
     """The message on each link, or 0."""
     waiting: tuple[str, ...]
-    """What each replica's client waits for; empty if it does not."""
+    """Each client's pending request, or "" if it has none."""
     wrote: bool
-    """Whether the write was asked for."""
+    """Whether the write has been requested."""
     history: int
-    """What the answers so far leave possible, by its number in ``Histories``."""
+    """The state of the linearizability observer, as an index into ``Histories``."""
     cut: int = 0
-    """The side of the partition without N1, as bits; 0 if the network is whole."""
+    """The side of the partition without N1, as a bit set; 0 if there is no partition."""
     last: tuple[int, ...] = ()
-    """Each client's last answer, since the write was acknowledged; only where it matters."""
+    """Each client's last reply since the write was acknowledged. Tracked only for convergence."""
     overflow: int = -1
     """The link on which a second message was sent."""
 
 
 @define
 class Histories:
-    """Numbers for what the answers so far leave possible, as the linearizability observer sees it."""
+    """Numbers the states of the linearizability observer, and caches its transitions."""
 
     observers: list[Linearizability] = field(factory=list)
     _numbers: dict[Linearizability, int] = field(factory=dict)
@@ -75,7 +75,7 @@ class Histories:
         return self._numbers[seen]
 
     def after(self, history: int, client: int, request: str, answer: int | None = None) -> int:
-        """Return the number after a client asked, or with an answer after it was answered."""
+        """Return the observer state after a request, or after its reply if ``answer`` is given."""
         key = (history, client, request, NOTHING if answer is None else answer)
         if key not in self._after:
             who = name_of(client)
@@ -88,21 +88,21 @@ class Histories:
         return self._after[key]
 
     def broken(self, history: int) -> str:
-        """Return which answer cannot be explained; empty if all can."""
+        """Return a description of the reply that is not linearizable, or "" if there is none."""
         return self.observers[history].broken
 
 
 HISTORIES = Histories()
-"""There are few, and they are the same for all strategies."""
+"""Shared by all strategies, because the observer has few states and does not depend on the strategy."""
 
 
 class RegisterRuns:
-    """The runs of a strategy, as a transition system that the explorer takes.
+    """The runs of a strategy, as a transition system for the explorer.
 
     Args:
-        strategy: what the replicas do.
-        partitions: whether the network may be cut in two, at any moment and for ever.
-        keeps_reading: whether clients that read must do so again and again; else nobody need ever ask.
+        strategy: the replicas' tables.
+        partitions: whether a permanent partition may start at any moment.
+        keeps_reading: whether fairness forces readers to keep reading. Otherwise clients may stay idle.
     """
 
     def __init__(self, strategy: Strategy, *, partitions: bool = False, keeps_reading: bool = False) -> None:
@@ -116,7 +116,7 @@ class RegisterRuns:
         self._link = {ends: number for number, ends in enumerate(self.links)}
 
     def initial(self) -> Iterator[RunState]:
-        """Yield the one state at the start."""
+        """Yield the single initial state."""
         count = self.family.replicas
         last = (NOTHING,) * count if self.keeps_reading else ()
         yield RunState((0,) * count, (0,) * len(self.links), ("",) * count, False, 0, last=last)
@@ -138,7 +138,7 @@ class RegisterRuns:
                 yield Reaction(-1, Occasion(PARTITION), side), state._replace(cut=side)
 
     def fair(self, reaction: Reaction) -> object:
-        """Return what may not be put off for ever: each message, each tick, and reads if clients keep reading."""
+        """Return the step's fairness class, or None. Deliveries and ticks are fair, and reads if ``keeps_reading``."""
         kind = reaction.occasion.kind
         if kind in (TICK, RECEIVE) or (kind == READ and self.keeps_reading):
             return (reaction.replica, reaction.occasion)
@@ -183,7 +183,7 @@ def links_of(family: Family) -> tuple[tuple[int, int], ...]:
 
 
 def is_cut(cut: int, sender: int, to: int) -> bool:
-    """Return whether a partition stands between two replicas."""
+    """Return whether a partition separates two replicas."""
     return (cut >> sender & 1) != (cut >> to & 1)
 
 

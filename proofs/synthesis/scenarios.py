@@ -1,21 +1,21 @@
-"""Strategies of any memory and any alphabet: the theorem of Gilbert & Lynch as a question to z3 about three runs.
+"""The theorem of Gilbert & Lynch for strategies with unlimited memory, as a z3 query about three runs.
 
-What a replica does is an uninterpreted function over an uninterpreted sort of states: z3 may choose any memory, any
-messages and any deterministic behaviour. Only three runs are looked at, in all of which the network between N1 and the
-others is cut (or, to see that this is what matters, whole):
+A replica's behaviour is an uninterpreted function over an uninterpreted sort of states, so z3 may choose any memory,
+any messages and any deterministic behaviour. In all three runs N1 is partitioned from the other replicas. As a control,
+the query can also be run without the partition.
 
-- ``write``: N1's client writes, then the replicas on N1's side go on for some rounds;
-- ``read``: nothing was written; N2's client reads, then the replicas on its side go on for some rounds;
-- ``both``: the write as in the first run, then the read as in the second.
+- ``write``: N1's client writes, and then N1's side runs for some rounds.
+- ``read``: without a write, N2's client reads, and then N2's side runs for some rounds.
+- ``both``: the write of the first run, followed by the read of the second.
 
-In a round each replica of a side, one after the other, is given what is on its way to it from its side, one message
-after the other, and then a tick. Demanded is an answer within the rounds (availability), 0 for a read before any write,
-and the written value for a read after the write was acknowledged (linearizability). Nobody tells z3 that N2 cannot
-tell the second run from the third: that follows as the terms are equal (Gilbert & Lynch, SIGACT News 2002, section 3).
+In a round, each replica of a side in turn receives its pending messages from that side and then a tick. Availability
+requires a reply within the given rounds. Linearizability requires that a read returns 0 before any write, and the
+written value after the write was acknowledged. That N2 cannot distinguish the second run from the third is not assumed:
+it follows because the terms are equal (Gilbert & Lynch, SIGACT News 2002, section 3).
 
-That it follows for every number of rounds, and for any other order of the steps of N2's side, is an induction whose
-step is one more question: if that side is in equal states in both runs and one of its replicas reacts to the same
-thing, so it is afterwards, and has sent and answered the same.
+Induction extends the result to any number of rounds and any order of steps on N2's side. The inductive step is one more
+query: if that side has equal states in both runs and a replica handles the same trigger, then the states, messages and
+replies are equal afterwards.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from everyway.language import EverywayError, UsageError
 
 CONSISTENCY, AVAILABILITY = "consistency", "availability"
 MILLISECONDS = 60_000
-"""How long z3 may take for a question."""
+"""Time limit for each z3 query."""
 
 
 @frozen
@@ -38,7 +38,7 @@ class ScenarioAnswer:
 
     replicas: int
     rounds: int
-    """Within how many rounds an answer is demanded."""
+    """The deadline for a reply, in rounds."""
     demanded: tuple[str, ...]
     is_cut: bool
     result: str
@@ -48,27 +48,27 @@ class ScenarioAnswer:
 
 @frozen
 class Induction:
-    """The steps of the induction over rounds, each "unsat" if it cannot fail."""
+    """The z3 results of the induction over rounds. "unsat" means that the part is proved."""
 
     replicas: int
     start: str
     step: str
     conclusion: str
-    """That no strategy meets the demands once N2 has answered the same in both runs, whatever the rounds."""
+    """Whether a strategy can meet the demands if N2 gives the same reply in both runs."""
     seconds: float
 
     @property
     def is_proved(self) -> bool:
-        """Whether z3 refuted every way in which it might fail."""
+        """Whether the base case, the step and the conclusion are all proved."""
         return self.start == self.step == self.conclusion == "unsat"
 
 
 class _Local(NamedTuple):
-    """What one side knows in a run, as terms."""
+    """The state of one side of the partition in a run, as z3 terms."""
 
     states: dict[int, Any]
     links: dict[tuple[int, int], tuple[tuple[Any, Any], ...]]
-    """For each link within the side what is on its way: whether there is a message, and which."""
+    """The pending messages on each link within the side, as pairs of "was sent" and the message."""
     replies: dict[int, Any]
     """The first answer to each replica's client: an element of ``Answer``."""
 
@@ -101,13 +101,13 @@ class _Replicas:
     new: Any = field(init=False)
 
     def function(self, name: str, *sorts: Any) -> Any:
-        """Return the uninterpreted function of a name."""
+        """Return the uninterpreted function with this name, declaring it if necessary."""
         if name not in self._functions:
             self._functions[name] = self.z3.Function(name, *sorts)
         return self._functions[name]
 
     def start(self, side: tuple[int, ...]) -> _Local:
-        """Return a side at the start: nothing on its way, nobody answered."""
+        """Return the initial state of a side, with no messages and no replies."""
         states = {replica: self.z3.Const(f"start {replica + 1}", self.state) for replica in side}
         links: dict[tuple[int, int], tuple[tuple[Any, Any], ...]] = {}
         return _Local(states, links, dict.fromkeys(side, self.answer.nothing))
@@ -115,7 +115,7 @@ class _Replicas:
     def moved(
         self, local: _Local, replica: int, occasion: str, message: Any = None, given: Any = True
     ) -> _Local:
-        """Return a side after a replica has reacted to something, if that was given at all."""
+        """Return the state of a side after a replica handles a trigger. The step happens only if ``given`` holds."""
         z3 = self.z3
         side = tuple(local.states)
         state = local.states[replica]
@@ -140,7 +140,7 @@ class _Replicas:
         return _Local(states, links, replies)
 
     def round(self, local: _Local) -> _Local:
-        """Return a side after a round: everybody takes what is on its way to it, and then a tick."""
+        """Return the state of a side after each replica has handled its pending messages and a tick."""
         for replica in tuple(local.states):
             for sender in tuple(local.states):
                 under_way = local.links.get((sender, replica), ())
@@ -158,16 +158,16 @@ def ask(
     *,
     is_cut: bool = True,
 ) -> ScenarioAnswer:
-    """Ask z3 whether any strategy of any memory meets the demands on the three runs.
+    """Check with z3 whether any strategy, with unlimited memory, meets the demands on the three runs.
 
     Args:
-        replicas: how many replicas there are; a partition leaves N1 by itself.
-        rounds: within how many rounds an answer is demanded; more rounds demand less.
-        demanded: of ``CONSISTENCY`` and ``AVAILABILITY`` those that are demanded.
-        is_cut: whether the network is cut in all three runs; else everything arrives.
+        replicas: the number of replicas. The partition isolates N1.
+        rounds: the deadline for a reply, in rounds.
+        demanded: ``CONSISTENCY``, ``AVAILABILITY`` or both.
+        is_cut: whether the network is partitioned in all three runs. Otherwise every message arrives.
 
     Raises:
-        UsageError: for numbers that make no sense.
+        UsageError: if there are fewer than two replicas, or no rounds.
     """
     z3, strategy = _begin(replicas)
     if rounds < 1:
@@ -179,7 +179,7 @@ def ask(
     if is_cut:
         writing = _rounds(strategy, strategy.moved(strategy.start((0,)), 0, "write"), rounds)
         reading = _rounds(strategy, strategy.moved(strategy.start(everybody[1:]), 1, "read"), rounds)
-        # N2's side takes no step before the read: it is slow, and the write must be acknowledged all the same.
+        # N2's side may be slow and take no step before the read. The write must still be acknowledged.
         both = _rounds(strategy, strategy.moved(strategy.start(everybody[1:]), 1, "read"), rounds)
     else:
         writing = _rounds(strategy, strategy.moved(strategy.start(everybody), 0, "write"), rounds)
@@ -197,7 +197,7 @@ def ask(
 
 
 def induction(replicas: int) -> Induction:
-    """Ask z3 for the induction that makes the impossibility hold for every number of rounds."""
+    """Prove by induction that the impossibility holds for every number of rounds."""
     z3, strategy = _begin(replicas)
     started = time.monotonic()
     side = tuple(range(1, replicas))
@@ -206,7 +206,7 @@ def induction(replicas: int) -> Induction:
     one, other = (strategy.moved(strategy.start(side), 1, "read") for _ in range(2))
     start = _differs(z3, strategy, one, other)
 
-    # Any two moments at which N2's side looks the same; what was under way before is the same and stays so.
+    # Arbitrary states of N2's side. Earlier messages are equal in both runs and stay so, so they are omitted.
     def anywhere(run: str) -> _Local:
         states = {replica: z3.Const(f"state {replica} {run}", strategy.state) for replica in side}
         replies = {replica: z3.Const(f"reply {replica} {run}", strategy.answer) for replica in side}
@@ -231,7 +231,7 @@ def induction(replicas: int) -> Induction:
 
 
 def _begin(replicas: int) -> tuple[Any, _Replicas]:
-    import z3  # only when it is needed: that takes a while
+    import z3  # imported lazily because it is slow to load
 
     if replicas < 2:
         raise UsageError(f"replicas must be 2 or more, not {replicas}.")
@@ -253,7 +253,7 @@ def _rounds(strategy: _Replicas, local: _Local, rounds: int) -> _Local:
 
 
 def _difference(z3: Any, one: _Local, other: _Local) -> Any:
-    """Return that a side does not look the same in two runs."""
+    """Return the formula that a side's state differs between two runs."""
     differences = [one.states[replica] != other.states[replica] for replica in one.states]
     differences += [one.replies[replica] != other.replies[replica] for replica in one.replies]
     for link in one.links:

@@ -1,8 +1,8 @@
-"""Synthesis by counterexamples: z3 proposes tables, the explorer looks for a run that breaks them, and so on.
+"""Counterexample-guided synthesis: z3 proposes tables, and the explorer searches for runs that refute them.
 
-Solar-Lezama, Tancau, Bodik, Seshia & Saraswat, "Combinatorial sketching for finite programs" (ASPLOS 2006): every
-violation rules out all strategies that make the same choices as those on which it rests. When z3 finds no tables that
-are left, there is no strategy in the family; when the explorer finds no violation, one is found.
+Solar-Lezama, Tancau, Bodik, Seshia & Saraswat, "Combinatorial sketching for finite programs" (ASPLOS 2006). Each
+violation rules out all strategies that share the choices that it depends on. The search ends when a candidate has no
+violation, or when z3 finds no further candidate, in which case the family has no solution.
 """
 
 from __future__ import annotations
@@ -32,25 +32,25 @@ class Result(Enum):
     NONE = "none"
     """There is no strategy in the whole family."""
     UNKNOWN = "unknown"
-    """It was given up."""
+    """A limit was reached."""
 
 
 @frozen
 class Synthesis:
-    """The answer to: is there a strategy of this family that meets these demands?"""
+    """The result of searching a family for a strategy that meets some demands."""
 
     family: Family
     demands: tuple[Demand, ...]
     result: Result
     strategy: Strategy | None
-    """The one that was found; cells that are never used do nothing."""
+    """The strategy that was found, if any. Its unused cells do nothing."""
     used: frozenset[Cell]
-    """The cells that are used on some run of it."""
+    """The cells that some run of the strategy uses."""
     rounds: int
     """How many strategies were proposed."""
     seconds: float
     why: str = ""
-    """For unknown: what ended the search."""
+    """If the result is unknown: why the search stopped."""
 
 
 def synthesise(
@@ -61,17 +61,17 @@ def synthesise(
     max_seconds: Duration | None = None,
     seed: int = 0,
 ) -> Synthesis:
-    """Look for a strategy of a family that meets all demands; or find that there is none.
+    """Find a strategy in a family that meets all demands, or prove that there is none.
 
     Args:
-        family: the strategies that are looked through.
-        demands: what is demanded, each with whether the network may be cut in two.
-        max_rounds: after so many strategies the search is given up.
-        max_seconds: likewise after so long.
-        seed: of the solver, which may prefer other strategies.
+        family: the strategies to search.
+        demands: the required properties.
+        max_rounds: the maximum number of candidates.
+        max_seconds: the time limit.
+        seed: the solver's random seed, which can affect which strategy is found.
 
     Raises:
-        UsageError: if nothing is demanded.
+        UsageError: if there are no demands.
     """
     if not demands:
         raise UsageError("nothing is demanded of the strategy.")
@@ -104,14 +104,14 @@ def synthesise(
 
 
 class _Proposals:
-    """The strategies that no violation has ruled out, in z3: a Boolean for each value of each choice."""
+    """Enumerates the strategies that are not yet ruled out. z3 has one Boolean for each value of each choice."""
 
     def __init__(self, family: Family, seed: int) -> None:
         import z3
 
         self.family = family
         self.gave_up = False
-        context = z3.Context()  # of its own: what was asked before must not change what is proposed
+        context = z3.Context()  # a private context, so that candidates do not depend on earlier queries
         self._solver: Any = z3.SolverFor("QF_FD", context)
         self._solver.set("random_seed", seed)
         self._z3: Any = z3
@@ -129,7 +129,7 @@ class _Proposals:
                 self._values[part] = values
 
     def next(self) -> Strategy | None:
-        """Return a strategy that is left; None if there is none, or if z3 gave up."""
+        """Return a remaining strategy, or None if there is none or z3 gave up."""
         answer = self._solver.check()
         if answer != self._z3.sat:
             self.gave_up = answer == self._z3.unknown
@@ -146,7 +146,7 @@ class _Proposals:
         return Strategy(self.family, moves)
 
     def rule_out(self, strategy: Strategy, parts: frozenset[Part]) -> None:
-        """Rule out all strategies that make these choices as one does, under any names."""
+        """Rule out all strategies that agree with this one on ``parts``, up to symmetry."""
         made = [(part, part_of(strategy.moves[part.cell], part)) for part in parts]
         for renaming in self._renamings:
             alike = frozenset(renaming.part(part, value) for part, value in made)

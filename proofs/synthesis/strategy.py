@@ -1,8 +1,8 @@
-"""Strategies: what each replica of a register does, as finite tables; and the families that are searched.
+"""Strategies for a replicated register as finite transition tables, and the families of them that are searched.
 
-A strategy says, for each replica, each of its states and each occasion, which state comes next, what is sent to each
-other replica, and what the waiting client is answered. The client's own request is not part of the state: an answer
-that nobody waits for goes nowhere, so a strategy need not remember whether anybody waits.
+For each replica, state and trigger, a strategy gives the next state, the message to each other replica, and the reply
+to the client. The client's pending request is not part of the state. A reply is discarded if no client is waiting, so a
+strategy need not remember whether one is.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import NamedTuple
 from attrs import field, frozen
 
 from everyway.language import UsageError
+from everyway.language.naming import counted
 
 WRITE, READ, TICK, RECEIVE = "write", "read", "tick", "receive"
 NOTHING = -1
@@ -21,17 +22,17 @@ NOTHING = -1
 
 
 class Occasion(NamedTuple):
-    """What a replica may have to react to."""
+    """An event that a replica handles: a request, a tick or a message."""
 
     kind: str
     sender: int = -1
-    """Who sent the message that is received; the replica's number, from 0."""
+    """For a message: the index of the sending replica, from 0."""
     message: int = 0
-    """Which message, from 1."""
+    """For a message: its type, from 1."""
 
 
 class Cell(NamedTuple):
-    """One place of the tables: a replica in a state, on an occasion."""
+    """A position in the tables: a replica, one of its states, and a trigger."""
 
     replica: int
     state: int
@@ -39,13 +40,13 @@ class Cell(NamedTuple):
 
 
 class Move(NamedTuple):
-    """What a strategy has in a cell."""
+    """The contents of a cell: the next state, the messages to send, and the reply."""
 
     next: int
     sends: tuple[int, ...]
     """For each other replica, in order: the number of the message that is sent to it, or 0."""
     reply: int
-    """What the client is answered: 0 or 1, or ``NOTHING``. What acknowledges a write is no value."""
+    """The reply to the client: 0, 1 or ``NOTHING``. The value is ignored for a write."""
 
 
 class Part(NamedTuple):
@@ -58,7 +59,7 @@ class Part(NamedTuple):
 
 
 def part_of(move: Move, part: Part) -> int:
-    """Return what a move says of one part of its cell."""
+    """Return the value that a table entry gives to one choice."""
     match part.what:
         case "next":
             return move.next
@@ -69,20 +70,20 @@ def part_of(move: Move, part: Part) -> int:
 
 @frozen
 class Family:
-    """All strategies of one size. Replica N1 serves the client that writes, the others clients that read.
+    """All strategies of one size. Replica N1 serves the writing client, and the others serve reading clients.
 
-    Raises ``UsageError`` for sizes that make no sense.
+    Raises ``UsageError`` if a size is too small.
     """
 
     replicas: int = 2
     states: int = 2
-    """How many states each replica has; it begins in the first."""
+    """The number of states of each replica. State 0 is initial."""
     messages: int = 1
-    """How many different messages there are."""
+    """The number of message types."""
     reads_everywhere: bool = False
     """Whether N1's client may read too."""
     ticks: bool = True
-    """Whether a replica may do something on a tick, at any moment: without, it acts only on requests and messages."""
+    """Whether replicas may take spontaneous steps (ticks). Otherwise they act only on requests and messages."""
 
     def __attrs_post_init__(self) -> None:
         for name, least in (("replicas", 2), ("states", 1), ("messages", 1)):
@@ -94,13 +95,13 @@ class Family:
         return tuple(other for other in range(self.replicas) if other != replica)
 
     def requests(self, replica: int) -> tuple[str, ...]:
-        """Return what a replica's client may ask for."""
+        """Return the kinds of request that a replica's client may send."""
         if replica:
             return (READ,)
         return (WRITE, READ) if self.reads_everywhere else (WRITE,)
 
     def occasions(self, replica: int) -> Iterator[Occasion]:
-        """Yield what a replica may have to react to."""
+        """Yield all triggers of a replica."""
         yield from (Occasion(request) for request in self.requests(replica))
         yield Occasion(TICK)
         for sender in self.others(replica):
@@ -108,7 +109,7 @@ class Family:
                 yield Occasion(RECEIVE, sender, message)
 
     def cells(self) -> Iterator[Cell]:
-        """Yield all places of the tables."""
+        """Yield all cells of the tables."""
         for replica in range(self.replicas):
             for state in range(self.states):
                 for occasion in self.occasions(replica):
@@ -132,7 +133,7 @@ class Family:
 
     @property
     def size(self) -> int:
-        """How many strategies there are."""
+        """The number of strategies."""
         count = 1
         for cell in self.cells():
             for _, values in self.parts(cell):
@@ -140,7 +141,7 @@ class Family:
         return count
 
     def renamings(self) -> Iterator[Renaming]:
-        """Yield every way to rename states but the first, messages, and replicas that only read; itself first."""
+        """Yield every permutation of non-initial states, message types and reading replicas, the identity first."""
         later = range(1, self.states)
         readers = range(1, self.replicas)
         state_names = [(0, *names) for names in itertools.permutations(later)]
@@ -152,14 +153,14 @@ class Family:
 
     def __str__(self) -> str:
         return (
-            f"{_counted(self.replicas, 'replica')} of {_counted(self.states, 'state')}, "
-            f"{_counted(self.messages, 'kind')} of message"
+            f"{counted(self.replicas, 'replica')} of {counted(self.states, 'state')}, "
+            f"{counted(self.messages, 'kind')} of message"
         )
 
 
 @frozen
 class Renaming:
-    """Other names for the replicas, states and messages of a strategy, which then does the same under these names."""
+    """A symmetry of strategies: a permutation of replicas, states and message types."""
 
     replicas: tuple[int, ...]
     states: tuple[tuple[int, ...], ...]
@@ -180,13 +181,13 @@ class Renaming:
 
 @frozen
 class Strategy:
-    """What every replica does: a move for each cell of a family."""
+    """The behaviour of all replicas: an entry for each cell of a family."""
 
     family: Family
     moves: Mapping[Cell, Move] = field(hash=False)
 
     def restricted(self, cells: frozenset[Cell]) -> Strategy:
-        """Return the strategy in which all cells but these do nothing: the same where these are all that is used."""
+        """Return a copy in which all other cells do nothing. It is equivalent if only these cells are used."""
         moves = {
             cell: move if cell in cells else Move(cell.state, (0,) * (self.family.replicas - 1), NOTHING)
             for cell, move in self.moves.items()
@@ -200,7 +201,7 @@ def name_of(replica: int) -> str:
 
 
 def describe_occasion(family: Family, occasion: Occasion) -> str:
-    """Return an occasion in words."""
+    """Return a trigger as text."""
     if occasion.kind != RECEIVE:
         return occasion.kind
     message = f"message {occasion.message}" if family.messages > 1 else "message"
@@ -208,7 +209,7 @@ def describe_occasion(family: Family, occasion: Occasion) -> str:
 
 
 def format_sends(family: Family, cell: Cell, move: Move) -> str:
-    """Return in words what a move sends."""
+    """Return the messages that a table entry sends, as text."""
     sent = [
         f"{message} to {name_of(other)}" if family.messages > 1 else name_of(other)
         for other, message in zip(family.others(cell.replica), move.sends, strict=True)
@@ -220,11 +221,7 @@ def format_sends(family: Family, cell: Cell, move: Move) -> str:
 
 
 def describe_reply(family: Family, cell: Cell, move: Move) -> str:
-    """Return in words what a move answers."""
+    """Return the reply of a table entry, as text."""
     if move.reply == NOTHING:
         return "-"
     return str(move.reply) if READ in family.requests(cell.replica) else "done"
-
-
-def _counted(number: int, noun: str) -> str:
-    return f"{number} {noun}{'' if number == 1 else 's'}"

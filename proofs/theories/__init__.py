@@ -1,1 +1,1 @@
-"""The protocols as first-order theories, one file each, with their lemmas and the mistakes that break them."""
+"""The protocols as first-order theories, one per file, with their lemmas and their faulty variants."""

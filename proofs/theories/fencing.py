@@ -1,8 +1,8 @@
-"""A lock whose holders may be late, and a storage that checks fencing tokens.
+"""A lock whose holders may pause, and a storage service that checks fencing tokens.
 
 Kleppmann, How to do distributed locking (2016), "Making the lock safe with fencing"; Gray & Cheriton, Leases (SOSP
-1989). A lease may run out at any moment, so the lock may be granted again while its last holder still takes itself for
-the holder. Nothing is said of time.
+1989). A lease may expire at any moment, so the lock may be granted again while the previous holder still believes that
+it holds it. The theory makes no timing assumptions.
 """
 
 from __future__ import annotations
@@ -36,16 +36,16 @@ class Token(Ordered):
 
 
 class Fencing(Theory):
-    """The storage accepts no write of an earlier holder of the lock after one of a later holder."""
+    """The storage never accepts a write from an earlier lock holder after one from a later holder."""
 
     granted = Relation(Client, Token)
     """The lock service granted the lock to the client with this token."""
     accepted = Relation(Token)
     """The storage accepted a write with this token."""
     refuses = Relation(Token)
-    """The storage has seen a higher token than this one: what it compares with."""
+    """The storage has seen a higher token, so it rejects this one."""
     accepted_after = Relation(Token, Token)
-    """A write with the first token was accepted when one with the second had been."""
+    """A write with the first token was accepted after a write with the second."""
 
     @initially
     def nothing_has_happened(self) -> Formula:
@@ -64,7 +64,7 @@ class Fencing(Theory):
         return self.accepts(k, when(self.granted(c, k), ~self.refuses(k)))
 
     def accepts(self, k: Token, step: Step) -> Step:
-        """Return the step with which a write is accepted."""
+        """Extend a step with the effects of accepting a write."""
         return (
             step.add_all(self.accepted_after, lambda i, j: (i == k) & self.accepted(j))
             .add(self.accepted(k))
@@ -79,7 +79,7 @@ class Fencing(Theory):
     @goal
     @lemma
     def writes_never_go_back(self, j: Token, k: Token) -> Formula:
-        """After a write with one token none with a lower one is accepted."""
+        """After a write is accepted, no write with a lower token is accepted."""
         return given(self.accepted_after(k, j)).then(j <= k)
 
     @goal
@@ -89,17 +89,17 @@ class Fencing(Theory):
         return given(self.granted(c, k), self.granted(d, k)).then(c == d)
 
 
-# What goes wrong.
+# Faulty variants.
 
 
 class NoFencing(Fencing):
-    """The storage does not look at tokens."""
+    """The storage does not check tokens."""
 
     variant = "no-fencing"
 
     @action
     def write(self, c: Client, k: Token) -> Step:
-        """The storage accepts a write of whoever was granted the lock."""
+        """The storage accepts a write from any client that was ever granted the lock."""
         return self.accepts(k, when(self.granted(c, k)))
 
 
@@ -115,7 +115,7 @@ class ForgetfulStorage(Fencing):
 
 
 class ForgetOnCrash(Fencing):
-    """The lock service counts its tokens in memory, and may give one out again."""
+    """The lock service keeps its token counter in memory, and may issue a token twice."""
 
     variant = "forget-on-crash"
 

@@ -1,4 +1,4 @@
-"""A local message table (transactional outbox) with a consumer that carries out each message once.
+"""A transactional outbox (local message table) with a consumer that processes each message once.
 
 Pritchett, BASE: an ACID alternative (2008); Helland, Life beyond distributed transactions (2007). The relay and the
 consumer may crash at any moment, confirmations may be lost, and the broker may deliver again until it is acknowledged.
@@ -24,30 +24,30 @@ from everyway.proofs.language import (
 
 
 class Message(Sort):
-    """A message, and the order that it is about."""
+    """A message and the order that it describes."""
 
 
 class Outbox(Theory):
-    """Every order is carried out at most once, no order is lost, and nothing is carried out that was not ordered."""
+    """Every order is processed at most once, no order is lost, and only orders are processed."""
 
-    note = "That every order is carried out at last is a promise over time, which induction does not decide."
+    note = "That every order is eventually processed is a liveness property, which this proof does not cover."
 
     ordered = Relation(Message)
-    """The order's row stands in the producer's database."""
+    """The order is in the producer's database."""
     outbox = Relation(Message)
-    """The message stands in the table beside it."""
+    """The message is in the outbox table."""
     fetched = Relation(Message)
     """The relay has read the message; volatile."""
     confirmed = Relation(Message)
-    """The relay knows that the broker keeps the message; volatile."""
+    """The broker has confirmed the message to the relay; volatile."""
     queued = Relation(Message)
-    """The broker keeps the message."""
+    """The broker holds the message."""
     seen = Relation(Message)
-    """The consumer has written down in its database that it carried out the message."""
+    """The consumer has recorded in its database that it processed the message."""
     effect = Relation(Message)
-    """The message was carried out."""
+    """The message was processed."""
     repeated = Relation(Message)
-    """The message was carried out more than once."""
+    """The message was processed more than once."""
 
     @initially
     def nothing_has_happened(self) -> Formula:
@@ -74,12 +74,12 @@ class Outbox(Theory):
 
     @action
     def publish(self, m: Message) -> Step:
-        """The relay hands the message to the broker, and does not hear whether that worked."""
+        """The relay sends the message to the broker, and the confirmation is lost."""
         return when(self.fetched(m)).add(self.queued(m))
 
     @action
     def publish_and_hear(self, m: Message) -> Step:
-        """The relay hands the message to the broker, which confirms that it keeps it."""
+        """The relay sends the message to the broker and receives a confirmation."""
         return when(self.fetched(m)).add(self.queued(m), self.confirmed(m))
 
     @action
@@ -89,84 +89,84 @@ class Outbox(Theory):
 
     @action
     def crash_relay(self) -> Step:
-        """The relay crashes and comes up again; what it had in memory is lost."""
+        """The relay crashes and restarts, losing its memory."""
         return when().remove_all(self.fetched).remove_all(self.confirmed)
 
     @action
     def carry_out(self, m: Message) -> Step:
-        """The consumer carries out a message and writes down that it did, in one local transaction."""
+        """The consumer processes a message and records this, in one local transaction."""
         return self.carried_out(m, when(self.queued(m), ~self.seen(m)).add(self.seen(m)))
 
     def carried_out(self, m: Message, step: Step) -> Step:
-        """Return the step with which a message is carried out, once more if it was already."""
+        """Extend a step with the effects of processing a message, noting whether it is a repeat."""
         return step.add_all(self.repeated, lambda x: (x == m) & self.effect(m)).add(self.effect(m))
 
     @action
     def acknowledge(self, m: Message) -> Step:
-        """The consumer acknowledges what it has carried out, now or earlier, and the broker drops it."""
+        """The consumer acknowledges a processed message, and the broker deletes it."""
         return when(self.queued(m), self.seen(m)).remove(self.queued(m))
 
     @lemma
     def seen_exactly_if_carried_out(self, m: Message) -> Formula:
-        """What was carried out is written down, and nothing else."""
+        """A message is recorded as processed exactly if it was processed."""
         return self.seen(m).iff(self.effect(m))
 
     @lemma
     def table_holds_orders(self, m: Message) -> Formula:
-        """The table holds messages of orders that were taken, and so do the relay and the broker."""
+        """The table, the relay and the broker hold only messages of orders that were taken."""
         return given(any_of(self.outbox(m), self.fetched(m), self.queued(m))).then(self.ordered(m))
 
     @lemma
     def confirmed_is_kept(self, m: Message) -> Formula:
-        """What was confirmed is with the broker, or was carried out."""
+        """A confirmed message is at the broker or has been processed."""
         return given(self.confirmed(m)).then(self.queued(m) | self.effect(m))
 
     @lemma
     @goal
     def exactly_one_effect(self, m: Message) -> Formula:
-        """Nothing is carried out twice."""
+        """No message is processed twice."""
         return ~self.repeated(m)
 
     @lemma
     @goal
     def nothing_is_lost(self, m: Message) -> Formula:
-        """An order stands in the table, or is with the broker, or was carried out."""
+        """Every order is in the table, is at the broker, or has been processed."""
         return given(self.ordered(m)).then(any_of(self.outbox(m), self.queued(m), self.effect(m)))
 
     @lemma
     @goal
     def no_phantom(self, m: Message) -> Formula:
-        """Only what was ordered is carried out."""
+        """Only orders that were taken are processed."""
         return given(self.effect(m)).then(self.ordered(m))
 
 
-# What goes wrong.
+# Faulty variants.
 
 
 class NoDedup(Outbox):
-    """The consumer does not look whether it has carried out a message already."""
+    """The consumer does not check whether it has already processed a message."""
 
     variant = "no-dedup"
 
     @action
     def carry_out(self, m: Message) -> Step:
-        """The consumer carries out whatever is delivered."""
+        """The consumer processes every delivered message."""
         return self.carried_out(m, when(self.queued(m)).add(self.seen(m)))
 
 
 class NotedSeparately(Outbox):
-    """The consumer writes down what it has carried out in a transaction of its own, and may crash in between."""
+    """The consumer records a processed message in a separate transaction, and may crash in between."""
 
     variant = "noted-separately"
 
     @action
     def carry_out(self, m: Message) -> Step:
-        """The consumer carries out a message that is not written down."""
+        """The consumer processes a message that is not recorded as processed."""
         return self.carried_out(m, when(self.queued(m), ~self.seen(m)))
 
     @action
     def write_down(self, m: Message) -> Step:
-        """The consumer writes down that it has carried out a message."""
+        """The consumer records that it has processed a message."""
         return when(self.effect(m)).add(self.seen(m))
 
 
@@ -182,33 +182,33 @@ class DeleteFirst(Outbox):
 
 
 class AcknowledgeFirst(Outbox):
-    """The consumer acknowledges a message before it has carried it out, and may crash in between."""
+    """The consumer acknowledges a message before processing it, and may crash in between."""
 
     variant = "acknowledge-first"
 
     @action
     def acknowledge(self, m: Message) -> Step:
-        """The consumer acknowledges what it is given."""
+        """The consumer acknowledges any delivered message."""
         return when(self.queued(m)).remove(self.queued(m))
 
 
 class DatabaseFirst(Outbox):
-    """There is no table: the producer writes its order, and tells the broker in a step of its own."""
+    """There is no outbox: the producer writes the order, and then publishes it in a separate step."""
 
     variant = "database-first"
 
     @action
     def take_order(self, m: Message) -> Step:
-        """The producer writes the order alone, and keeps in memory what it has to publish."""
+        """The producer writes only the order, and keeps the message to publish in memory."""
         return when(~self.ordered(m)).add(self.ordered(m), self.fetched(m))
 
 
 class BrokerFirst(Outbox):
-    """There is no table: the producer tells the broker first, and then writes its order, if that still works."""
+    """There is no outbox: the producer publishes first, and then writes the order, which may fail."""
 
     variant = "broker-first"
 
     @action
     def publish(self, m: Message) -> Step:
-        """The producer hands a message to the broker, whatever becomes of the order."""
+        """The producer publishes a message whether or not the order is ever written."""
         return when().add(self.queued(m))

@@ -47,11 +47,11 @@ class Ballot(Ordered):
 
 
 class Value(Sort):
-    """What may be chosen."""
+    """A value that may be chosen."""
 
 
 class SingleDecree(Theory):
-    """What the nodes of Paxos do."""
+    """The actions of single-decree Paxos, without lemmas or goals."""
 
     member = Relation(Acceptor, Majority, fixed=True)
 
@@ -60,7 +60,7 @@ class SingleDecree(Theory):
     promised = Relation(Acceptor, Ballot)
     """1b: the acceptor answered that request."""
     left = Relation(Acceptor, Ballot)
-    """The acceptor takes no more part in the ballot, as it promised a higher one."""
+    """The acceptor no longer takes part in the ballot, because it promised a higher one."""
     proposed = Relation(Ballot, Value)
     """2a: the ballot's proposer asked to accept the value."""
     voted = Relation(Acceptor, Ballot, Value)
@@ -155,24 +155,24 @@ class Paxos(SingleDecree):
 
     @lemma
     def votes_are_for_proposals(self, a: Acceptor, b: Ballot, v: Value) -> Formula:
-        """Only what was proposed is accepted."""
+        """Only proposed values are accepted."""
         return given(self.voted(a, b, v)).then(self.proposed(b, v))
 
     @lemma
     def chosen_by_a_majority(self, b: Ballot, v: Value) -> Formula:
-        """What is chosen was accepted by a majority."""
+        """A chosen value was accepted by a majority."""
         return given(self.chosen(b, v)).then(exists(Majority, lambda q: self.accepted_by_all(q, b, v)))
 
     @lemma
     def promises_are_kept(self, a: Acceptor, b: Ballot, c: Ballot) -> Formula:
-        """Who answered a request has left all lower ballots."""
+        """An acceptor that promised a ballot has left all lower ballots."""
         return given(self.promised(a, b), c < b).then(self.left(a, c))
 
     @lemma
     def nothing_else_can_be_chosen_below(
         self, b: Ballot, v: Value, c: Ballot, w: Value, q: Majority
     ) -> Formula:
-        """Below a proposal no other value can be chosen any more: of every majority someone left without that vote."""
+        """No other value can be chosen in a lower ballot: some member of every majority left it without that vote."""
         return given(self.proposed(b, v), c < b, v != w).then(
             exists(Acceptor, lambda a: self.member(a, q) & self.left(a, c) & ~self.voted(a, c, w))
         )
@@ -183,7 +183,7 @@ class Paxos(SingleDecree):
         return given(self.chosen(b, v), self.chosen(c, w)).then(v == w)
 
 
-# What goes wrong.
+# Faulty variants.
 
 
 class IgnoreHighest(Paxos):
@@ -193,14 +193,14 @@ class IgnoreHighest(Paxos):
 
     @action
     def propose(self, b: Ballot, q: Majority, v: Value) -> Step:
-        """Phase 2a, without a look at the votes that the answers carry."""
+        """Phase 2a, ignoring the votes in the replies."""
         return when(self.promised_by_all(q, b), for_all(Value, lambda w: ~self.proposed(b, w))).add(
             self.proposed(b, v)
         )
 
 
 class AdoptAny(Paxos):
-    """A proposer takes over the value of some vote that it hears of, not of the highest one."""
+    """A proposer adopts the value of any reported vote instead of the highest one."""
 
     variant = "adopt-any"
 
@@ -221,7 +221,7 @@ class PromiseNotStored(Paxos):
 
 
 class AcceptUnchecked(Paxos):
-    """An acceptor accepts whatever is proposed, also if it has promised a higher number."""
+    """An acceptor accepts every proposal, even if it has promised a higher number."""
 
     variant = "accept-unchecked"
 
@@ -238,7 +238,7 @@ class SharedNumber(Paxos):
 
     @action
     def propose(self, b: Ballot, q: Majority, m: Ballot, v: Value) -> Step:
-        """Phase 2a, also if another proposer has proposed under the number already."""
+        """Phase 2a, even if another proposer has already used the number."""
         return when(
             self.promised_by_all(q, b),
             any_of(self.nobody_voted_below(b, q), self.highest_vote_below(b, q, m, v)),
@@ -246,18 +246,18 @@ class SharedNumber(Paxos):
 
 
 class HalfQuorum(Paxos):
-    """Half of the acceptors are taken for a majority, so that two "majorities" need not meet."""
+    """Half of the acceptors count as a majority, so two "majorities" need not intersect."""
 
     variant = "half-quorum"
 
     @axiom
     def any_two_majorities_meet(self, p: Majority, q: Majority) -> Formula:
-        """A "majority" has an acceptor; nothing is said of two of them."""
+        """A "majority" is not empty, but two of them need not intersect."""
         return exists(Acceptor, lambda a: self.member(a, p))
 
 
 class LearnFromOne(Paxos):
-    """A learner takes a value for chosen once one acceptor has accepted it."""
+    """A learner considers a value chosen as soon as one acceptor has accepted it."""
 
     variant = "learn-from-one"
 

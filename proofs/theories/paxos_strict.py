@@ -1,7 +1,8 @@
-"""Paxos as some study notes tell it: an acceptor accepts only a number *greater* than the one that it promised.
+"""Paxos as it is commonly taught: an acceptor accepts only a number *greater* than the one that it promised.
 
-The proposer asks to accept number n only after a majority has promised n, and each of those refuses n for ever after.
-So at most a minority can accept, and nothing is ever chosen: a protocol that is safe because it does nothing.
+A proposer asks to accept number n only after a majority has promised n, and all of those acceptors then refuse n
+forever. At most a minority can accept, so nothing is ever chosen, and the protocol is safe only vacuously. The correct
+rule is "greater than or equal" (Lamport, Paxos made simple, 2001, section 2.2).
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from .paxos import Acceptor, Ballot, Majority, SingleDecree, Value
 class PaxosStrict(SingleDecree):
     """If acceptors accept only numbers greater than what they promised, no value is ever chosen."""
 
-    note = "That nobody can ever learn a value is the point. Real Paxos accepts what is not lower than the promise."
+    note = "The action learn is expected to be impossible. Real Paxos also accepts a number equal to the promise."
 
     took_part = Relation(Acceptor, Ballot)
     """The acceptor accepted something in the ballot."""
@@ -44,12 +45,12 @@ class PaxosStrict(SingleDecree):
         return self.accepted(a, b, v, when(self.proposed(b, v), ~self.left(a, b), ~self.promised(a, b)))
 
     def accepted(self, a: Acceptor, b: Ballot, v: Value, step: Step) -> Step:
-        """Return the step with which an acceptor accepts."""
+        """Extend a step with the effects of accepting a proposal."""
         return step.add(self.voted(a, b, v), self.took_part(a, b))
 
     @lemma
     def votes_are_for_proposals(self, a: Acceptor, b: Ballot, v: Value) -> Formula:
-        """Only what was proposed is accepted, and who accepts takes part."""
+        """Only proposed values are accepted, and an acceptor that accepts one takes part in its ballot."""
         return given(self.voted(a, b, v)).then(self.proposed(b, v), self.took_part(a, b))
 
     @lemma
@@ -61,7 +62,7 @@ class PaxosStrict(SingleDecree):
 
     @lemma
     def promisers_do_not_vote(self, b: Ballot, v: Value) -> Formula:
-        """What is proposed was promised by all of some majority, none of whom ever accepts it."""
+        """A proposal's ballot was promised by a majority, none of whose members ever accepts it."""
         return given(self.proposed(b, v)).then(
             exists(Majority, lambda q: self.promised_by_all(q, b) & self.without_votes(q, b))
         )
@@ -79,7 +80,7 @@ class PaxosStrict(SingleDecree):
 
 
 class NotLower(PaxosStrict):
-    """Accepting what is not lower than the promise, as real Paxos does, lets values be chosen."""
+    """Accepting a number equal to the promise, as real Paxos does, lets values be chosen."""
 
     variant = "not-lower"
 
@@ -90,7 +91,7 @@ class NotLower(PaxosStrict):
 
 
 class PromisedByAny(PaxosStrict):
-    """A proposer that does not wait for promises leaves acceptors that may accept."""
+    """If a proposer does not wait for promises, acceptors that made none can accept its proposal."""
 
     variant = "no-promise-needed"
 

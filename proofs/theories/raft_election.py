@@ -1,8 +1,8 @@
-"""Raft's election of a leader.
+"""Raft's leader election.
 
-Ongaro & Ousterhout, In search of an understandable consensus algorithm (2014), section 5.2. Only elections: logs, and
-the check that a candidate's log is up to date, come on top and only make servers refuse more votes. Messages are never
-removed. A server's current term is kept as the set of terms that it has left behind.
+Ongaro & Ousterhout, In search of an understandable consensus algorithm (2014), section 5.2. Logs are omitted: the check
+that a candidate's log is up to date only makes servers refuse more votes. Messages are never removed. A server's
+current term is represented by the set of terms that it has left.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ class Term(Ordered):
 class RaftElection(Theory):
     """Election safety: at most one leader is elected in a term."""
 
-    note = "About elections alone; that logs agree is not part of it."
+    note = "This covers elections only, not log replication."
 
     member = Relation(Server, Majority, fixed=True)
 
@@ -89,7 +89,7 @@ class RaftElection(Theory):
 
     @action
     def grant_vote(self, s: Server, t: Term, c: Server) -> Step:
-        """A server votes for at most one candidate in a given term, first come, first served; for that one again."""
+        """A server grants its vote to the first candidate that asks in a term, and may repeat that vote."""
         return (
             when(self.requested(c, t), self.may_vote(s, t) | (~self.past(s, t) & self.voted(s, t, c)))
             .add(self.voted(s, t, c), self.granted(s, t, c))
@@ -112,7 +112,7 @@ class RaftElection(Theory):
 
     @action
     def hear_of_term(self, s: Server, t: Term) -> Step:
-        """A server that sees a larger term goes over to it."""
+        """A server that sees a higher term moves to it."""
         return when().add_all(self.past, lambda x, u: (x == s) & (u < t))
 
     @action
@@ -122,7 +122,7 @@ class RaftElection(Theory):
 
     @lemma
     def granted_was_voted(self, s: Server, t: Term, c: Server) -> Formula:
-        """Who granted its vote has it written down."""
+        """A server that granted its vote has stored it."""
         return given(self.granted(s, t, c)).then(self.voted(s, t, c))
 
     @lemma
@@ -142,7 +142,7 @@ class RaftElection(Theory):
 
 
 class RaisesTermOnRestart(RaftElection):
-    """A right alternative: votes are kept in memory only, but a server that restarts goes on to a new term."""
+    """A correct alternative: votes are kept only in memory, but a restarted server moves to a new term."""
 
     variant = "raises-term-on-restart"
 
@@ -157,7 +157,7 @@ class RaisesTermOnRestart(RaftElection):
 
     @lemma
     def granted_was_voted(self, s: Server, t: Term, c: Server) -> Formula:
-        """Who granted its vote remembers it, or is past that term."""
+        """A server that granted its vote remembers it, or has left that term."""
         return given(self.granted(s, t, c)).then(self.voted(s, t, c) | self.past(s, t))
 
     @lemma
@@ -166,11 +166,11 @@ class RaisesTermOnRestart(RaftElection):
         return given(self.granted(s, t, c), self.granted(s, t, d)).then(c == d)
 
 
-# What goes wrong.
+# Faulty variants.
 
 
 class AnyReplyCounts(RaftElection):
-    """A candidate counts every reply, also a refusal: "more than half replied"."""
+    """A candidate counts every reply as a vote, even a refusal."""
 
     variant = "any-reply-counts"
 
@@ -203,11 +203,11 @@ class VotesTwice(RaftElection):
 
 
 class HalfQuorum(RaftElection):
-    """Half of the servers are taken for a majority, so that two "majorities" need not meet."""
+    """Half of the servers count as a majority, so two "majorities" need not intersect."""
 
     variant = "half-quorum"
 
     @axiom
     def any_two_majorities_meet(self, p: Majority, q: Majority) -> Formula:
-        """A "majority" has a server; nothing is said of two of them."""
+        """A "majority" is not empty, but two of them need not intersect."""
         return exists(Server, lambda s: self.member(s, p))

@@ -1,14 +1,13 @@
-"""A register kept by majorities, with one writer.
+"""A single-writer register replicated with majority quorums.
 
 Attiya, Bar-Noy & Dolev, Sharing memory robustly in message-passing systems (JACM 1995).
 
-The writer numbers its values, so that versions stand for values. A register of a single writer is atomic
-(linearizable) exactly if a read returns a version that was written, none older than one whose write had ended before
-the read began, and none older than what a read returned that had ended before (Lamport, On interprocess communication,
-1986). ``required`` keeps, for each read, the versions that it must not fall behind.
+The writer numbers its values, so a version identifies a value. A single-writer register is atomic (linearizable)
+exactly if every read returns a written version that is at least as new as those of all writes and reads that ended
+before it began (Lamport, On interprocess communication, 1986). ``required`` records these versions for each read.
 
-A node's version is kept as the set of invoked versions that it has reached. That only grows, so that "all of a majority
-have reached it" stands for as many acknowledgements, early or late.
+A node's version is represented by the set of invoked versions that it has reached. This set only grows, so "a majority
+has reached the version" models a majority of acknowledgements, however late they arrive.
 """
 
 from __future__ import annotations
@@ -59,11 +58,11 @@ class Read(Sort):
 
 
 class MajorityRegister(Theory):
-    """A register with one writer, kept by majorities, is atomic: no read falls behind what ended before it began."""
+    """A single-writer majority register is atomic: no read returns an older value than a completed operation."""
 
     member = Relation(Node, Majority, fixed=True)
     zero = constant(Version)
-    """What the register holds at the start."""
+    """The initial version."""
 
     invoked = Relation(Version)
     """The write has begun."""
@@ -128,7 +127,7 @@ class MajorityRegister(Theory):
         return when(self.invoked(t)).add_all(self.reached, self.stored_at(n, t))
 
     def stored_at(self, n: Node, t: Version) -> Callable[[Node, Version], Formula]:
-        """Return what is reached when a node stores a version."""
+        """Return the condition for the tuples that ``reached`` gains when a node stores a version."""
         return lambda m, u: all_of(m == n, u <= t, self.invoked(u))
 
     @action
@@ -186,17 +185,17 @@ class MajorityRegister(Theory):
 
     @lemma
     def copies_were_invoked(self, n: Node, t: Version) -> Formula:
-        """Nodes keep what was written."""
+        """Nodes hold only versions whose write has begun."""
         return given(self.reached(n, t)).then(self.invoked(t))
 
     @lemma
     def answers_were_invoked(self, r: Read, n: Node, t: Version) -> Formula:
-        """Answers tell of what was written."""
+        """Answers contain only versions whose write has begun."""
         return given(self.answer(r, n, t)).then(self.invoked(t))
 
     @lemma
     def selected_was_invoked(self, r: Read, t: Version) -> Formula:
-        """Readers select what was written."""
+        """Readers select only versions whose write has begun."""
         return given(self.selected(r, t)).then(self.invoked(t))
 
     @lemma
@@ -206,12 +205,12 @@ class MajorityRegister(Theory):
 
     @lemma
     def written_is_kept(self, t: Version) -> Formula:
-        """What was written is kept by a majority."""
+        """The version of a completed write is stored by a majority."""
         return given(self.written(t)).then(exists(Majority, lambda q: self.kept_by_all(q, t)))
 
     @lemma
     def returned_is_kept(self, r: Read, t: Version) -> Formula:
-        """What a read returned is kept by a majority."""
+        """A version that a read returned is stored by a majority."""
         return given(self.returned(r, t)).then(exists(Majority, lambda q: self.kept_by_all(q, t)))
 
     @lemma
@@ -226,7 +225,7 @@ class MajorityRegister(Theory):
 
     @lemma
     def required_is_heard_of(self, r: Read, t: Version) -> Formula:
-        """What a read must not fall behind is kept by a majority, and whoever of it has answered told so."""
+        """A version that a read requires is stored by a majority, whose answers to that read are at least as new."""
         return given(self.required(r, t)).then(
             exists(
                 Majority,
@@ -241,7 +240,7 @@ class MajorityRegister(Theory):
 
     @lemma
     def selected_is_not_behind(self, r: Read, t: Version, u: Version) -> Formula:
-        """A reader selects nothing older than what it must not fall behind."""
+        """A reader never selects a version older than one that its read requires."""
         return given(self.selected(r, t), self.required(r, u)).then(u <= t)
 
     @goal
@@ -255,7 +254,7 @@ class MajorityRegister(Theory):
         return given(self.returned(r, t), self.required(r, u)).then(u <= t)
 
 
-# What goes wrong.
+# Faulty variants.
 
 
 class NoWriteBack(MajorityRegister):
@@ -294,7 +293,7 @@ class ReadFromOne(MajorityRegister):
 
 
 class NoTagCheck(MajorityRegister):
-    """A node stores whatever comes in, also if it has something later."""
+    """A node stores every incoming version, even if it has a later one."""
 
     variant = "no-tag-check"
 
@@ -315,16 +314,16 @@ class ForgetOnCrash(MajorityRegister):
 
     @action
     def crash(self, n: Node) -> Step:
-        """A node crashes and comes up again."""
+        """A node crashes and restarts."""
         return when().remove_all(self.reached, lambda m, t: (m == n) & (t != self.zero()))
 
 
 class HalfQuorum(MajorityRegister):
-    """Half of the nodes are taken for a majority, so that two "majorities" need not meet."""
+    """Half of the nodes count as a majority, so two "majorities" need not intersect."""
 
     variant = "half-quorum"
 
     @axiom
     def any_two_majorities_meet(self, p: Majority, q: Majority) -> Formula:
-        """A "majority" has a node; nothing is said of two of them."""
+        """A "majority" is not empty, but two of them need not intersect."""
         return exists(Node, lambda n: self.member(n, p))

@@ -1,7 +1,7 @@
-"""Split brain: the network falls into pieces, nodes notice one by one, and only a piece with a majority goes on.
+"""Split brain: the network is partitioned, nodes notice one by one, and only a piece with a majority continues.
 
 Davidson, Garcia-Molina & Skeen, Consistency in partitioned networks (1985), section 3.1; Gifford, Weighted voting for
-replicated data (SOSP 1979). A way in which the network can fall into pieces is an element of its own.
+replicated data (SOSP 1979). Each way of dividing the network into pieces is an element of the sort ``Partition``.
 """
 
 from __future__ import annotations
@@ -45,10 +45,10 @@ class Partition(Quorum):
 
 
 class SplitBrain(Theory):
-    """Of the nodes that have noticed how the network is divided one leads at most, and one piece at most can commit."""
+    """At most one of the nodes that have noticed the current partition leads, and at most one piece can commit."""
 
     note = (
-        "A node that has not noticed yet may still take itself for the leader (see the variant at-every-instant); "
+        "A node that has not noticed yet may still consider itself the leader (see the variant at-every-instant); "
         "it cannot commit."
     )
 
@@ -62,9 +62,9 @@ class SplitBrain(Theory):
     now = Function(to=Partition)
     """How the network is divided."""
     view = Relation(Node, Piece)
-    """The piece that the node takes itself to be in."""
+    """The piece that the node believes it is in."""
     committed = Relation(Node, Piece)
-    """The node, in this piece, had a write acknowledged since the network was last divided anew."""
+    """The node, in this piece, had a write acknowledged since the partition last changed."""
 
     @axiom
     def any_two_majorities_meet(self, p: Piece, q: Piece) -> Formula:
@@ -100,7 +100,7 @@ class SplitBrain(Theory):
 
     @derived
     def leads(self, n: Node) -> Formula:
-        """The node takes itself for the leader: it sees a majority, and itself as the first of it."""
+        """The node considers itself the leader: it sees a majority, and is the first node in it."""
         return exists(Piece, lambda p: self.view(n, p) & self.is_enough(p) & (self.first(p) == n))
 
     @derived
@@ -109,7 +109,7 @@ class SplitBrain(Theory):
 
     @action
     def cut(self, w: Partition) -> Step:
-        """The network falls into other pieces, or heals."""
+        """The partition changes, or the network heals."""
         return when().set(self.now(), w).remove_all(self.committed)
 
     @action
@@ -119,36 +119,36 @@ class SplitBrain(Theory):
 
     @action
     def commit(self, n: Node, p: Piece) -> Step:
-        """A node that takes itself for the leader has a write acknowledged by a majority, all of which it reaches."""
+        """A node that considers itself the leader has a write acknowledged by a majority that it can reach."""
         return when(self.leads(n), self.is_in(n, p), self.has_majority(p)).add(self.committed(n, p))
 
     @lemma
     def one_view_each(self, n: Node, p: Piece, q: Piece) -> Formula:
-        """A node takes itself to be in one piece."""
+        """A node believes that it is in at most one piece."""
         return given(self.view(n, p), self.view(n, q)).then(p == q)
 
     @lemma
     def views_contain_their_node(self, n: Node, p: Piece) -> Formula:
-        """A node is in the piece that it takes itself to be in."""
+        """A node is a member of the piece that it believes it is in."""
         return given(self.view(n, p)).then(self.member(n, p))
 
     @lemma
     def commits_reach_a_majority(self, n: Node, p: Piece) -> Formula:
-        """Who committed is in a piece of the network as it is now divided, and that has a majority."""
+        """A node that committed is in a majority piece of the current partition."""
         return given(self.committed(n, p)).then(self.is_in(n, p), self.has_majority(p))
 
     @goal
     def one_leader_once_noticed(self, n: Node, m: Node) -> Formula:
-        """Of the nodes that have noticed how the network is divided one leads at most."""
+        """At most one of the nodes that have noticed the current partition leads."""
         return given(self.leads(n), self.leads(m), self.has_noticed(n), self.has_noticed(m)).then(n == m)
 
     @goal
     def one_piece_commits(self, n: Node, p: Piece, m: Node, q: Piece) -> Formula:
-        """Two nodes that commit while the network is divided in one way are in the same piece."""
+        """Two nodes that commit during the same partition are in the same piece."""
         return given(self.committed(n, p), self.committed(m, q)).then(p == q)
 
 
-# What goes wrong.
+# Faulty variants.
 
 
 class NoRule(SplitBrain):
@@ -162,13 +162,13 @@ class NoRule(SplitBrain):
 
 
 class NotSmaller(SplitBrain):
-    """A piece goes on if it is not the smaller one, so that two halves both go on."""
+    """A piece continues unless it is the smaller one, so two equal halves both continue."""
 
     variant = "not-smaller"
 
     @axiom
     def any_two_majorities_meet(self, p: Piece, q: Piece) -> Formula:
-        """Nothing: two halves have no node in common."""
+        """Nothing is assumed, because two halves need not share a node."""
         return TRUE
 
 
@@ -179,17 +179,17 @@ class CommitAlone(SplitBrain):
 
     @action
     def commit(self, n: Node, p: Piece) -> Step:
-        """A node that takes itself for the leader commits."""
+        """A node that considers itself the leader commits."""
         return when(self.leads(n), self.is_in(n, p)).add(self.committed(n, p))
 
 
 class AtEveryInstant(SplitBrain):
-    """The claim that there is one leader at every instant, also before everybody has noticed: it does not hold."""
+    """The false claim that there is at most one leader at every instant, even before all nodes have noticed."""
 
     variant = "at-every-instant"
 
     @goal
     @lemma
     def one_leader_at_every_instant(self, n: Node, m: Node) -> Formula:
-        """One node at most takes itself for the leader."""
+        """At most one node considers itself the leader."""
         return given(self.leads(n), self.leads(m)).then(n == m)

@@ -1,7 +1,7 @@
 """Two-phase commit, as in Gray & Lamport, Consensus on transaction commit (TODS 2006), section 3.
 
-Messages are never removed, so that they may be late, repeated, or never received. Failures need no action of their
-own: a node that has failed takes no more steps, and any node may always take none.
+Messages are never removed, so they may be delayed, duplicated or never received. Crashes need no action of their own:
+a crashed node takes no more steps, and no node is ever forced to take a step.
 """
 
 from __future__ import annotations
@@ -73,12 +73,12 @@ class TwoPhaseCommit(Theory):
 
     @action
     def prepare(self, r: Manager) -> Step:
-        """A resource manager prepares, and tells the transaction manager."""
+        """A resource manager prepares, and notifies the transaction manager."""
         return when(self.working(r)).remove(self.working(r)).add(self.prepared(r), self.prepared_sent(r))
 
     @action
     def choose_to_abort(self, r: Manager) -> Step:
-        """A resource manager that has not prepared aborts of its own accord."""
+        """A resource manager that has not prepared aborts spontaneously."""
         return when(self.working(r)).remove(self.working(r)).add(self.aborted(r))
 
     @action
@@ -97,12 +97,12 @@ class TwoPhaseCommit(Theory):
 
     @action
     def decide_to_abort(self) -> Step:
-        """The transaction manager aborts of its own accord."""
+        """The transaction manager aborts spontaneously."""
         return when(self.undecided()).remove(self.undecided()).add(self.abort_sent())
 
     @action
     def receive_commit(self, r: Manager) -> Step:
-        """A resource manager is told to commit."""
+        """A resource manager receives the commit message."""
         return (
             when(self.commit_sent())
             .remove(self.working(r), self.prepared(r), self.aborted(r))
@@ -111,7 +111,7 @@ class TwoPhaseCommit(Theory):
 
     @action
     def receive_abort(self, r: Manager) -> Step:
-        """A resource manager is told to abort."""
+        """A resource manager receives the abort message."""
         return (
             when(self.abort_sent())
             .remove(self.working(r), self.prepared(r), self.committed(r))
@@ -125,12 +125,12 @@ class TwoPhaseCommit(Theory):
 
     @lemma
     def one_decision(self) -> Formula:
-        """There are not both commit and abort messages."""
+        """Commit and abort messages are never both sent."""
         return never(self.commit_sent(), self.abort_sent())
 
     @lemma
     def no_message_before_the_decision(self) -> Formula:
-        """While it is undecided the transaction manager has sent neither."""
+        """The transaction manager sends neither message before it decides."""
         return given(self.undecided()).then(~self.commit_sent(), ~self.abort_sent())
 
     @lemma
@@ -140,12 +140,12 @@ class TwoPhaseCommit(Theory):
 
     @lemma
     def noted_was_sent(self, r: Manager) -> Formula:
-        """Who was noted had said so."""
+        """A resource manager that is noted as prepared has sent "prepared"."""
         return given(self.noted(r)).then(self.prepared_sent(r))
 
     @lemma
     def prepared_is_binding(self, r: Manager) -> Formula:
-        """Who has said that it is prepared works no more, and aborts only if it is told to."""
+        """A resource manager that sent "prepared" has stopped working, and aborts only after an abort message."""
         return given(self.prepared_sent(r)).then(
             ~self.working(r),
             any_of(self.prepared(r), self.committed(r), all_of(self.aborted(r), self.abort_sent())),
@@ -153,7 +153,7 @@ class TwoPhaseCommit(Theory):
 
     @lemma
     def one_state_each(self, r: Manager) -> Formula:
-        """A resource manager is in one of the four states, not in two."""
+        """A resource manager is in at most one of the four states."""
         states = [self.working(r), self.prepared(r), self.committed(r), self.aborted(r)]
         return all_of(
             *(never(one, other) for number, one in enumerate(states) for other in states[number + 1 :])
@@ -165,17 +165,17 @@ class TwoPhaseCommit(Theory):
         return never(self.committed(r), self.aborted(s))
 
 
-# What goes wrong.
+# Faulty variants.
 
 
 class AbortAfterYes(TwoPhaseCommit):
-    """A resource manager that has said that it is prepared may still abort of its own accord."""
+    """A resource manager that sent "prepared" may still abort spontaneously."""
 
     variant = "abort-after-yes"
 
     @action
     def choose_to_abort(self, r: Manager) -> Step:
-        """A resource manager aborts of its own accord, prepared or not."""
+        """A resource manager aborts spontaneously, whether or not it is prepared."""
         return (
             when(self.working(r) | self.prepared(r))
             .remove(self.working(r), self.prepared(r))
@@ -184,7 +184,7 @@ class AbortAfterYes(TwoPhaseCommit):
 
 
 class CommitAfterYes(TwoPhaseCommit):
-    """A resource manager that is prepared commits without waiting for the decision, as a timeout may have it do."""
+    """A prepared resource manager commits without waiting for the decision, as it might after a timeout."""
 
     variant = "commit-after-yes"
 
@@ -210,7 +210,7 @@ class CommitOnSome(TwoPhaseCommit):
 
 
 class CoordinatorLogLost(TwoPhaseCommit):
-    """The transaction manager does not write down that it has decided, and may decide again."""
+    """The transaction manager does not log its decision, and may decide again."""
 
     variant = "coordinator-log-lost"
 

@@ -1,6 +1,10 @@
-"""For which delays and timeouts does a promise hold?
+"""Parameter synthesis: computes the delays and timeouts for which a property holds.
 
-``parameters.py`` says which times are unknown, ``inequality.py`` what is linear in them; ``feasibility.py`` for which
-of them a schedule can happen, ``danger.py`` which worlds matter, ``region.py`` for which times the promise can be
-broken, and ``boundary.py`` looks at both sides of the border.
+- ``parameters.py``: the unknown times.
+- ``inequality.py``: linear inequalities over them.
+- ``feasibility.py``: the parameter values for which a schedule is possible.
+- ``relevant_states.py``: the states from which a violation is reachable.
+- ``region.py``: the parameter values for which the property holds or is violated.
+- ``boundary.py``: confirms the result on both sides of the region's border.
+- ``condition.py``: the result as text.
 """

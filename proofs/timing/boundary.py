@@ -1,7 +1,7 @@
-"""The border between where a promise holds and where it does not, looked at on both sides.
+"""Confirms a timing region at points on both sides of its border.
 
-At points with round numbers right on the border and right beside it the promise is decided once more: by the whole
-search, which knows nothing of parameters.
+The property is checked again at integer points on and next to the border, by an ordinary timed search that does not use
+parameters.
 """
 
 from __future__ import annotations
@@ -22,23 +22,23 @@ from .inequality import Cell, Inequality
 from .region import Region
 
 LARGEST = 500
-"""The largest number that is tried for a parameter."""
+"""The largest value that is tried for a parameter."""
 
 
 @frozen
 class Sides:
-    """One piece of the border: where the promise is just broken, and where it just holds."""
+    """Two adjacent points across one piece of the border: the property is violated at one and holds at the other."""
 
     inequality: Inequality
-    """What is true on the side where it holds."""
+    """The inequality that is true on the side where the property holds."""
     broken_at: Timing
     kept_at: Timing
     found: tuple[Outcome, Outcome]
-    """What the search says there."""
+    """The outcomes of the timed search at the two points."""
 
     @property
     def is_confirmed(self) -> bool:
-        """Whether the search says what the region does."""
+        """Whether the timed search agrees with the region."""
         return self.found == (Outcome.VIOLATED, Outcome.HOLDS)
 
 
@@ -47,8 +47,8 @@ def borders(
 ) -> Iterator[Sides]:
     """Yield both sides of each piece of the border."""
     for one in dict.fromkeys(one for cell in region.kept for one in sorted(cell, key=lambda each: each.row)):
-        # Bounds are closed, so the border itself belongs to where a run exists: one that breaks the promise, or, for
-        # "possible", one that keeps it.
+        # Time bounds are closed, so the border belongs to the side on which a run exists: a counterexample, or a
+        # witness for a "possible" property.
         on, beside = (region.broken, region.kept) if one.is_strict else (region.kept, region.broken)
         points = _beside(one, on, beside, region)
         if points is None:
@@ -68,7 +68,7 @@ def _decided(system: System, prop: Property, timing: Timing, limits: Limits | No
 def _beside(
     one: Inequality, on: Sequence[Cell], beside: Sequence[Cell], region: Region
 ) -> tuple[list[Fraction], list[Fraction]] | None:
-    """Return a point on the border and a neighbour on the other side of it, if there are any."""
+    """Return a point on the border and a neighbour across it, or None if none is found."""
     import z3
 
     names = region.parameters.names
@@ -81,7 +81,7 @@ def _beside(
     solver.minimize(z3.Sum(*at))
     for position in reversed(range(len(names))):
         if region.parameters.unit is not None and position == len(names) - 1:
-            continue  # the unit of what is given
+            continue  # this parameter is the unit of the given times
         if not one.row[position]:
             continue
         step = -1 if (one.row[position] > 0) is one.is_strict else 1

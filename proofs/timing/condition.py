@@ -13,7 +13,10 @@ from .region import Region, region
 
 
 def condition(system: System, prop: Property, seconds: float) -> tuple[str, ...]:
-    """Return in words for which delays and timeouts a promise holds, as alternatives; empty if time is too short."""
+    """Return the alternative conditions on delays and timeouts under which a property holds, as text.
+
+    The result is empty if they cannot be computed within ``seconds``.
+    """
     timed = as_system(system.protocol, timeouts="early")
     try:
         parameters = parameters_of(timed, Timing(), is_delay_unknown=True)

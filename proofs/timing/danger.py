@@ -1,7 +1,7 @@
-"""Danger: the worlds from which a promise can still be broken, time aside.
+"""Computes the states from which a violation is reachable when time is ignored.
 
-Time bounds only take runs away. So where no run at all breaks the promise, none within the bounds does, and a search
-that asks whether it can be broken need not go there.
+Time bounds only remove runs. If no untimed run from a state violates the property, no timed run does, so the timed
+search can skip that state.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language.system import System
 
 MOST = 50_000
-"""Of systems with more worlds all count as dangerous."""
+"""State limit of the untimed search. If it is reached, all states count as relevant."""
 
 
 def dangerous(system: System, prop: Property, max_seconds: float | None = None) -> Callable[[Any], bool]:
-    """Return what tells whether a promise can still be broken after a world, or a witness found for ``possible``.
+    """Return a predicate: whether a violation, or a witness for ``possible``, is reachable from a state.
 
-    If it cannot be told in time, all worlds count as dangerous.
+    If the untimed search reaches a limit, the predicate is true for all states.
     """
     if prop.kind not in (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.POSSIBLE):
         return lambda world: True

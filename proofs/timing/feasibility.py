@@ -1,8 +1,8 @@
-"""For which times can a schedule happen at all?
+"""Computes the parameter values for which a schedule is feasible.
 
-Its steps' times differ by at least, or at most, what the bounds say. There are such times iff the bounds along every
-cycle of differences sum to 0 or more (Bellman & Ford). Steps are taken out one after the other, as Fourier and Motzkin
-take out variables; what is left are inequalities between the parameters alone.
+Time bounds are difference constraints on the times of the steps. They are satisfiable exactly if no cycle of
+constraints has a negative sum (Bellman & Ford). Fourier-Motzkin elimination removes the steps one at a time, and leaves
+inequalities over the parameters alone.
 """
 
 from __future__ import annotations
@@ -18,24 +18,22 @@ from everyway.explorer.timed.schedule import Leg, differences
 from .inequality import Cell, Inequality, Row, shrunk
 
 Rows = Any
-"""An array of expressions, one below the other, each of which is an upper bound."""
+"""An array of upper bounds, one linear expression in each row."""
 
 
 def feasible(
     start: Invariant, legs: Sequence[Leg], expression: Callable[[Any, str], Any], parameters: int
 ) -> Cell:
-    """Return what is true of the parameters iff a run can happen.
+    """Return the inequalities over the parameters that hold exactly if a run is feasible.
 
     Args:
-        start: what bounds the stay at its start.
-        legs: its steps.
-        expression: the coefficients of what a rule says at least ("low") or at most ("high").
-        parameters: how many there are; each is 0 or more.
+        start: the time bounds on staying in the initial state.
+        legs: the steps of the run.
+        expression: returns the coefficients of a rule's lower ("low") or upper ("high") bound.
+        parameters: the number of parameters. All are non-negative.
     """
     zero = np.zeros(parameters, dtype=np.int64)
-    most: dict[
-        tuple[int, int], Rows
-    ] = {}  # the time of the one is ahead of that of the other by no more than these
+    most: dict[tuple[int, int], Rows] = {}  # (a, b) maps to upper bounds on time(a) - time(b)
     for one in differences(start, legs):
         row = zero if one.limit is None else expression(one.limit.rule, one.limit.side)
         if one.kind == "at least":
@@ -55,7 +53,7 @@ def feasible(
                 rows = (first[:, None, :] + second[None, :, :]).reshape(-1, parameters)
                 if before != after:
                     _note(most, (before, after), rows)
-                else:  # of no parameter below zero such a sum is one only if a coefficient is
+                else:  # parameters are non-negative, so a sum can be negative only if a coefficient is
                     cycles |= {shrunk(tuple(row)) for row in rows[(rows < 0).any(axis=1)].tolist()}
     if not cycles:
         return frozenset()
@@ -75,7 +73,7 @@ def _note(most: dict[tuple[int, int], Rows], ends: tuple[int, int], rows: Rows) 
 
 
 def _least(rows: Rows) -> Rows:
-    """Return the bounds from which the others follow, as no parameter is below zero."""
+    """Remove the bounds that others imply, given that all parameters are non-negative."""
     rows = np.unique(rows, axis=0)
     is_below = (rows[:, None, :] <= rows[None, :, :]).all(axis=2)
     np.fill_diagonal(is_below, False)

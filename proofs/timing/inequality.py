@@ -1,4 +1,4 @@
-"""Linear inequalities over the parameters of a timing, with whole coefficients."""
+"""Linear inequalities with integer coefficients over the timing parameters."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ def value(row: Row, point: Sequence[Fraction]) -> Fraction:
 
 
 def shrunk(row: Row) -> Row:
-    """Return the expression divided by what all its coefficients have in common."""
+    """Return the expression divided by the greatest common divisor of its coefficients."""
     common = gcd(*row) or 1
     return tuple(coefficient // common for coefficient in row)
 
 
 @frozen
 class Inequality:
-    """That an expression is below zero, or not above it."""
+    """The inequality ``row < 0`` if strict, and otherwise ``row <= 0``."""
 
     row: Row
     is_strict: bool
@@ -38,31 +38,31 @@ class Inequality:
 
     @property
     def is_always(self) -> bool:
-        """Whether it is true at every point, as no parameter is below zero."""
+        """Whether it holds for all non-negative parameter values."""
         return not self.is_strict and all(coefficient <= 0 for coefficient in self.row)
 
     @property
     def opposite(self) -> Inequality:
-        """What is true wherever this is not."""
+        """The negation of this inequality."""
         return Inequality(tuple(-coefficient for coefficient in self.row), not self.is_strict)
 
     def formula(self, variables: Sequence[Any]) -> Any:
-        """Return it for z3."""
+        """Return the inequality as a z3 formula over these variables."""
         total = sum(c * v for c, v in zip(self.row, variables, strict=True))
         return total < 0 if self.is_strict else total <= 0
 
 
 Cell = frozenset[Inequality]
-"""Where all of these are true: a convex piece of the space of parameters."""
+"""A conjunction of inequalities: a convex piece of the parameter space."""
 
 
 def format_inequality(one: Inequality, terms: Mapping[str, Row], solved_for: Sequence[str]) -> str:
-    """Return an inequality in words, e.g. "participant > 3·dmax - dmin".
+    """Return an inequality as text, such as "participant > 3·dmax - dmin".
 
     Args:
         one: the inequality.
-        terms: what to write, each with its coefficients; expressions are sums of these.
-        solved_for: the terms that stand alone on the left, if they occur; the first that does.
+        terms: the names to write it in, each with its coefficients.
+        solved_for: preferred terms for the left side. The first one that occurs is used.
     """
     weights = _in_terms(one.row, terms)
     alone = next((name for name in solved_for if weights.get(name)), None)
@@ -71,7 +71,7 @@ def format_inequality(one: Inequality, terms: Mapping[str, Row], solved_for: Seq
     if alone is None:
         return "never" if one.is_strict else "always"
     weight = weights.pop(alone)
-    # weight * alone + rest <= 0: dividing by a negative weight turns the sign around.
+    # weight * alone + rest <= 0. Dividing by a negative weight reverses the inequality.
     rest = {name: -other if weight > 0 else other for name, other in weights.items() if other}
     common = gcd(*rest.values())
     if common % weight == 0:
@@ -83,7 +83,7 @@ def format_inequality(one: Inequality, terms: Mapping[str, Row], solved_for: Seq
 
 
 def _in_terms(row: Row, terms: Mapping[str, Row]) -> dict[str, int]:
-    """Return the weights of terms of which an expression is the sum; each has a parameter that no later one has."""
+    """Express a row as a weighted sum of terms. Each term's first parameter must not occur in any later term."""
     left = list(row)
     weights: dict[str, int] = {}
     for name, term in terms.items():
@@ -100,7 +100,7 @@ def _sum(weights: Mapping[str, Fraction]) -> str:
     for name, weight in sorted(weights.items(), key=lambda item: item[1] < 0):
         size = abs(weight)
         unit = name.partition(" ")
-        if unit[1] and unit[0] == "1":  # a constant: so many of its unit
+        if unit[1] and unit[0] == "1":  # a constant, written as a multiple of its unit
             term_text = f"{_number(size)} {unit[2]}"
         else:
             term_text = name if size == 1 else f"{_number(size)}·{name}"

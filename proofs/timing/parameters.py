@@ -1,8 +1,8 @@
-"""The parameters of a timing: the times that are unknown, and those that are given.
+"""The timing parameters: which delays and timeouts are unknown, and which are given.
 
-Every parameter is 0 or more: the shortest delay, how much longer the longest is, and a time for each timeout. Times
-that are given are multiples of one more parameter, which stands for a unit. So all bounds are sums of parameters, and
-what is true of some times is true of all multiples of them.
+The parameters are the shortest delay, the difference between the longest and the shortest delay, and each timeout. All
+are non-negative. Given times are multiples of one more parameter, the unit. Every bound is therefore a homogeneous
+linear expression, and scaling all parameters by the same factor does not change a verdict.
 """
 
 from __future__ import annotations
@@ -31,19 +31,19 @@ class Parameters:
     """Which times of a system's timing are unknown."""
 
     given: Timing
-    """What is known; what it does not bound and no parameter stands for may take any time."""
+    """The known bounds. Anything that is neither bounded here nor a parameter may take any time."""
     names: tuple[str, ...]
-    """The unknown times, in an order of their own; the unit last, if times are given."""
+    """The names of the parameters, in coefficient order. The unit is last, if any times are given."""
     has_delay: bool
     """Whether the delay of messages is unknown."""
     waits: tuple[str, ...]
-    """The timeouts that are unknown, by the names of roles or of roles' handlers."""
+    """The unknown timeouts, named "role" or "role.handler"."""
     unit: Fraction | None
     """The unit of the times that are given, in seconds."""
 
     @property
     def scale(self) -> int:
-        """What all coefficients are multiplied by, so that drift leaves them whole."""
+        """The factor that keeps all coefficients integral under clock drift."""
         return lcm((1 - self.given.drift).denominator, (1 + self.given.drift).denominator)
 
     def timing(self, point: Sequence[Fraction]) -> Timing:
@@ -58,7 +58,7 @@ class Parameters:
         return Timing(delay, self.given.delays, (*waits, *self.given.timeouts), self.given.drift)
 
     def expression(self, rule: Rule, side: str) -> Any:
-        """Return the coefficients of what a rule says at least ("low") or at most ("high")."""
+        """Return the coefficients of a rule's lower ("low") or upper ("high") bound."""
         row = np.zeros(len(self.names), dtype=np.int64)
         times = Fraction(self.scale)
         if rule.kind == "timeout":
@@ -77,17 +77,17 @@ class Parameters:
 
     @property
     def terms(self) -> Mapping[str, Row]:
-        """What inequalities are written in: dmax rather than what it is longer by."""
+        """The terms in which inequalities are printed. They use dmax instead of the parameter dmax - dmin."""
         size = len(self.names)
         unit_rows = {name: tuple(int(k == n) for k in range(size)) for n, name in enumerate(self.names)}
         terms = {}
-        if self.has_delay:  # only dmax has the parameter of how much longer it is, so it stands first
+        if self.has_delay:  # dmax comes first, because only it contains the parameter dmax - dmin
             low, more = unit_rows.pop(SHORTEST), unit_rows.pop(LONGER)
             terms = {"dmax": tuple(a + b for a, b in zip(low, more, strict=True)), SHORTEST: low}
         return {**unit_rows, **terms}
 
     def describe(self, point: Sequence[Fraction]) -> str:
-        """Return a point in words."""
+        """Return a point as text."""
         return str(self.timing(point))
 
 
@@ -96,9 +96,9 @@ def _unit_name(unit: Fraction) -> str:
 
 
 def parameters_of(system: System, given: Timing, *, is_delay_unknown: bool = True) -> Parameters:
-    """Return what is unknown of a system's timing: the timeouts that are not given, and the delay unless that is.
+    """Return a system's timing parameters: the timeouts that are not given, and the delay if ``is_delay_unknown``.
 
-    Raises ``UsageError`` if nothing is.
+    Raises ``UsageError`` if there are none.
     """
     named = {rule.name.partition(".")[0] for rule in given.timeouts}
     handled: dict[str, list[str]] = {}
@@ -115,7 +115,9 @@ def parameters_of(system: System, given: Timing, *, is_delay_unknown: bool = Tru
         for handler in handlers
     )
     if not waits and not is_delay_unknown:
-        raise UsageError("nothing is unknown: leave out --delay or a --timeout-of, or use `everyway check`.")
+        raise UsageError(
+            "every time is given, so there is nothing to solve for: omit --delay or a --timeout-of, or use `everyway check`."
+        )
     fixed = [rule for rule in given.rules if not rule.takes.is_any]
     unit = None
     if fixed:

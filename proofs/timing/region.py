@@ -1,15 +1,14 @@
-"""The region of all parameters for which a promise is broken, found piece by piece.
+"""Partitions the parameter space into the regions where a property holds and where it is violated.
 
-As long as there are parameters about which nothing is known, zones decide at one such point, and what they say there
-is widened to all points for which the same reasons hold:
+The algorithm picks an uncovered point, checks the property there with the zone engine, and generalises the result:
 
-- If the promise is broken, the schedule that was found happens wherever its bounds allow (``feasibility.py``).
-- If it holds, the search relied on finitely many inequalities between parameters: that something was too early, too
-  late, or reached at other times already. Wherever these are true nothing else can be reached than here (compare the
-  inverse method: André, Chatain, Encrenaz & Fribourg, "An inverse method for parametric timed automata", 2009).
+- A counterexample applies to all parameter values for which its schedule is feasible (``feasibility.py``).
+- A successful search relied on finitely many inequalities between parameters, which showed that a step was too early or
+  too late, or that a zone was already covered. Wherever they hold, no additional state is reachable (compare André,
+  Chatain, Encrenaz & Fribourg, "An inverse method for parametric timed automata", 2009).
 
-Both are convex. When z3 finds no point outside of them all, the region is known exactly; if a limit comes first, what
-is left is reported as unknown.
+Both generalisations are convex cells. Once z3 finds no point outside all cells, the result is exact. If a limit is
+reached first, the rest is reported as unknown.
 """
 
 from __future__ import annotations
@@ -37,29 +36,29 @@ from .parameters import Parameters
 Point = tuple[Fraction, ...]
 _ROUNDINGS = (12, 60, 600, 10_000, 1_000_000)
 ProgressCallback = Callable[[int, int], None]
-"""Called after each decision with the number of pieces where the promise is broken, and where it holds."""
+"""Called after each checked point with the numbers of cells in which the property is violated and holds."""
 
 
 @frozen
 class Region:
-    """Where a promise is broken, and where it holds."""
+    """The cells of the parameter space in which a property is violated (``broken``) and holds (``kept``)."""
 
     parameters: Parameters
     broken: tuple[Cell, ...]
     kept: tuple[Cell, ...]
     decisions: int
-    """At how many points zones decided."""
+    """The number of points that were checked."""
     zones: int
-    """How many zones they visited for that, all together."""
+    """The total number of zones that those checks visited."""
     unknown: Point | None = None
-    """A point about which nothing is known; None if the two make up the whole space."""
+    """A point outside all cells, or None if the cells cover the whole space."""
     stopped: str = ""
-    """What stopped the search, if it did."""
+    """The limit that stopped the search, if any."""
     seconds: float = 0.0
 
     @property
     def is_complete(self) -> bool:
-        """Whether everything is known."""
+        """Whether the cells cover the whole parameter space."""
         return self.unknown is None
 
 
@@ -71,9 +70,9 @@ def decide(
     limits: Limits,
     matters: Callable[[Any], bool],
 ) -> tuple[Outcome, Cell, int]:
-    """Decide at one point; return the outcome, for which points the same reasons hold, and how many zones it took.
+    """Check one point. Return the outcome, the cell that it generalises to, and the number of zones visited.
 
-    Raises ``EverywayError`` if the point is not in its own cell, which would be a bug.
+    Raises ``EverywayError`` if the cell does not contain the point, which would be a bug.
     """
     size = len(parameters.names)
     reasons = Assumptions(parameters.expression, size, matters)
@@ -99,14 +98,14 @@ def decide(
         cell = frozenset(one for one in rows if not one.is_always)
     if not all(one.holds(point) for one in cell):
         raise EverywayError(
-            "a decision does not hold where it was taken: a bug in everyway, please report it"
+            "a region does not contain the point that it came from: a bug in everyway, please report it"
         )
     return outcome, cell, search.statistics.states
 
 
 @define
 class _Space:
-    """What is known of the space of parameters, for z3."""
+    """The cells found so far, and a z3 solver that finds points outside them."""
 
     parameters: Parameters
     broken: list[Cell] = field(factory=list)
@@ -118,12 +117,12 @@ class _Space:
     def __attrs_post_init__(self) -> None:
         import z3
 
-        self._context = z3.Context()  # of its own, or answers would depend on what z3 was asked before
+        self._context = z3.Context()  # a private context, so that answers do not depend on earlier queries
         self.variables = [z3.Real(name, self._context) for name in self.parameters.names]
         self._solver = self._about(self.base())
 
     def _about(self, *facts: Any) -> Any:
-        """Return a solver that takes these for granted."""
+        """Return a new solver with these assertions."""
         import z3
 
         solver = z3.Solver(ctx=self._context)
@@ -137,7 +136,7 @@ class _Space:
         return z3.Or(*(self.formula(cell) for cell in cells), z3.BoolVal(False, self._context))
 
     def base(self) -> Any:
-        """Return what is true of all points: no time is below zero; of all multiples of a point one will do."""
+        """Return the constraints on all points: parameters are non-negative, and normalised to sum to 1."""
         import z3
 
         parts = [one >= 0 for one in self.variables]
@@ -158,23 +157,23 @@ class _Space:
         self._solver.add(z3.Not(self.formula(cell)))
 
     def unknown(self) -> Point | None:
-        """Return a point outside of all cells, in the middle of what is left around it; None if there is none."""
+        """Return a point outside all cells, near the centre of the uncovered space, or None if there is none."""
         import z3
 
         answer = self._solver.check()
         if answer == z3.unsat:
             return None
         if answer != z3.sat:
-            raise EverywayError("z3 could not tell whether anything is left")
+            raise EverywayError("z3 could not decide whether the regions cover all delays and timeouts")
         model = self._solver.model()
         point = tuple(_exact(model.eval(one, model_completion=True)) for one in self.variables)
         middle = self._middle(point)
         return middle if middle is not None else point
 
     def _middle(self, point: Point) -> Point | None:
-        """Return the middle of the convex piece around a point that no inequality of a cell cuts through.
+        """Return the Chebyshev centre of an uncovered convex piece around a point, or None if none is found.
 
-        There reasons are seldom ties, so that the next cells are large.
+        Bounds rarely tie at the centre, so its result tends to generalise to a large cell.
         """
         from scipy.optimize import linprog  # type: ignore[import-untyped]
 
@@ -184,7 +183,7 @@ class _Space:
             wrong = [one for one in sorted(cell, key=_order) if not one.holds(point)]
             if not wrong:
                 return None
-            # One that is false at the point is enough to be outside: the one that is so most clearly.
+            # One false inequality suffices to stay outside the cell. Use the one that is violated by the most.
             worst = max(wrong, key=lambda one: _slack(one.row, point))
             rows.append([-float(c) for c in worst.row])
         lengths = [sum(c * c for c in row) ** 0.5 for row in rows]
@@ -198,7 +197,7 @@ class _Space:
         )
         if found.status != 0 or found.x[-1] <= 1e-9:
             return None
-        # With few digits, so that ticks are not too fine; that the sum is no longer one does not matter.
+        # Round to small denominators, so that the time unit stays coarse. The sum need not remain 1.
         rounded = (tuple(Fraction(round(x * n), n) for x in found.x[:-1]) for n in _ROUNDINGS)
         return next((one for one in rounded if self._is_outside(one)), None)
 
@@ -208,9 +207,9 @@ class _Space:
         )
 
     def simplified(self) -> tuple[tuple[Cell, ...], tuple[Cell, ...]]:
-        """Return larger cells that say the same, none of which can be left out; only when nothing is unknown."""
+        """Return equivalent larger cells, none of them redundant. Requires that the whole space is covered."""
         if not self._are_disjoint():
-            raise EverywayError("a promise is both broken and kept: a bug in everyway, please report it")
+            raise EverywayError("a promise both holds and is violated: a bug in everyway, please report it")
         kept = self._generalised(self.kept, self.broken)
         broken = self._generalised(self._bordering(self.broken, kept), kept)
         return broken, self._generalised(self._bordering(kept, broken), broken)
@@ -219,7 +218,7 @@ class _Space:
         return _contradicts(self._about(self.base(), self._any_of(self.kept)), self._any_of(self.broken))
 
     def _bordering(self, cells: Sequence[Cell], others: Sequence[Cell]) -> list[Cell]:
-        """Return each cell as large as the borders of the others allow, if those are borders enough."""
+        """Widen each cell to the borders of ``others``, unless it would then overlap one of them."""
 
         borders = {one.opposite for other in others for one in other}
         found = []
@@ -239,7 +238,7 @@ class _Space:
         return _contradicts(self._about(self.base(), self.formula(one)), self.formula(other))
 
     def _generalised(self, cells: Sequence[Cell], others: Sequence[Cell]) -> tuple[Cell, ...]:
-        """Leave out of each cell what keeps it off no cell of the other kind, and then each cell within the others."""
+        """Drop inequalities that are not needed to avoid ``others``, and then cells that the rest cover."""
         import z3
 
         apart = self._about(self.base(), self._any_of(others))
@@ -269,18 +268,18 @@ def region(
     max_seconds: Duration | None = None,
     on_progress: ProgressCallback | None = None,
 ) -> Region:
-    """Find for which parameters a promise holds.
+    """Compute the parameter values for which a property holds.
 
     Args:
-        system: the system; its timeouts must not be late.
-        prop: the promise, of a kind that zones decide.
-        parameters: what is unknown.
-        limits: of each decision.
-        max_decisions: after so many it stops, and some parameters stay unknown.
-        max_seconds: likewise.
-        on_progress: is called after each decision.
+        system: the system. Its timeouts must not be late.
+        prop: a property of a kind that the zone engine supports.
+        parameters: the unknown times.
+        limits: the limits of the search at each point.
+        max_decisions: the maximum number of points to check. If it is reached, part of the space stays unknown.
+        max_seconds: the overall time limit, with the same effect.
+        on_progress: called after each point.
 
-    Raises ``UsageError`` if the system cannot be timed.
+    Raises ``UsageError`` if the system does not support time bounds.
     """
     max_decisions = parse_count(max_decisions, "max_decisions")
     max_seconds = parse_duration(max_seconds, "max_seconds")
@@ -316,10 +315,10 @@ def region(
 
 
 def _contradicts(solver: Any, formula: Any) -> bool:
-    """Return whether a formula cannot be true together with what a solver takes for granted."""
+    """Return whether a formula is unsatisfiable together with a solver's assertions."""
     import z3
 
-    # As an assumption of the check itself it would have to be a literal.
+    # Use push and pop, because an assumption passed to check() must be a literal.
     solver.push()
     solver.add(formula)
     answer = solver.check()

@@ -1,4 +1,4 @@
-"""``everyway prove``: what can be proved, proofs, counterexamples to induction, and what cannot be decided."""
+"""``everyway prove``: the list of theorems, proofs, counterexamples to induction, and unknown results."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from everyway.proofs.catalogue import THEOREMS, Theorem
 ENDLESS = (Path(__file__).parent.parent / "proofs" / "endless.py").read_text(encoding="utf-8")
 
 PATIENTLY = ("--timeout", "60")
-"""z3's timeout goes by the clock: on a machine that is busy otherwise, milliseconds of work may take long."""
+"""z3's timeout uses wall-clock time, so even a short query needs a generous one on a loaded machine."""
 
 
 @pytest.fixture
@@ -51,7 +51,7 @@ def test_a_proof_says_exactly_what_was_proved(everyway):
         "In every reachable state, for any number of acceptors, ballots and values: agreement." in description
     )
     assert (
-        "5 lemmas, true at the start and kept by each of the 5 actions; together they imply the goal."
+        "5 lemmas, true initially and preserved by each of the 5 actions; together they imply the goal."
         in description
     )
     assert "assumed Any two majorities have an acceptor in common." in description
@@ -62,7 +62,7 @@ def test_a_proof_says_exactly_what_was_proved(everyway):
 
 
 @pytest.mark.slow
-def test_a_counterexample_to_induction_is_told_as_two_states_and_a_step(everyway):
+def test_a_counterexample_to_induction_is_printed_as_two_states_and_a_step(everyway):
     result = everyway("prove", "paxos", *PATIENTLY, "--variant", "ignore-highest")
     assert result.exit_code == 1
     lines = result.stdout.splitlines()
@@ -76,30 +76,30 @@ def test_a_counterexample_to_induction_is_told_as_two_states_and_a_step(everyway
         "          ballot  proposed",
         "          b1      v2",
         "          b2      ·",
-        "          nothing is started, chosen",
+        "          empty: started, chosen",
         "  step    propose(b = b2, q = q1, v = v1)",
-        "  after   what is new has a +; the rest is as before",
+        "  after   + marks what the step adds; the rest is unchanged",
         "          ballot  proposed",
         "          b1      v2",
         "          b2      +v1",
         "",
-        "  broken  nothing-else-can-be-chosen-below: Below a proposal no other value can",
-        "          be chosen any more: of every majority someone left without that vote.",
-        "          In the state after it this fails: proposed(b2, v1) ∧ b1 < b2 ∧ v1 ≠ v2",
-        "          ⇒ (∃ acceptor a: member(a, q1) ∧ left(a, b1) ∧ ¬voted(a, b1, v2))",
+        "  broken  nothing-else-can-be-chosen-below: No other value can be chosen in a",
+        "          lower ballot: some member of every majority left it without that vote.",
+        "          False after the step: proposed(b2, v1) ∧ b1 < b2 ∧ v1 ≠ v2 ⇒ (∃",
+        "          acceptor a: member(a, q1) ∧ left(a, b1) ∧ ¬voted(a, b1, v2))",
         "",
-        "Nobody knows yet whether such states are ever reached. If they are, the protocol",
-        "is wrong; if not, a lemma is missing.",
-        "Only exploring the protocol can tell:",
+        "Such a state may be unreachable. If it is reachable, the protocol is wrong; if",
+        "not, a lemma is missing.",
+        "To find out which, check a model of the protocol:",
         "  everyway check paxos --variant ignore-highest",
     ]
 
 
 @pytest.mark.slow
-def test_what_goes_is_told_as_well_as_what_comes(everyway):
+def test_removed_and_added_tuples_are_marked(everyway):
     description = everyway("prove", "2pc", *PATIENTLY, "--variant", "abort-after-yes", "--ascii").stdout
     assert description.isascii()
-    assert "before  all lemmas hold; what goes has a -" in description
+    assert "before  all lemmas hold; - marks what the step removes" in description
     assert "r1                -yes      .        yes" in description
     assert "r1                .         +yes     yes" in description
 
@@ -109,7 +109,7 @@ def test_a_state_alone_can_be_the_counterexample(everyway):
     description = squeezed(everyway("prove", "raft", *PATIENTLY, "--variant", "half-quorum").stdout)
     assert "✗ safety of election-safety" in description
     assert "majorities q1 = {s2}, q2 = {s1}" in description
-    assert "In this state this fails: leader(s1, t1) ∧ leader(s2, t1) ⇒ s1 = s2" in description
+    assert "False in this state: leader(s1, t1) ∧ leader(s2, t1) ⇒ s1 = s2" in description
 
 
 def test_the_theory_can_be_read_as_formulas(everyway):
@@ -123,18 +123,18 @@ def test_the_theory_can_be_read_as_formulas(everyway):
     assert re.search(r"✓ [\d.]+ s consecution of writes-never-go-back under write", description)
 
 
-def test_a_state_at_the_start_is_a_real_one(everyway, tmp_path):
+def test_an_initiation_counterexample_is_reported_as_reachable(everyway, tmp_path):
     path = tmp_path / "endless.py"
     theory = ENDLESS.replace("exists(Moment, lambda u: t < u)", "TRUE").replace("empty(self.marked)", "TRUE")
     path.write_text(f"from everyway.proofs.language import TRUE\n{theory}")
     result = everyway("prove", path)
     assert result.exit_code == 1
     description = squeezed(result.stdout)
-    assert "✗ initiation of nothing-gets-marked with moment m1 state a state at the start" in description
-    assert "It is a state at the start: nothing-gets-marked does not hold in the protocol." in description
+    assert "✗ initiation of nothing-gets-marked with moment m1 state an initial state" in description
+    assert "This is an initial state, so nothing-gets-marked does not hold in the protocol." in description
 
 
-def test_json_holds_the_states(everyway):
+def test_json_contains_the_counterexample_states(everyway):
     result = everyway("prove", "2pc", *PATIENTLY, "--variant", "abort-after-yes", "--json")
     assert result.exit_code == 1
     values = json.loads(result.stdout)
@@ -151,7 +151,7 @@ def test_json_holds_the_states(everyway):
     assert found["fails_for"] == {"r": "r1"}
 
 
-def test_unknown_leaves_with_3_and_is_not_called_proved(everyway, endless):
+def test_an_unknown_result_exits_with_3_and_is_not_called_proved(everyway, endless):
     result = everyway("prove", endless, "--timeout", "0.2")
     assert result.exit_code == 3
     description = squeezed(result.stdout)
@@ -164,7 +164,7 @@ def test_unknown_leaves_with_3_and_is_not_called_proved(everyway, endless):
 
 
 @pytest.mark.slow
-def test_a_theory_of_ones_own_may_be_named(everyway, endless):
+def test_a_theory_in_a_file_can_be_named(everyway, endless):
     assert everyway("prove", f"{endless}:Endless", "--timeout", "0.1").exit_code == 3
     assert everyway("prove", endless, "--variant", "other", "--timeout", "0.1").exit_code == 3
 
@@ -173,7 +173,7 @@ def test_queries_are_saved_for_other_solvers(everyway, tmp_path):
     folder = tmp_path / "queries"
     assert everyway("prove", "fencing", *PATIENTLY, "--save-queries", folder).exit_code == 0
     names = sorted(path.name for path in folder.iterdir())
-    assert len(names) == 11 + 2 + 1  # the obligations, whether each action can be taken, and the start
+    assert len(names) == 11 + 2 + 1  # the obligations, one query per action, and the initial state
     assert "consecution-of-writes-never-go-back-under-write.smt2" in names
     text = (folder / "safety-of-one-client-a-token.smt2").read_text()
     assert text.startswith("; Fencing: safety of one-client-a-token\n; z3 answered unsat\n")
@@ -190,10 +190,10 @@ def test_a_picture_is_saved(everyway, tmp_path):
         assert squeezed(result.stdout).endswith(f"{name}: safety of election-safety")
     assert (tmp_path / "broken.png").read_bytes().startswith(b"\x89PNG")
     svg = (tmp_path / "broken.svg").read_text(encoding="utf-8")
-    assert "a goal is broken" in svg
+    assert "a goal is violated" in svg
 
 
-def test_of_a_proof_there_is_nothing_to_draw(everyway, tmp_path):
+def test_a_successful_proof_has_no_picture(everyway, tmp_path):
     result = everyway("prove", "fencing", *PATIENTLY, "--diagram", tmp_path / "none.svg")
     assert result.exit_code == 0
     assert "nothing to draw" in result.stderr
@@ -225,7 +225,7 @@ def test_a_file_without_a_theory_is_explained(everyway, counting):
 
 
 @pytest.mark.slow
-def test_ctrl_c_ends_a_query_that_has_no_end(everyway, endless):
+def test_ctrl_c_interrupts_a_query_that_does_not_terminate(everyway, endless):
     presses = threading.Timer(1.0, os.kill, (os.getpid(), signal.SIGINT))
     presses.start()
     result = everyway("prove", endless, "--timeout", "600")
@@ -234,7 +234,7 @@ def test_ctrl_c_ends_a_query_that_has_no_end(everyway, endless):
     assert result.stderr == "interrupted: nothing is proved.\n"
 
 
-def test_a_theorem_of_another_kind_is_left_to_its_own_command(everyway, monkeypatch):
+def test_a_theorem_of_another_kind_is_delegated_to_its_command(everyway, monkeypatch):
     other = Theorem("construction", "everyway:check", "Something is found.", command="list")
     monkeypatch.setitem(THEOREMS, "other", other)
     assert "other         Something is found." in everyway("prove").stdout.splitlines()

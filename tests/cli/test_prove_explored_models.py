@@ -1,4 +1,4 @@
-"""``everyway bridge``, and what ``everyway prove`` says of explored models and of lemmas that it finds."""
+"""``everyway bridge``, and the refinement checks and lemma inference of ``everyway prove``."""
 
 from __future__ import annotations
 
@@ -28,11 +28,13 @@ def test_a_model_that_refines_its_theory(everyway):
     assert result.exit_code == 0
     assert re.search(r"✓ refines theory +holds in all 288 states", result.stdout)
     assert re.search(r"✓ goal consistency +holds in all 288 states", result.stdout)
-    assert "288 different states of the theory, 653 different steps" in result.stdout
-    assert "761 transitions of the model are such steps, 384 change nothing there" in squeezed(result.stdout)
+    assert "288 distinct states of the theory, 653 distinct steps" in result.stdout
+    assert "761 transitions of the model are such steps, 384 leave the theory's state unchanged" in squeezed(
+        result.stdout
+    )
 
 
-def test_the_step_that_has_no_counterpart_is_drawn(everyway, tmp_path):
+def test_a_step_that_the_theory_forbids_is_drawn(everyway, tmp_path):
     picture = tmp_path / "step.svg"
     result = everyway("bridge", "2pc", "--variant", "abort-after-yes", "--crashes", "1", "--diagram", picture)
     assert result.exit_code == 1
@@ -56,13 +58,13 @@ def test_the_report_as_json(everyway):
     assert bridge["broken"] == []
 
 
-def test_a_limit_leaves_it_unknown(everyway):
+def test_a_state_limit_makes_the_result_unknown(everyway):
     result = everyway("bridge", "paxos", "--max-states", "100")
     assert result.exit_code == 3
     assert "? refines theory" in result.stdout
 
 
-def test_a_bridge_of_ones_own(everyway, election):
+def test_a_bridge_in_a_file_is_checked(everyway, election):
     result = everyway("bridge", election)
     assert result.exit_code == 0
     assert "refines theory holds in all 9 states" in squeezed(result.stdout)
@@ -74,10 +76,10 @@ def test_a_bridge_of_ones_own(everyway, election):
     )
 
 
-def test_a_bridge_to_something_wrong_is_explained(everyway, election):
+def test_an_invalid_bridge_is_explained(everyway, election):
     wrong = election.with_name("wrong.py")
     wrong.write_text(EXAMPLE.replace("yield Vote.voted, node.id", 'yield Vote.voted, "eve"'))
-    assert "ElectionBridge: eve is no voter; elements() gives ann, bob." in everyway.complaint(
+    assert "ElectionBridge: eve is not in the sort voter; elements() gives ann, bob." in everyway.complaint(
         "bridge", wrong
     )
     wrong.write_text(EXAMPLE.replace("yield Vote.voted, node.id", "yield Vote.voted, node.id, 1"))
@@ -96,12 +98,12 @@ def test_a_bridge_to_something_wrong_is_explained(everyway, election):
         (("nowhere.py",), "there is no file nowhere.py"),
     ],
 )
-def test_mistakes_are_told(everyway, words, complaint):
+def test_usage_errors_are_explained(everyway, words, complaint):
     assert complaint in squeezed(everyway.complaint("bridge", *words))
 
 
 @pytest.mark.slow
-def test_a_proof_says_whether_it_is_about_the_explored_models(everyway):
+def test_a_proof_reports_the_refinement_checks_of_its_models(everyway):
     result = everyway("prove", "2pc")
     assert result.exit_code == 0
     text = squeezed(result.stdout)
@@ -116,7 +118,7 @@ def test_a_proof_says_whether_it_is_about_the_explored_models(everyway):
 def test_lemmas_are_found(everyway):
     result = everyway("prove", "2pc", "--find-invariant")
     assert result.exit_code == 0
-    assert "✓ consistency  proved: 16 of the conjuncts that were found are enough" in result.stdout
+    assert "✓ consistency  proved with 16 inferred lemmas" in result.stdout
     assert "kept      41 of 41 candidates" in result.stdout
     assert "∀ resource manager r1: committed(r1) ⇒ commit_sent" in result.stdout
     values = json.loads(everyway("prove", "2pc", "--find-invariant", "--literals", "2", "--json").stdout)
@@ -125,7 +127,7 @@ def test_lemmas_are_found(everyway):
 
 
 @pytest.mark.slow
-def test_the_theorys_own_lemmas_can_be_asked_alone(everyway):
+def test_the_theorys_own_lemmas_can_be_the_only_candidates(everyway):
     values = json.loads(everyway("prove", "paxos", "--find-invariant", "--literals", "0", "--json").stdout)
     assert values["outcome"] == "proved"
     assert [one["name"] for one in values["needed"]] == [
@@ -139,14 +141,12 @@ def test_the_theorys_own_lemmas_can_be_asked_alone(everyway):
 
 
 @pytest.mark.slow
-def test_each_goal_is_told_for_itself(everyway):
+def test_each_goal_gets_its_own_result(everyway):
     result = everyway("prove", "fencing", "--find-invariant", "--literals", "2", "--ascii")
     assert result.exit_code == 1
-    assert "x writes-never-go-back  not proved: the invariant that was found does not imply it" in squeezed(
+    assert "x writes-never-go-back  not proved: the inferred invariant does not imply it" in squeezed(
         result.stdout
     ).replace("back not", "back  not")
-    assert "+ one-client-a-token  proved: 1 of the conjuncts that were found are enough" in result.stdout
-    assert "nothing: there is no bridge from an explored model, so only z3 was asked" in squeezed(
-        result.stdout
-    )
+    assert "+ one-client-a-token  proved with 1 inferred lemma\n" in result.stdout
+    assert "nothing: the theory has no bridge from a model, so only z3 was used" in squeezed(result.stdout)
     assert result.stdout.isascii()

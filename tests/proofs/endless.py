@@ -1,4 +1,4 @@
-"""A theory that z3 can neither prove nor refute: there is always a later moment."""
+"""A theory that z3 can neither prove nor refute, because it has only infinite models."""
 
 from everyway.proofs.language import (
     Formula,

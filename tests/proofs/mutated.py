@@ -1,4 +1,4 @@
-"""Many wrong lemmas for each right one: with a premise less, the opposite conclusion, or variables swapped."""
+"""Mutants of lemmas: with a premise removed, the conclusion negated, or variables swapped."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from everyway.proofs.language.substitution import substituted
 
 
 def mutated(conjunct: Conjunct) -> Iterator[Conjunct]:
-    """Yield what a lemma becomes by each small change."""
+    """Yield the mutants of a lemma."""
     for number, body in enumerate(_changed(conjunct)):
         formula = ForAll(conjunct.variables, body) if conjunct.variables else body
         yield Conjunct(f"{conjunct.name}-{number}", formula)

@@ -1,4 +1,4 @@
-"""Proofs of the catalogue's theories, made once for all tests."""
+"""Cached proofs of the built-in theories, shared by all tests."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from everyway.proofs.solver import SolverLimits
 
 @cache
 def proof(name: str, variant: str = "") -> Proof:
-    """Return the proof of a theory of the catalogue, or what came of it in a variant."""
-    # z3's timeout goes by the clock: on a machine that is busy otherwise, milliseconds of work may take long.
+    """Return the result of proving a built-in theory or one of its variants."""
+    # z3's timeout uses wall-clock time, so even a short query needs a generous one on a loaded machine.
     return prove(theory_variant(theorem(name).load(), variant, name).specification(), SolverLimits(60.0))
 
 

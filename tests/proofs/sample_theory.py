@@ -1,4 +1,4 @@
-"""A theory with one of everything, and random formulas and structures of it."""
+"""A theory that uses every language feature, with strategies for random formulas and structures."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Level(Ordered):
 
 
 class Sample(Theory):
-    """Nothing in particular."""
+    """A theory that uses every language feature."""
 
     neighbour = Relation(Node, Node, fixed=True)
     flag = Relation()
@@ -59,7 +59,7 @@ class Sample(Theory):
 
     @action
     def rise(self, n: Node, t: Level) -> Step:
-        """Reads what it changes, more than once, and through a function."""
+        """Reads the symbols that it writes, several times and through a function."""
         return (
             when(self.level(n) < t)
             .set(self.level(n), t)

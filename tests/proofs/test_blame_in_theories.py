@@ -1,4 +1,4 @@
-"""What is blamed for a formula that fails: the tuples that its value hangs on, there or missing."""
+"""Blame: the present or missing tuples that determine a formula's truth value."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ LIKES, HAS, HAS_NOT, NOT_DONE = "likes(x, y)", "has(x, 3)", "no has(x, 5)", "no 
         (n == m, set()),
     ],
 )
-def test_what_the_value_hangs_on(formula, guilty):
+def test_the_tuples_that_determine_the_truth_value_are_blamed(formula, guilty):
     found = set()
     for one in blame(formula, WORLD, VALUES):
         arguments = f"({', '.join(map(str, one.arguments))})" if one.arguments else ""

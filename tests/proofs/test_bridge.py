@@ -1,4 +1,4 @@
-"""Every step of an explored model is a step of the theory that is proved; a mistake in the model is found."""
+"""Refinement checks: correct models refine their theories, and faulty variants do not."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def broken(crossing: Crossing) -> list[str]:
 @pytest.mark.parametrize(
     ("bridge", "protocol", "faults", "states", "transitions", "structures", "pairs", "steps"),
     [
-        # The structures of Paxos are the states of its specification: 1,777 for 3 acceptors and 2 ballots.
+        # The structures are the states of the Paxos theory: 1,777 for 3 acceptors and 2 ballots.
         ("paxos", Paxos(acceptors=3, proposers=2, learners=0), {}, 2905, 9610, 1777, 4166, 7066),
         (
             "paxos",
@@ -55,7 +55,7 @@ def broken(crossing: Crossing) -> list[str]:
             4166,
             67486,
         ),
-        # Here nothing but the theory's own state is in the model's: the 288 states of Gray and Lamport.
+        # This model has exactly the theory's states: the 288 that Gray and Lamport report.
         ("gray", TwoPhase(managers=3), {}, 288, 1145, 288, 653, 761),
         ("2pc", TwoPhaseCommit(participants=2), {}, 72, 115, 30, 43, 64),
         ("2pc", TwoPhaseCommit(participants=2), FAILING, 952, 2215, 51, 87, 831),
@@ -65,7 +65,7 @@ def broken(crossing: Crossing) -> list[str]:
     ],
     ids=short,
 )
-def test_the_textbook_is_what_the_theory_says(
+def test_the_correct_protocol_refines_its_theory(
     bridge, protocol, faults, states, transitions, structures, pairs, steps
 ):
     crossing = crossed(bridge, protocol, **faults)
@@ -88,7 +88,7 @@ def test_most_actions_of_the_theory_are_taken():
     }
     assert paxos.never_taken == ()
     raft = crossed("raft", Raft(servers=3, terms=2, entries=0))
-    assert raft.never_taken == ("refuse-vote", "restart")  # nobody refuses aloud; a restart changes nothing
+    assert raft.never_taken == ("refuse-vote", "restart")  # the theory sees neither refusals nor restarts
 
 
 MISTAKES = [
@@ -120,7 +120,7 @@ MISTAKES = [
     MISTAKES,
     ids=short,
 )
-def test_a_mistake_in_the_model_breaks_the_bridge(bridge, model, variant, parameters, faults, length):
+def test_a_faulty_variant_violates_refinement(bridge, model, variant, parameters, faults, length):
     crossing = crossed(bridge, model.variants()[variant](**parameters), **faults)
     refinement = crossing.refinement
     assert (refinement.outcome, refinement.length) == (Outcome.VIOLATED, length)
@@ -128,7 +128,7 @@ def test_a_mistake_in_the_model_breaks_the_bridge(bridge, model, variant, parame
     assert "no action of the theory does that" in refinement.broken.reason
 
 
-def test_half_of_the_acceptors_are_no_majority():
+def test_half_quorums_violate_the_intersection_axiom():
     refinement = crossed("paxos", Paxos.variants()["half-quorum"](proposers=1)).refinement
     assert refinement.length == 0
     assert refinement.broken.reason == (
@@ -155,12 +155,12 @@ def test_half_of_the_acceptors_are_no_majority():
         ),
     ],
 )
-def test_the_nearest_action_is_told(bridge, variant, faults, reason):
+def test_the_nearest_action_is_reported(bridge, variant, faults, reason):
     model = {"paxos": Paxos}[bridge]
     assert crossed(bridge, model.variants()[variant](), **faults).refinement.broken.reason == reason
 
 
-def test_a_step_without_a_counterpart_is_replayed_and_drawn():
+def test_an_illegal_step_is_replayed_with_the_theorys_labels():
     crossing = crossed("paxos", Paxos.variants()["accept-unchecked"]())
     trace = as_report(crossing).trace(crossing.refinement)
     assert trace.headline == "Refines theory violated"
@@ -170,7 +170,7 @@ def test_a_step_without_a_counterpart_is_replayed_and_drawn():
     assert len(trace.shadow) == len(trace.steps) + 1 == 9
 
 
-def test_a_search_that_was_cut_short_proves_nothing():
+def test_an_incomplete_search_proves_nothing():
     crossing = cross(PaxosBridge(Paxos()), limits=Limits(None, 500, None))
     assert crossing.outcome is Outcome.UNKNOWN
     assert {one.outcome for one in crossing.verdicts} == {Outcome.UNKNOWN}
@@ -179,7 +179,7 @@ def test_a_search_that_was_cut_short_proves_nothing():
     assert wrong.refinement.outcome is Outcome.VIOLATED
 
 
-def test_what_is_remembered_changes_nothing():
+def test_history_variables_do_not_change_the_behaviour():
     plain = check(TwoPhaseCommit(), (), faults=Faults(**FAILING)).statistics
     watched = check(TwoPhaseCommitBridge(TwoPhaseCommit()).model, (), faults=Faults(**FAILING)).statistics
     assert plain.depth == watched.depth

@@ -1,4 +1,4 @@
-"""A counterexample to induction is small, is one by the plain semantics, and is the same every time."""
+"""Counterexamples to induction are minimal, deterministic, and confirmed by direct evaluation."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_a_prepared_participant_aborts():
 
 
 @pytest.mark.slow
-def test_two_majorities_that_do_not_meet_elect_two_leaders():
+def test_two_disjoint_majorities_elect_two_leaders():
     found = refuted("raft", "half-quorum").counterexample
     assert found.action is None
     assert found.after is None
@@ -59,7 +59,7 @@ def test_goals_that_fail_come_first():
 @pytest.mark.parametrize(
     ("name", "variant"), [("paxos", "adopt-any"), ("register", "half-quorum"), ("outbox", "delete-first")]
 )
-def test_no_tuple_can_be_left_out(name, variant):
+def test_no_tuple_can_be_removed_from_a_counterexample(name, variant):
     made = theory_variant(THEOREMS[name].load(), variant, name).specification()
     found = refuted(name, variant).counterexample
     values = {v: e for v, (_, e) in zip(found.action.parameters, found.values, strict=True)}
@@ -75,7 +75,7 @@ def test_no_tuple_can_be_left_out(name, variant):
 
 
 @pytest.mark.slow
-def test_the_same_is_found_every_time():
+def test_counterexamples_are_deterministic():
     made = theory_variant(THEOREMS["paxos"].load(), "adopt-any", "paxos").specification()
     again = prove(made, SolverLimits(60.0)).refuted[0].counterexample
     first = refuted("paxos", "adopt-any").counterexample
@@ -83,7 +83,7 @@ def test_the_same_is_found_every_time():
 
 
 def states(made: Specification, elements: dict) -> list[Structure]:
-    """Return every state over some elements, by brute force; for relations of one element at most."""
+    """Return every state over the given elements. This is feasible only for relations of arity 0 or 1."""
     rows = []
     for relation in made.relations:
         tuples = list(itertools.product(*(elements[kind] for kind in relation.sorts)))
@@ -108,7 +108,7 @@ def test_brute_force_finds_the_same_failures_for_one_message(variant):
         for one in proof("outbox", variant).obligations
         if one.outcome is Outcome.REFUTED and one.part is Part.CONSECUTION
     }
-    # A message knows nothing of the others, so that one shows everything.
+    # Messages are independent, so one message is enough to show every failure.
     assert found == failed
 
 

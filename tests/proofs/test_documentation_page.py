@@ -1,4 +1,4 @@
-"""docs/proofs.md: its theory is proved, its table counts right, and every field of the JSON is there."""
+"""The manual's page on proofs: its examples run, and its tables and those in docs/figures.md are correct."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from test_induction import INDUCTIVE, PROVABLE_VARIANTS
 from everyway.proofs.catalogue import THEOREMS
 from everyway.proofs.induction import Outcome, prove
 from everyway.proofs.solver import SolverLimits
-from everyway.reports.proof_json import as_json
 
-PAGE = (Path(__file__).resolve().parent.parent.parent / "docs" / "proofs.md").read_text(encoding="utf-8")
+DOCS = Path(__file__).resolve().parent.parent.parent / "docs"
+PAGE = (DOCS / "proofs.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)
 
 
@@ -41,7 +41,7 @@ def vote():
     del sys.modules["vote"]
 
 
-def test_the_theory_is_proved_and_its_mistake_is_not(vote):
+def test_the_theory_is_proved_and_its_faulty_variant_is_not(vote):
     assert prove(vote.Vote.specification(), SolverLimits(60.0)).outcome is Outcome.PROVED
     found = prove(vote.Vote.variants()["hasty"].specification(), SolverLimits(60.0))
     assert found.outcome is Outcome.REFUTED
@@ -51,27 +51,27 @@ def test_the_theory_is_proved_and_its_mistake_is_not(vote):
     assert sizes == {"Voter": 1, "Choice": 2}
 
 
+def table(text: str) -> dict[str, list[str]]:
+    """Return the cells of the rows of the first table of theorems, by theorem."""
+    text = text[text.index("| theorem |") :].partition("\n\n")[0]
+    rows = re.findall(r"^\| `([\w-]+)` \|(.*)\|$", text, re.M)
+    return {name: [cell.strip() for cell in cells.split("|")] for name, cells in rows}
+
+
+def test_the_numbers_of_faulty_variants_are_correct():
+    rows = table(PAGE)
+    assert list(rows) == INDUCTIVE
+    for name, (_, documented) in rows.items():
+        faulty = [one for one in THEOREMS[name].load().variants() if (name, one) not in PROVABLE_VARIANTS]
+        assert int(documented) == len(faulty), name
+
+
 @pytest.mark.slow
-def test_the_table_counts_right():
-    rows = re.findall(r"^\| `([\w-]+)` \| [^|]+ \|(.*)\|$", PAGE, re.M)
-    found = {name: [cell.strip() for cell in cells.split("|")] for name, cells in rows}
-    assert list(found) == INDUCTIVE
-    for name, (actions, lemmas, queries, *_, mistakes) in found.items():
-        made, done = proof(name).specification, proof(name)
-        variants = THEOREMS[name].load().variants()
-        wrong = [variant for variant in variants if (name, variant) not in PROVABLE_VARIANTS]
-        counted = (
-            len(made.actions),
-            len(made.lemmas),
-            len(done.obligations) + len(done.firings) + 1,
-            len(wrong),
-        )
-        assert (name, *map(int, (actions, lemmas, queries, mistakes))) == (name, *counted)
-
-
-def test_every_field_of_the_json_is_told():
-    values = as_json("fencing", THEOREMS["fencing"].load(), proof("fencing"))
-    text = set(re.findall(r"`(\w+)`", PAGE[PAGE.index("## JSON") :]))
-    fields = set(values) | {field for one in values["obligations"] for field in one}
-    fields |= {field for one in values["actions"] for field in one}
-    assert fields <= text
+def test_the_numbers_of_actions_lemmas_and_queries_are_correct():
+    rows = table((DOCS / "figures.md").read_text(encoding="utf-8"))
+    assert list(rows) == INDUCTIVE
+    for name, (*documented, _) in rows.items():
+        result = proof(name)
+        queries = len(result.obligations) + len(result.firings) + 1
+        actual = [len(result.specification.actions), len(result.specification.lemmas), queries]
+        assert list(map(int, documented)) == actual, name

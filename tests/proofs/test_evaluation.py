@@ -1,4 +1,4 @@
-"""Many structures at once: the same answers as one by one, and as z3's."""
+"""Bit-parallel evaluation agrees with direct evaluation and with z3."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ TRANSLATION = Translation(SPECIFICATION)
 
 
 @tried(12, 50, formula=formulas(), several=st.lists(structures(), min_size=1, max_size=5))
-def test_a_column_says_what_each_structure_says(formula, several):
+def test_a_column_agrees_with_direct_evaluation_of_each_structure(formula, several):
     column = compiled(formula, ELEMENTS)(side_by_side(several))
     assert [bool(column >> k & 1) for k in range(len(several))] == [one.holds(formula) for one in several]
     assert column >> len(several) == 0
@@ -31,7 +31,7 @@ ONE, OTHER, HEIGHT = Node("one"), Node("other"), Level("height")
 
 
 @tried(5, 20, formula=formulas((ONE, OTHER), (HEIGHT,), depth=3), structure=structures())
-def test_parameters_are_given_when_it_is_asked(formula, structure):
+def test_parameters_are_bound_at_each_call(formula, structure):
     asked = compiled(formula, ELEMENTS, [ONE, OTHER, HEIGHT])
     for a, b, t in itertools.product(ELEMENTS[Node], ELEMENTS[Node], ELEMENTS[Level]):
         expected = structure.holds(formula, {ONE: a, OTHER: b, HEIGHT: t})
@@ -39,7 +39,7 @@ def test_parameters_are_given_when_it_is_asked(formula, structure):
 
 
 @tried(5, 20, formula=formulas(depth=3), structure=structures())
-def test_z3_says_the_same_of_the_same_structure(formula, structure):
+def test_a_column_agrees_with_z3(formula, structure):
     z3, context = TRANSLATION.z3, TRANSLATION.context
     solver = z3.SimpleSolver(ctx=context)
     constants = {}
@@ -67,7 +67,7 @@ def test_z3_says_the_same_of_the_same_structure(formula, structure):
 
 
 @tried(5, 20, structure=structures(), data=st.data())
-def test_actions_lead_where_the_plain_semantics_says(structure, data):
+def test_ground_actions_agree_with_the_reference_semantics(structure, data):
     grounding = Grounding(SPECIFICATION, ELEMENTS)
     taken = list(steps(SPECIFICATION, structure))
     others = data.draw(st.lists(structures(), max_size=2))
@@ -97,7 +97,7 @@ def test_actions_lead_where_the_plain_semantics_says(structure, data):
 
 
 @tried(3, 10, structure=structures())
-def test_two_actions_one_after_the_other(structure):
+def test_a_sequence_of_two_actions_is_recognised(structure):
     grounding = Grounding(SPECIFICATION, ELEMENTS)
     reached = {}
     for first, values, there in steps(SPECIFICATION, structure):
@@ -134,10 +134,12 @@ def _with(**relations):
     return Structure(ELEMENTS, empty | given, functions)
 
 
-def test_what_cannot_be_asked_is_said():
-    with pytest.raises(UsageError, match="no elements are given for the sort node; they are for: level"):
+def test_invalid_formulas_and_arguments_are_rejected():
+    with pytest.raises(
+        UsageError, match="no elements are given for the sort node; sorts with elements: level"
+    ):
         compiled(for_all(Node, lambda n: THEORY.marked(n)), {Level: (1,)})
     with pytest.raises(UsageError, match=r"the variable n \(node\) is neither bound nor given"):
         compiled(THEORY.marked(Node("n")), ELEMENTS)
-    with pytest.raises(UsageError, match="the formula is about 0 elements, and 1 were given"):
+    with pytest.raises(UsageError, match="wrong number of elements for the formula: expected 0, got 1"):
         compiled(THEORY.flag(), ELEMENTS)(side_by_side([_with()]), "a")

@@ -1,4 +1,4 @@
-"""Which theories z3 is bound to decide."""
+"""Which theories are in the decidable fragment."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from everyway.proofs.induction.fragment import leaves_fragment
 CYCLES = {
     "raft": "majority -> server -> majority, in the consecution of granted-was-voted under stand-for-election",
 }
-"""z3 decides it all the same."""
+"""Theories outside the fragment, which z3 decides anyway."""
 
 
 @pytest.mark.parametrize("name", [name for name, one in THEOREMS.items() if one.kind == "induction"])
@@ -20,11 +20,11 @@ def test_most_theories_are_within_the_decidable_fragment(name):
     assert (None if cycle is None else str(cycle)) == CYCLES.get(name)
 
 
-def test_an_element_for_each_element_of_the_same_sort_is_outside():
+def test_quantifier_alternation_within_one_sort_is_outside_the_fragment():
     cycle = leaves_fragment(Endless.specification())
     assert str(cycle) == "moment -> moment, in the initiation of nothing-gets-marked"
 
 
 @pytest.mark.parametrize("variant", THEOREMS["paxos"].load().variants())
-def test_a_mistake_in_paxos_is_decided_too(variant):
+def test_the_variants_of_paxos_are_within_the_fragment(variant):
     assert leaves_fragment(THEOREMS["paxos"].load().variants()[variant].specification()) is None

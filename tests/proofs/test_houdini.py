@@ -1,4 +1,4 @@
-"""Lemmas are found among many candidates: enough to prove the goals, and nothing that is not inductive."""
+"""Houdini finds lemmas that prove the goals, and keeps no candidate that is not inductive."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def test_clauses_of_two_literals_are_not_enough():
     assert found.goals == {"consistency": Outcome.REFUTED}
     assert found.outcome is Outcome.REFUTED
     assert found.needed == ()
-    # The goal is not inductive by itself, so it is no part of what is kept; nor does it follow from that.
+    # The goal is not inductive, so it is dropped, and the remaining candidates do not imply it.
     assert "consistency" in [one.conjunct.name for one in found.dropped]
 
 
@@ -94,7 +94,7 @@ def test_the_lemmas_of_paxos_are_found_among_many_wrong_ones():
     assert found.trivial == 4
 
 
-def test_it_is_said_where_a_candidate_was_dropped():
+def test_a_dropped_candidate_comes_with_a_state_that_falsifies_it():
     made = PaxosBridge.theory.specification()
     pool = [one for right in made.lemmas for one in mutated(right)]
     seen = explored(PaxosBridge)
@@ -151,7 +151,7 @@ class Steps(Theory):
 
 
 def brute(specification, candidates: list[Conjunct]) -> set[str]:
-    """Return Houdini's answer by the definition: prove, drop what fails, again."""
+    """Return Houdini's result by its definition: prove, drop what fails, and repeat."""
     left = list(candidates)
     while True:
         proof = prove(evolve(specification, lemmas=tuple(left)), minimises=False)
@@ -179,7 +179,7 @@ def test_the_result_is_the_strongest_inductive_part(literals):
     everything = [language.conjunct(clause) for clause in clauses]
     strongest = brute(made, everything)
     found = find_invariant(made, (), Template(literals))
-    # Longer clauses that follow from shorter ones are left out; but what is kept says the same.
+    # Subsumed clauses are omitted, but the kept clauses must imply them.
     by_name = {one.name: one for one in everything}
     kept = {one.name for one in found.kept} - {"done-was-begun"}
     assert kept <= strongest
@@ -199,7 +199,7 @@ def _all(language, size):
 
 
 class Endless(Theory):
-    """There is always a later moment, so that z3 goes on for ever."""
+    """There is always a later moment, so z3 never finds a finite model."""
 
     marked = Relation(Moment)
     other = Relation(Moment)
@@ -221,7 +221,7 @@ class Endless(Theory):
         return ~self.marked(t)
 
 
-def test_what_z3_cannot_tell_is_dropped_and_said():
+def test_an_undecided_candidate_is_dropped_with_a_reason():
     found = find_invariant(Endless.specification(), limits=SolverLimits(timeout=1.0, effort=20_000))
     (dropped,) = found.dropped
     assert dropped.stage is Stage.UNKNOWN
@@ -230,7 +230,7 @@ def test_what_z3_cannot_tell_is_dropped_and_said():
     assert found.outcome is not Outcome.PROVED
 
 
-def test_a_template_says_how_big_it_is():
+def test_oversized_templates_and_unknown_relations_are_rejected():
     made = RaftBridge.theory.specification()
     with pytest.raises(UsageError, match=r"make [\d,]+ clauses of at most 6 literals, more than 3,000,000"):
         find_invariant(made, (), Template(6))
@@ -238,7 +238,7 @@ def test_a_template_says_how_big_it_is():
         find_invariant(made, (), Template(2, relations=("vooted",)))
 
 
-def test_a_template_may_be_told_what_to_speak_of():
+def test_a_template_can_be_restricted_to_some_relations():
     made = PaxosBridge.theory.specification()
     language = Language(made, Template(2, relations=("started", "promised")))
     assert [format_formula(atom) for atom in language.atoms] == [

@@ -1,4 +1,4 @@
-"""Every theory of the catalogue is proved, every mistake in it is refuted, and nothing is proved vacuously."""
+"""Every built-in theory is proved, every faulty variant is refuted, and no proof is vacuous."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ OBLIGATIONS = {
 }
 
 PROVABLE_VARIANTS = {("raft", "raises-term-on-restart")}
-"""Right alternatives, not mistakes."""
+"""Variants that are correct protocols."""
 
 REFUTED = {
     ("2pc", "abort-after-yes"): ["consecution of prepared-is-binding under choose-to-abort"],
@@ -95,9 +95,9 @@ def test_a_theory_is_proved(name):
 
 
 @pytest.mark.parametrize("name", INDUCTIVE)
-def test_nothing_is_proved_of_actions_that_never_happen(name):
+def test_every_action_is_enabled_in_some_state(name):
     never = {firing.action.name for firing in proof(name).firings if not firing.can}
-    # That nobody can ever learn a value is what paxos-strict is about.
+    # paxos-strict proves precisely that no value can be learned.
     assert never == ({"learn"} if name == "paxos-strict" else set())
     assert proof(name).can_start is True
 
@@ -112,7 +112,7 @@ FIRST_OF_EACH = dict(reversed(REFUTED))
         for each in REFUTED
     ],
 )
-def test_a_mistake_is_refuted(name, variant):
+def test_a_faulty_variant_is_refuted(name, variant):
     found = proof(name, variant)
     assert found.outcome is Outcome.REFUTED
     failed = [one for one in found.obligations if one.outcome is Outcome.REFUTED]
@@ -121,17 +121,17 @@ def test_a_mistake_is_refuted(name, variant):
 
 
 @pytest.mark.parametrize(("name", "variant"), PROVABLE_VARIANTS)
-def test_a_right_alternative_is_proved(name, variant):
+def test_a_correct_variant_is_proved(name, variant):
     assert proof(name, variant).outcome is Outcome.PROVED
 
 
-def test_every_variant_is_one_or_the_other():
+def test_every_variant_has_an_expected_result():
     variants = {(name, variant) for name in INDUCTIVE for variant in THEOREMS[name].load().variants()}
     assert variants == REFUTED.keys() | PROVABLE_VARIANTS
 
 
 @pytest.mark.parametrize("name", INDUCTIVE)
-def test_every_theory_says_what_it_is_about(name):
+def test_every_theory_action_and_conjunct_has_a_description(name):
     theory = THEOREMS[name].load()
     for kind in (theory, *theory.variants().values()):
         assert kind.about().endswith(".")
@@ -154,10 +154,10 @@ class Impossible(Fencing):
         return FALSE
 
 
-def test_an_axiom_that_cannot_hold_is_noticed():
+def test_contradictory_axioms_are_reported_as_vacuous():
     found = prove(Impossible.specification())
     assert found.outcome is Outcome.PROVED
     assert found.vacuities[0] == (
-        "No state satisfies the axioms and the initial condition: everything holds of nothing."
+        "No state satisfies the axioms and the initial condition: the proof is vacuous."
     )
     assert [firing.can for firing in found.firings] == [False, False]

@@ -1,4 +1,4 @@
-"""The picture of a counterexample to induction: two states, the step between them, and what is broken in red."""
+"""The picture of a counterexample to induction: two states, the step between them, and the violation in red."""
 
 from __future__ import annotations
 
@@ -41,11 +41,11 @@ def test_both_states_and_the_step_are_there():
     assert words.count("+ ") == 1
 
 
-def test_what_is_broken_is_ringed_in_red_after_the_step_only():
+def test_blamed_tuples_are_outlined_in_red_only_after_the_step():
     svg = drawn("2pc", "abort-after-yes")
     rings = re.findall(rf'<rect x="([\d.]+)"[^>]*stroke="{LIGHT.fault}" stroke-width="2.2"', svg)
     width = float(ElementTree.fromstring(svg).attrib["width"])
-    assert len(rings) == 2  # that it is prepared was sent, and it is aborted
+    assert len(rings) == 2  # prepared_sent and aborted
     assert all(float(left) > width / 2 for left in rings)
 
 
@@ -54,7 +54,7 @@ def test_a_state_alone_is_one_panel():
     words = texts(drawn("raft", "half-quorum"))
     assert "a state" in words
     assert "before" not in words
-    assert "all lemmas hold, and a goal is broken" in words
+    assert "all lemmas hold, and a goal is violated" in words
 
 
 @pytest.mark.slow
@@ -64,7 +64,7 @@ def test_there_is_a_picture_in_each_theme(theme, ground):
 
 
 @pytest.mark.slow
-def test_one_picture_can_follow_the_reader():
+def test_the_auto_theme_follows_the_colour_scheme():
     svg = drawn("fencing", "no-fencing", "auto")
     assert "prefers-color-scheme:dark" in svg
     assert "var(--fault)" in svg
@@ -79,14 +79,14 @@ def test_no_character_is_used_that_the_bundled_font_lacks():
                 assert not set(words) & set("∀∃∧∨⇒⇔✓"), (name, variant)
 
 
-def test_a_png_does_not_follow_anybody(tmp_path):
+def test_a_png_can_be_saved_with_the_auto_theme(tmp_path):
     theory = THEOREMS["fencing"].load().variants()["no-fencing"]
     path = tmp_path / "new" / "broken.png"
     save(theory, proof("fencing", "no-fencing"), refuted("fencing", "no-fencing"), path, "auto")
     assert path.read_bytes().startswith(b"\x89PNG")
 
 
-def test_the_tables_mark_what_comes_and_goes_and_what_is_to_blame():
+def test_the_tables_mark_added_removed_and_blamed_tuples():
     obligation = refuted("2pc", "commit-on-some")
     found = portrait(proof("2pc", "commit-on-some").specification, obligation.counterexample)
     assert found.elements == ("resource managers r1, r2",)
@@ -102,7 +102,7 @@ def test_the_tables_mark_what_comes_and_goes_and_what_is_to_blame():
     ]
     assert managers_before.columns == ("prepared", "noted", "prepared_sent")
     assert [row.cells for row in managers_before.rows] == [((), (), ()), ((Mark("✓"),),) * 3]
-    # That one of them is not noted is what breaks the lemma.
+    # The lemma is violated because one resource manager is not noted.
     assert managers_after.rows[0].cells == ((), (Mark("·", is_blamed=True),), ())
     assert managers_after.rows[1] == managers_before.rows[1]
     assert found.empty == ("working", "committed", "aborted", "abort_sent")

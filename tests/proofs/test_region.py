@@ -1,4 +1,4 @@
-"""For which delays and timeouts a promise holds: the closed formulas, and points inside and outside of the regions."""
+"""Timing regions: their formulas, and agreement with the timed search at points inside and outside."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def broken(one: Region) -> list[set[str]]:
 
 
 @pytest.mark.slow
-def test_the_late_no_of_three_phase_commit() -> None:
+def test_three_phase_commit_is_safe_if_participants_wait_for_a_late_no_vote() -> None:
     system, one = found("as-noted", FREE)
     assert broken(one) == [{"participant ≤ 3·dmax - dmin"}]
     assert [words(one.parameters, cell) for cell in one.kept] == [{"participant > 3·dmax - dmin"}]
@@ -54,7 +54,7 @@ def test_the_late_no_of_three_phase_commit() -> None:
 
 
 @pytest.mark.slow
-def test_with_drift() -> None:
+def test_clock_drift_scales_the_timeout() -> None:
     _, one = found("as-noted", Timing(timeouts={"coordinator": "any"}, drift="10%"))
     assert broken(one) == [{"0.9·participant ≤ 3·dmax - dmin"}]
 
@@ -68,19 +68,19 @@ def test_with_one_lost_message_no_timeout_is_long_enough() -> None:
 
 @pytest.mark.slow
 def test_with_one_crash_no_timeout_is_long_enough_either() -> None:
-    # Shorter ones end everything before anybody is ready.
+    # Shorter timeouts abort the transaction before any participant is ready.
     _, one = found("binding", FREE, Faults(crashes=at_most(1, "C")))
     assert broken(one) == [{"participant ≥ 2·dmin"}]
 
 
 @pytest.mark.slow
-def test_times_that_are_given_are_numbers_in_the_answer() -> None:
+def test_given_times_appear_as_constants() -> None:
     _, one = found("as-noted", Timing("1..10ms"))
     assert broken(one) == [{"participant ≤ 29 ms", "participant ≤ coordinator + 9 ms", "coordinator ≥ 2 ms"}]
 
 
 @pytest.mark.slow
-def test_a_region_says_at_every_point_what_zones_say_there() -> None:
+def test_a_region_agrees_with_the_timed_search_at_every_point() -> None:
     system, one = found("as-noted", Timing("1..3ms"))
     for participant, coordinator in itertools.product((1, 4, 7, 8, 9), (1, 2, 4, 6, 9)):
         at = {"participant": participant, "coordinator": coordinator, "1 ms": 1}
@@ -113,7 +113,7 @@ def test_a_limit_leaves_something_unknown() -> None:
         ((0, 0, 1), False, "T ≤ 0"),
     ],
 )
-def test_inequalities_are_told_in_terms_of_dmax_and_dmin(
+def test_inequalities_are_written_in_terms_of_dmax_and_dmin(
     row: tuple[int, ...], is_strict: bool, expected: str
 ) -> None:
     terms = {"T": (0, 0, 1), "dmax": (1, 1, 0), "dmin": (0, 1, 0)}

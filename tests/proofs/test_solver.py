@@ -1,4 +1,4 @@
-"""What z3 cannot decide is unknown, whatever the reason."""
+"""A query that z3 cannot decide is unknown, whatever the reason."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def test_a_query_without_a_finite_answer_is_unknown():
     assert outcomes["consecution of nothing-gets-marked under mark"] is Outcome.UNKNOWN
     assert found.outcome is Outcome.UNKNOWN
     assert found.can_start is None
-    assert "z3 could not tell whether there is an initial state." in found.vacuities
+    assert "z3 could not decide whether there is an initial state." in found.vacuities
 
 
 def test_too_little_effort_is_unknown():
@@ -30,13 +30,13 @@ def test_too_little_effort_is_unknown():
     assert all(one.why for one in unknown)
 
 
-def test_a_refutation_outweighs_what_is_unknown():
+def test_a_contradictory_initial_condition_is_detected_despite_unknown_queries():
     class Both(Endless):
         @initially
         def everything_is_marked(self, t: Moment) -> Formula:
             return self.marked(t)
 
-    # No start at all: z3 sees the contradiction at once, whatever it cannot see of the steps.
+    # There is no initial state. z3 finds the contradiction even though it cannot decide consecution.
     found = prove(Both.specification(), SolverLimits(timeout=0.2))
     assert found.outcome is Outcome.UNKNOWN
     assert found.can_start is False

@@ -1,4 +1,4 @@
-"""A step changes what it says, at once and in terms of the state before; everything else stays."""
+"""A step applies its updates simultaneously, based on the state before, and changes nothing else."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def given_values(action, *elements):
     return dict(zip(action.parameters, elements, strict=True))
 
 
-def test_conditions_speak_of_the_state_before():
+def test_conditions_refer_to_the_state_before_the_step():
     assert after(STATE, SWAP, {}).relations == {
         **STATE.relations,
         "left": frozenset([("y",)]),
@@ -90,13 +90,13 @@ def test_conditions_speak_of_the_state_before():
     }
 
 
-def test_many_tuples_come_in_at_once():
+def test_add_all_adds_every_matching_tuple():
     found = after(STATE, FILL, given_values(FILL, "x", 3))
     assert found.relations == {**STATE.relations, "below": frozenset([("x", 1), ("x", 2), ("y", 3)])}
     assert found.functions == STATE.functions
 
 
-def test_many_tuples_go_out_at_once():
+def test_remove_all_removes_every_matching_tuple():
     found = after(STATE, CLEAR, given_values(CLEAR, "y"))
     assert found.relations == {**STATE.relations, "below": frozenset()}
 

@@ -46,7 +46,7 @@ Rules = tuple[tuple[Any, ...], ...]
 
 @frozen
 class Player(Node):
-    """Does what a table of its own says: in a state, on a ball or of its own accord, the next state and a throw."""
+    """Follows a rule table that maps a state and a trigger to the next state and an optional message."""
 
     rules: Rules
     state: int = durable(0)
@@ -76,7 +76,7 @@ class Game(Protocol):
 
 
 def game(chance: random.Random) -> Game:
-    """Return a game that ends: who throws comes into a higher state, and none is thrown from the highest."""
+    """Return a random game. Every send moves the sender to a higher state."""
     players, states, balls = chance.choice([2, 3]), 4, 2
     rules = []
     for _ in range(players):
@@ -149,8 +149,8 @@ def test_what_is_proved_holds_in_every_state() -> None:
     assert len(found) == 2
 
 
-def test_what_depends_on_the_number_of_copies_is_not_proved_by_counting_to_one() -> None:
-    # Three copies of one ball can be in flight, after some steps; induction only knows that there is one.
+def test_a_saturated_message_counter_does_not_prove_a_property() -> None:
+    # Three copies of a message can be in flight after enough steps, which exceeds the cap of the counters.
     rules = (
         ((0, -1, 3, "N2", 1), (0, -1, 2, "N2", 1), (2, -1, 0, "", 0), (2, 0, 3, "N0", 0)),
         ((1, 0, 2, "", 1), (0, 0, 2, "", 1), (1, 1, 0, "", 1), (2, 1, 0, "", 0)),
@@ -195,10 +195,10 @@ def test_without_lemmas_the_step_fails_and_nothing_is_claimed() -> None:
     automata = Automata(System(TwoPhase(managers=2)))
     automata.close()
     proof = Induction(automata).prove(Claim(consistency, automata), 1)
-    assert (proof.is_proved, proof.why) == (False, "a step from a state that may be out of reach breaks it")
+    assert (proof.is_proved, proof.why) == (False, "a step from a possibly unreachable state violates it")
 
 
-def test_lemmas_that_are_not_inductive_are_found_out() -> None:
+def test_lemmas_that_are_not_inductive_are_rejected() -> None:
     automata = Automata(System(TwoPhase(managers=2)))
     automata.close()
     induction = Induction(automata)
@@ -223,14 +223,18 @@ def test_a_bounded_answer_is_not_a_proof() -> None:
     assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, report.verdicts[0].length)
 
 
-def test_time_that_is_up_is_unknown() -> None:
+def test_the_time_limit_gives_unknown() -> None:
     verdict = decide(System(TwoPhase(managers=3)), TwoPhase(3).promises()[0], max_seconds=0)
-    assert (verdict.outcome, verdict.depth, verdict.why) == (Outcome.UNKNOWN, -1, "the time was up")
+    assert (verdict.outcome, verdict.depth, verdict.why) == (
+        Outcome.UNKNOWN,
+        -1,
+        "the time limit was reached",
+    )
 
 
 @frozen
 class Careless(Node):
-    """Has no answer to a second ball."""
+    """Raises KeyError on the second ball."""
 
     caught: int = durable(0)
 
@@ -249,7 +253,7 @@ class CarelessGame(Protocol):
         return {"N0": Careless()}
 
 
-def test_a_handler_that_raises_where_it_can_be_asked_is_reported() -> None:
+def test_a_reachable_handler_error_is_reported() -> None:
     fine = every(Careless, name="fine")(lambda node: node.caught < 5)
     with pytest.raises(ModelError, match="KeyError"):
         decide(System(CarelessGame()), fine)
@@ -258,18 +262,18 @@ def test_a_handler_that_raises_where_it_can_be_asked_is_reported() -> None:
 @pytest.mark.parametrize(
     ("system", "words"),
     [
-        (System(TwoPhaseCommit()), "no late timeouts"),
-        (System(TwoPhaseCommit(), Faults(crashes=1), timeouts="early"), "no crashes"),
+        (System(TwoPhaseCommit()), "does not support timeouts that fire only when nothing else can happen"),
+        (System(TwoPhaseCommit(), Faults(crashes=1), timeouts="early"), "does not support crashes"),
         (System(TwoPhaseCommit(), timeouts="early", network="fifo"), "not fifo"),
     ],
 )
-def test_what_is_not_understood_is_refused_with_a_way_out(system: System, words: str) -> None:
-    with pytest.raises(UsageError, match=f"{words}.*(explore|take)"):
+def test_unsupported_systems_are_rejected_with_an_alternative(system: System, words: str) -> None:
+    with pytest.raises(UsageError, match=f"{words}.*use (`everyway check`|--timeouts early)"):
         Automata(system)
 
 
 @pytest.mark.slow
-def test_the_command_tells_verdicts_and_exit_codes() -> None:
+def test_the_command_reports_verdicts_and_exit_codes() -> None:
     def run(*words: str) -> tuple[int, Any]:
         done = CliRunner().invoke(app, ["symbolic", "benchmarks/ring.py:Ring", *words, "--json"])
         return done.exit_code, json.loads(done.stdout)[0]

@@ -1,4 +1,4 @@
-"""CAP: no strategy keeps all three; giving up any one there are some, and the explorer confirms them."""
+"""CAP: no strategy has all three properties, and those synthesised for any two pass the explorer's checks."""
 
 from __future__ import annotations
 
@@ -39,16 +39,16 @@ BY_NAME = {question.name: question for question in QUESTIONS}
 SMALL = Family(2, 1, ticks=False)
 
 
-# Any memory.
+# Strategies with unlimited memory.
 
 
 @pytest.mark.parametrize("replicas", [2, 3])
 @pytest.mark.parametrize("rounds", [1, 3])
-def test_no_strategy_of_any_memory_keeps_both_when_the_network_is_cut(replicas: int, rounds: int) -> None:
+def test_no_strategy_is_consistent_and_available_under_a_partition(replicas: int, rounds: int) -> None:
     assert ask(replicas, rounds).result == "unsat"
 
 
-def test_giving_up_one_of_the_three_there_are_strategies() -> None:
+def test_any_two_of_the_three_properties_are_possible() -> None:
     assert ask(2, 1, (CONSISTENCY,)).result == "sat"
     assert ask(2, 1, (AVAILABILITY,)).result == "sat"
     assert ask(2, 1, is_cut=False).result == "sat"
@@ -89,7 +89,7 @@ def test_the_search_finds_a_strategy_exactly_if_there_is_one() -> None:
 
 
 @pytest.mark.slow
-def test_tables_of_two_states_do_not_keep_all_three() -> None:
+def test_no_table_of_two_states_has_all_three_properties() -> None:
     assert searched(BY_NAME["CAP"], Family(2, 2)).result is Result.NONE
 
 
@@ -102,7 +102,7 @@ def test_tables_of_two_states_do_not_keep_all_three() -> None:
         ("AP", ("violated", "holds"), ("violated", "holds")),
     ],
 )
-def test_what_is_found_is_confirmed_by_the_explorer(
+def test_synthesised_strategies_are_confirmed_by_the_explorer(
     name: str, whole: tuple[str, str], cut: tuple[str, str], tmp_path: Path
 ) -> None:
     found = searched(BY_NAME[name], Family(2, 2))
@@ -135,7 +135,7 @@ def replaced(strategy: Strategy, changes: dict[Part, int]) -> Strategy:
 
 
 def drawn(family: Family, chance: random.Random) -> Strategy:
-    """Return any strategy; one that often does nothing, so that not all leave the family at once."""
+    """Return a random strategy, biased towards doing nothing so that few overflow a link."""
     idle = {"next": None, "send": 0, "reply": NOTHING}
     changes = {}
     for cell in family.cells():
@@ -147,7 +147,7 @@ def drawn(family: Family, chance: random.Random) -> Strategy:
 
 
 @pytest.mark.slow
-def test_tables_and_the_model_made_of_them_are_judged_alike() -> None:
+def test_a_strategy_and_its_protocol_get_the_same_verdicts() -> None:
     chance = random.Random(1)
     family = Family(2, 2)
     compared = 0
@@ -177,15 +177,15 @@ def test_replicas_that_are_busy_for_ever_and_never_answer_are_not_available() ->
     }
     found, _ = violations(Strategy(family, ping_pong), (Demand(Promise.AVAILABLE, False),))
     loops = {one.replica: len(one.path) - 1 - one.loop for one in found if one.loop is not None}
-    assert loops == {0: 2, 1: 0}  # the write's messages go round for ever; the read's client waits at rest
+    assert loops == {0: 2, 1: 0}  # the write livelocks; the read waits in a quiescent state
 
 
-def test_a_search_that_is_cut_short_is_unknown() -> None:
+def test_a_search_that_reaches_its_limit_is_unknown() -> None:
     found = synthesise(Family(2, 2), BY_NAME["CAP"].demands, max_rounds=3)
     assert (found.result, found.why) == (Result.UNKNOWN, "not decided in 3 rounds")
 
 
-def test_what_makes_no_sense_is_refused() -> None:
+def test_invalid_arguments_are_rejected() -> None:
     with pytest.raises(UsageError, match="replicas must be 2 or more, not 1"):
         Family(1)
     with pytest.raises(UsageError, match="nothing is demanded"):
@@ -198,7 +198,7 @@ def test_what_makes_no_sense_is_refused() -> None:
 
 
 @pytest.mark.slow
-def test_the_command_tells_what_was_covered() -> None:
+def test_the_command_reports_the_scope_of_its_results() -> None:
     done = CliRunner().invoke(app, ["prove-cap", "--states", "1", "--json"])
     text = json.loads(done.stdout)
     assert (done.exit_code, text["outcome"], text["exit_code"]) == (0, "proved", 0)
@@ -221,11 +221,11 @@ def test_the_command_tells_what_was_covered() -> None:
         (["--save", "nowhere/at/all"], 2, "there is no folder"),
     ],
 )
-def test_exit_codes_tell_unknown_from_misuse(words: list[str], code: int, text: str) -> None:
+def test_exit_codes_distinguish_unknown_from_usage_errors(words: list[str], code: int, text: str) -> None:
     done = CliRunner().invoke(app, ["prove-cap", *words], env={"COLUMNS": "200"})
     assert done.exit_code == code
     assert text in done.output
 
 
-def test_a_family_without_ticks_lies_in_the_one_with_ticks() -> None:
+def test_a_family_with_ticks_is_larger_by_the_choices_of_its_tick_cells() -> None:
     assert evolve(SMALL, ticks=True).size == SMALL.size * 4 * 6 == 13_824

@@ -1,4 +1,4 @@
-"""What is wrong with a theory is said so that its author knows what to do."""
+"""Errors in a theory produce messages that say what to fix."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Rank(Ordered):
 
 
 class Marks(Theory):
-    """Nothing is wrong here."""
+    """A valid theory."""
 
     marked = Relation(Node)
     fixed = Relation(Node, fixed=True)
@@ -68,14 +68,14 @@ n, r = Node("n"), Rank("r")
         (lambda: bool(marks.marked(n)), r"write &, \| and ~ instead of and, or and not"),
         (lambda: r < Rank("s") < Rank("t"), r"a < b < c as \(a < b\) & \(b < c\)"),
         (lambda: bool(n), "n is a term and neither true nor false"),
-        (lambda: marks.marked(n) & True, "TRUE or FALSE of the language"),
+        (lambda: marks.marked(n) & True, "TRUE or FALSE from everyway.proofs.language"),
         (lambda: given(marks.marked), "a formula is needed, not marked"),
-        (lambda: exists(Node, lambda x, y: x == y), "a function of 2 variables was given for 1 sorts"),
+        (lambda: exists(Node, lambda x, y: x == y), r"one variable for each sort \(node\), but takes 2"),
         (lambda: for_all(Node), "a quantifier needs sorts and then a function"),
         (lambda: Relation("node"), "declared on sorts .subclasses of Sort., not on 'node'"),
         (lambda: when().add(~marks.marked(n)), r"as in self.voted\(a, b, v\), not '¬marked\(n\)'"),
         (lambda: when().add(marks.fixed(n)), r"fixed\(node\) is fixed: no action can change it"),
-        (lambda: when().set(n, n), "needs the value of a function"),
+        (lambda: when().set(n, n), "needs a function application"),
         (lambda: when().set(marks.rank(n), n), r"rank\(n\) is a rank and cannot be compared with n \(node\)"),
     ],
 )
@@ -139,8 +139,8 @@ class WronglyApplied(Marks):
         (NoFormula, "NoFormula.nothing returned None, but must return a formula"),
         (NoStep, r"NoStep.mark returned .*, but an action must return a step"),
         (NoGoal, "NoGoal has no method declared as a goal"),
-        (ChangingAxiom, r"axiom all-marked speaks of marked\(node\), which can change"),
-        (Foreign, r"Foreign: marked\(node\) is used but is none of its attributes"),
+        (ChangingAxiom, r"axiom all-marked uses marked\(node\), which can change"),
+        (Foreign, r"Foreign: marked\(node\) is used but is not an attribute of this theory"),
         (WronglyApplied, r"is_low\(rank\) was applied to"),
     ],
 )
@@ -149,7 +149,7 @@ def test_a_wrong_theory(theory, words):
         theory.specification()
 
 
-def test_nothing_is_wrong_with_the_theory_that_they_deviate_from():
+def test_the_base_theory_of_these_cases_is_valid():
     made = Marks.specification()
     assert [kind.word() for kind in made.sorts] == ["node", "rank"]
     assert [action.name for action in made.actions] == ["mark"]

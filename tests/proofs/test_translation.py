@@ -1,4 +1,4 @@
-"""Formulas: how they read, what they say of a structure, and that z3 is told the same."""
+"""Formulas: their text, their value in a structure, and their translation to z3."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def test_a_formula_reads_as_in_a_paper(formula, words):
     assert str(formula) == words
 
 
-def test_a_formula_reads_without_signs():
+def test_a_formula_can_be_printed_in_ascii():
     formula = for_all(Node, lambda x: given(likes(x, n), x != n).then(~done() | (a <= b)))
     assert (
         format_formula(formula, ascii_only=True)
@@ -90,7 +90,7 @@ def test_a_formula_reads_without_signs():
     )
 
 
-def test_a_formula_can_be_told_of_particular_elements():
+def test_elements_can_be_substituted_into_a_formula():
     formula = given(has(n, a), has(m, b)).then(exists(Node, lambda x: likes(x, n)), (n == m) | (a < b))
     shown = substituted(formula, named({n: "n1", m: "n2", a: "r1", b: "r2"}))
     assert str(shown) == "has(n1, r1) ∧ has(n2, r2) ⇒ (∃ node x: likes(x, n1)) ∧ (n1 = n2 ∨ r1 < r2)"
@@ -123,7 +123,7 @@ WORLD = Structure(
 )
 def test_a_formula_is_true_or_false_of_a_structure(formula, holds):
     if holds is None:
-        with pytest.raises(Exception, match="variable k stands for nothing here"):
+        with pytest.raises(Exception, match="variable k is not bound by a quantifier"):
             WORLD.holds(formula)
     else:
         assert WORLD.holds(formula) is holds
@@ -137,7 +137,7 @@ def test_the_first_elements_that_break_a_formula_are_named():
 
 
 def random_state(made, source, size=2):
-    """Return a state over some elements of each sort, each tuple in it or not."""
+    """Return a state with ``size`` elements of each sort and random relations."""
     elements = {kind: tuple(f"{kind.initial()}{number}" for number in range(size)) for kind in made.sorts}
     relations = {
         relation.name: frozenset(
@@ -158,7 +158,7 @@ def random_state(made, source, size=2):
 
 
 def as_facts(translation, state):
-    """Return a state as z3's formulas, which leave nothing open, and its elements as z3's constants."""
+    """Return z3 formulas that determine a state completely, and z3 constants for its elements."""
     z3, facts, constants = translation.z3, [], {}
     for kind, elements in state.elements.items():
         own = {element: translation.new(kind, element) for element in elements}
@@ -183,8 +183,8 @@ def as_facts(translation, state):
 
 
 @pytest.mark.parametrize("name", ["paxos", "raft", "split-brain", "register", "fencing"])
-def test_z3_and_the_plain_semantics_agree_before_and_after_a_step(name):
-    """The oracle: one state at random, every conjunct of it, and every conjunct after each action."""
+def test_z3_and_direct_evaluation_agree_before_and_after_a_step(name):
+    """Compare every conjunct in a random state, and in its successor under each action."""
     made = THEOREMS[name].load().specification()
     source = random.Random(f"{name} 7")
     translation = Translation(made)

@@ -1,4 +1,4 @@
-"""``everyway bridge``: is an explored model what a theory is about?"""
+"""``everyway bridge``: checks that a model refines a theory."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ from everyway.reports.check_json import exit_code
         "everyway bridge path/to/my_bridge.py:MyBridge",
     ],
     notes=[
-        "The model's own parameters are options after its name, as for `everyway check`.",
-        "Exit codes: 0 the model refines the theory, 1 it does not, 2 bad input, 3 unknown as a limit was reached, "
+        "Pass the model's parameters as options after its name, as for `everyway check`.",
+        "Exit codes: 0 the model refines the theory, 1 it does not, 2 bad input, 3 unknown (a limit was reached), "
         "130 interrupted by Ctrl-C or SIGTERM.",
     ],
 )
@@ -65,10 +65,10 @@ def bridge(
     quiet: QuietOption = False,
     output: FormatOptions,
 ) -> int:
-    """Make sure that what was proved is what was explored: compare a model with its theory in every state and step.
+    """Check that a model matches the theory that was proved, in every state and step.
 
-    Every step that can be reached must be a step of the theory, or change nothing that it speaks of, and its lemmas
-    must hold in every state. Then what is proved for any number of nodes is about the model that is explored.
+    Every reachable step must be a step of the theory or leave the theory's state unchanged, and the theory's lemmas
+    must hold in every state. The proof for any number of nodes then applies to the model that you checked.
     """
     pictures = PictureOptions(diagram=diagram, theme=theme)
     validate_picture_paths(pictures)
@@ -95,7 +95,7 @@ def bridge(
 
 
 def found_bridge(word: str) -> Any:
-    """Return the bridge that a word means: one from a model of the library, or a class of one's own.
+    """Return the bridge class that the argument names: a model of the library, a file or a module.
 
     Raises ``UsageError`` if there is none.
     """
@@ -114,5 +114,5 @@ def found_bridge(word: str) -> Any:
     if kind in bridges or (not kind and len(bridges) == 1):
         return bridges[kind] if kind else next(iter(bridges.values()))
     known = ", ".join(bridges) or "none"
-    missing = f"no bridge '{kind}'" if kind else "not one bridge"
+    missing = f"no bridge '{kind}'" if kind else "no unique bridge"
     raise UsageError(f"{place} has {missing} (a subclass of everyway.proofs.bridge.Bridge). It has: {known}.")

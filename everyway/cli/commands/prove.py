@@ -1,4 +1,4 @@
-"""``everyway prove``: theorems that no enumeration of bounded instances covers, decided by z3."""
+"""``everyway prove``: proves theorems for any number of nodes with z3."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ from everyway.reports.exit_codes import INTERRUPTED
 
 
 class ProveCommand(TyperCommand):
-    """``everyway prove``, which leaves theorems of other kinds than induction to the commands that prove them."""
+    """``everyway prove``, which delegates theorems that are not proved by induction to their own commands."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Run the other command with the other words, if a theorem has one; its help is then the theorem's."""
+        """If the theorem has its own command, run that with the remaining arguments, including ``--help``."""
         name = next((word for word in args if word in THEOREMS), "")
         other = THEOREMS[name].command if name else ""
         if other and not ctx.resilient_parsing:
@@ -46,7 +46,7 @@ def _variants(context: typer.Context, incomplete: str) -> list[str]:
     try:
         kind = _found(str(context.params.get("name")))[0]
         return [name for name in kind.variants() if name.startswith(incomplete)]
-    except Exception:  # completion must never disturb a user who is typing
+    except Exception:  # shell completion must never print an error
         return []
 
 
@@ -62,7 +62,7 @@ def _variants(context: typer.Context, incomplete: str) -> list[str]:
         "everyway prove path/to/my_theory.py:MyTheory --timeout 60",
     ],
     notes=[
-        "Exit codes: 0 proved, 1 refuted (not inductive), 2 bad input, 3 unknown as z3 reached a limit, 130 "
+        "Exit codes: 0 proved, 1 refuted (not inductive), 2 bad input, 3 unknown (z3 reached a limit), 130 "
         "interrupted by Ctrl-C.",
     ],
 )
@@ -72,7 +72,7 @@ def prove(
     name: Annotated[
         str | None,
         typer.Argument(
-            help="A theorem, or path/to/file.py:Class for a theory of your own; without one all are listed.",
+            help="A theorem, or path/to/file.py:Class for your own theory. Omit it to list all theorems.",
             autocompletion=_known,
             show_default=False,
             metavar="[THEOREM]",
@@ -82,7 +82,7 @@ def prove(
         str,
         typer.Option(
             "--variant",
-            help="A named deviation; most are mistakes, and not provable.",
+            help="A named variant of the theory. Most contain a deliberate bug, so their proof fails.",
             autocompletion=_variants,
         ),
     ] = "",
@@ -126,7 +126,7 @@ def _refuse_nonsense(options: ProofOptions) -> None:
 
 
 def _found(name: str) -> tuple[Any, str]:
-    """Return the theory that a word means, and the name of the explored model of the same protocol.
+    """Return the theory that the argument names, and the name of the library's model of the same protocol.
 
     Raises ``UsageError`` if there is none.
     """
@@ -136,7 +136,7 @@ def _found(name: str) -> tuple[Any, str]:
     if not colon or "/" in kind:
         place, kind = name, ""
     if not is_python_file(place) and "." not in place and not kind:
-        theorem(name)  # explains that there is none
+        theorem(name)  # raises an error that suggests a known theorem
     module = file_module(place) if is_python_file(place) else named_module(place)
     theories = {
         found.__name__: found
@@ -160,7 +160,7 @@ def _found(name: str) -> tuple[Any, str]:
 
 
 def _print_theorems(output: FormatOptions) -> None:
-    """Print what can be proved, a line each."""
+    """Print the list of theorems with their variants."""
     if output.json:
         values = [
             {"name": name, "kind": one.kind, "sentence": one.sentence, "variants": list(one.variants())}
@@ -176,4 +176,4 @@ def _print_theorems(output: FormatOptions) -> None:
             variants = f"variants: {', '.join(one.variants())}"
             say(out, variants, "dim", column=column, ascii_only=output.ascii)
     out.print()
-    say(out, "`everyway prove NAME` proves one, `--variant` shows how a mistake in it is found.", "dim")
+    say(out, "`everyway prove NAME` proves one. Add `--variant` to see how a bug makes it fail.", "dim")

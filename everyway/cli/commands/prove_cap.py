@@ -1,4 +1,4 @@
-"""``everyway prove cap``: CAP for all strategies, and those found where one of the three is given up."""
+"""``everyway prove cap``: proves the CAP theorem, and synthesises registers that give up one property."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.terminal import TO_ASCII, console, print_json, say, supports_unicode
 from everyway.language import UsageError
+from everyway.language.naming import counted
 from everyway.proofs.synthesis import CapReport, TableAnswer, as_python
 from everyway.proofs.synthesis import prove_cap as decide_cap
 from everyway.proofs.synthesis.model import does_something, rows_of
@@ -26,32 +27,34 @@ _MARKS = {"proved": ("✓", "+", "green"), "refuted": ("✗", "x", "bold red"), 
 @command(
     "prove-cap",
     hidden=True,
-    notes=["Exit codes: 0 shown, 1 contradicted, 2 bad input, 3 unknown as a limit was reached."],
+    notes=["Exit codes: 0 proved, 1 refuted, 2 bad input, 3 unknown (a limit was reached)."],
 )
 def prove_cap(
     *,
-    nodes: Annotated[int, typer.Option(help="How many replicas there are: 2 or 3.")] = 2,
-    states: Annotated[int, typer.Option(help="How many states each replica's table has.")] = 2,
-    messages: Annotated[int, typer.Option(help="How many different messages a table may send.")] = 1,
+    nodes: Annotated[int, typer.Option(help="Number of replicas: 2 or 3.")] = 2,
+    states: Annotated[int, typer.Option(help="Number of states in each replica's state machine.")] = 2,
+    messages: Annotated[int, typer.Option(help="Number of message types that a replica may send.")] = 1,
     max_rounds: Annotated[
-        int, typer.Option(help="After so many proposals a search for tables is given up.")
+        int, typer.Option(help="Maximum number of candidate strategies to try in each search.")
     ] = 5_000,
     max_seconds: Annotated[
-        float | None, typer.Option(help="Likewise after so long, for each question.", show_default=False)
+        float | None, typer.Option(help="Time limit for each search.", show_default=False)
     ] = None,
     save: Annotated[
         Path | None,
         typer.Option(
-            help="Save the strategies that were found as models in this folder.",
+            help="Save each strategy that is found as a model in this folder.",
             metavar="DIR",
             show_default=False,
         ),
     ] = None,
     output: FormatOptions,
 ) -> int:
-    """Show CAP for a register: no strategy is consistent and available although the network may be cut in two."""
+    """Prove the CAP theorem for a register: no strategy is both consistent and available under network partitions."""
     if not 2 <= nodes <= 3:
-        raise UsageError(f"--nodes must be 2 or 3, not {nodes}: with more, the tables are too many.")
+        raise UsageError(
+            f"--nodes must be 2 or 3, not {nodes}: more replicas have too many strategies to search."
+        )
     if save is not None and not save.is_dir():
         raise UsageError(f"there is no folder {save} to save the strategies in.")
     report = decide_cap(nodes, states, messages=messages, max_rounds=max_rounds, max_seconds=max_seconds)
@@ -80,7 +83,7 @@ def _saved(report: CapReport, folder: Path) -> list[Path]:
 
 
 def print_cap_report(report: CapReport, out: Console, *, ascii_only: bool = False) -> None:
-    """Print what was asked and found, the tables of every strategy that was found, and what exactly was covered."""
+    """Print the results, the table of each strategy found, and the scope of the results."""
     ascii_only = ascii_only or not supports_unicode(out)
     say(out, f"CAP for a register on {report.replicas} replicas", "bold", ascii_only=ascii_only)
     out.print()
@@ -103,13 +106,13 @@ def _theorem(report: CapReport) -> list[tuple[str, str]]:
     if report.is_theorem_proved:
         first = (
             "proved",
-            f"no strategy of any memory is consistent and available when the network is cut (unsat, {seconds:.2f} s)",
+            f"no strategy, even with unlimited memory, is consistent and available under a partition ({seconds:.2f} s)",
         )
     else:
         is_wrong = any(answer.result == "sat" for answer in asked)
         first = (
             "refuted" if is_wrong else "unknown",
-            "consistent and available when the network is cut: "
+            "consistent and available under a partition: "
             + ("z3 found a strategy for the three runs" if is_wrong else "z3 gave up"),
         )
     lines = [first]
@@ -117,23 +120,19 @@ def _theorem(report: CapReport) -> list[tuple[str, str]]:
         if answer in asked:
             continue
         what = " and ".join(answer.demanded)
-        where = "the network is cut" if answer.is_cut else "everything arrives"
+        where = "under a partition" if answer.is_cut else "without a partition"
         only = "alone " if len(answer.demanded) == 1 else ""
         outcome = {"sat": "proved", "unsat": "refuted"}.get(answer.result, "unknown")
-        found = {"sat": "there are strategies", "unsat": "there is no strategy"}.get(
-            answer.result, "z3 gave up"
-        )
-        lines.append(
-            (outcome, f"{what} {only}where {where}: {found} ({answer.result}, {answer.seconds:.2f} s)")
-        )
+        found = {"sat": "possible", "unsat": "impossible"}.get(answer.result, "z3 gave up")
+        lines.append((outcome, f"{what} {only}{where}: {found} ({answer.seconds:.2f} s)"))
     return lines
 
 
 def _tables(answer: TableAnswer) -> list[tuple[str, str]]:
     synthesis = answer.synthesis
-    size = f"{synthesis.rounds:,} proposals, {synthesis.seconds:.1f} s"
+    size = f"{counted(synthesis.rounds, 'candidate')}, {synthesis.seconds:.1f} s"
     found = {
-        "none": f"no table (unsat after {size})",
+        "none": f"none exists ({size})",
         "found": f"found ({size})",
         "unknown": f"unknown: {synthesis.why} ({size})",
     }[synthesis.result.value]
@@ -143,7 +142,7 @@ def _tables(answer: TableAnswer) -> list[tuple[str, str]]:
         outcome = "refuted"
     else:
         outcome = "proved"
-    return [(outcome, f"tables that are {answer.question.words}: {found}")]
+    return [(outcome, f"state machines that are {answer.question.words}: {found}")]
 
 
 def _print_strategy(answer: TableAnswer, out: Console, ascii_only: bool) -> None:
@@ -173,12 +172,12 @@ def _print_strategy(answer: TableAnswer, out: Console, ascii_only: bool) -> None
         words = ", ".join(
             f"{name} {recheck.outcome(name)}" for name in ("linearizable", "available", "valid", "convergent")
         )
-        words = f"checked {when}, {recheck.states} states: {words}"
+        words = f"checked {when}, {counted(recheck.states, 'state')}: {words}"
         say(out, words.translate(TO_ASCII) if ascii_only else words, "dim", column=1, ascii_only=ascii_only)
 
 
 def covered(report: CapReport) -> list[tuple[str, str]]:
-    """Return what exactly the answers cover, each with a lead."""
+    """Return the exact scope of the results, as pairs of heading and text."""
     rounds = ", ".join(
         str(answer.rounds) for answer in report.theorem if answer.is_cut and len(answer.demanded) == 2
     )
@@ -186,18 +185,17 @@ def covered(report: CapReport) -> list[tuple[str, str]]:
     return [
         (
             "theorem",
-            f"covers every deterministic strategy, of any memory and with any messages, and so every nondeterministic "
-            f"one all of whose runs must keep the promises; not one that answers with some probability. One register, "
-            f"a write at N1 and a read at N2, N1 cut off from the start. An answer within {rounds} rounds was asked "
-            f"for; by induction (base and step unsat) the same holds for any number. Where z3 finds strategies, only "
-            f"the three runs of the scenario are covered; the tables are checked on all runs.",
+            f"covers every deterministic strategy, with any memory and any messages. It therefore covers "
+            f"nondeterministic strategies that must be correct on every run, but not probabilistic guarantees. The "
+            f"scenario has one register, a write at N1 and a read at N2, with N1 partitioned from the start. Replies "
+            f"were required within {rounds} rounds, and induction extends this to any number. A result of 'possible' "
+            f"covers only the scenario's three runs; the state machines are checked on all runs.",
         ),
         (
             "tables",
             f"cover {family}: 10^{_exponent(family.size)} strategies, on every interleaving and every fair run. "
-            f"N1's client writes once, the others' clients read again and again; a partition may come at any moment "
-            f"and lasts. At most one message is on its way on each link: a table that sends a second is not in the "
-            f"family.",
+            f"N1's client writes once, and the other clients read repeatedly. A partition may start at any moment and "
+            f"never heals. Each link holds at most one message; strategies that send a second are excluded.",
         ),
     ]
 
@@ -207,7 +205,7 @@ def _exponent(size: int) -> int:
 
 
 def cap_as_json(report: CapReport) -> dict[str, Any]:
-    """Return a report as values that ``json.dumps`` takes."""
+    """Return a report as JSON values."""
 
     def strategy(answer: TableAnswer) -> Any:
         found = answer.synthesis.strategy

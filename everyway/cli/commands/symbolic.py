@@ -1,4 +1,4 @@
-"""``everyway symbolic``: promises decided by a solver, where there are too many states to go through."""
+"""``everyway symbolic``: checks invariants with a SAT solver instead of enumerating states."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer.check import as_system, find_property, promised
 from everyway.invariants.property import PropertyKind
 from everyway.language import UsageError
+from everyway.language.naming import counted
 from everyway.proofs.symbolic import decide
 
 if TYPE_CHECKING:
@@ -36,8 +37,8 @@ _MARKS = {"holds": ("✓", "+", "green"), "violated": ("✗", "x", "bold red"), 
         "everyway symbolic path/to/ring.py:Ring --stations 16",
     ],
     notes=[
-        "For protocols without faults, observers and late timeouts, on the networks bag and set; for promises "
-        "about every state.",
+        "Checks invariants (always, never) only. The protocol must have no faults or observers, its timeouts must "
+        "be early or never, and its network must be bag or set.",
         "Exit codes: 0 all promises hold, 1 one is violated, 2 bad input, 3 unknown.",
     ],
 )
@@ -47,28 +48,40 @@ def symbolic(
     model: ModelOptions,
     property: PropertyOption = [],  # noqa: B006
     timeouts: Annotated[
-        str, typer.Option(help="When they fire.", metavar="early|never", show_default=False)
+        str,
+        typer.Option(
+            help="When timeouts may fire: at any time (early), or never.",
+            metavar="early|never",
+            show_default=False,
+        ),
     ] = "",
     network: Annotated[
-        str, typer.Option(help="As for check, but fifo.", metavar="bag|set", show_default=False)
+        str,
+        typer.Option(
+            help="Messages may be reordered (bag), or also delivered repeatedly (set).",
+            metavar="bag|set",
+            show_default=False,
+        ),
     ] = "",
-    depth: Annotated[int, limit("Longest run to look at, in steps (default 20).")] = 20,
-    max_seconds: Annotated[float | None, limit("Longest time for each promise.")] = None,
+    depth: Annotated[int, limit("Longest run to search, in steps (default 20).")] = 20,
+    max_seconds: Annotated[float | None, limit("Time limit for each promise.")] = None,
     verbose: Annotated[
-        bool, typer.Option("--verbose", "-v", help="Print the lemmas that a proof rests on.")
+        bool, typer.Option("--verbose", "-v", help="Print the lemmas that a proof uses.")
     ] = False,
     output: FormatOptions,
 ) -> int:
-    """Decide promises with a solver: a shortest violation, or a proof by induction, without visiting the states.
+    """Check promises with a solver instead of visiting states: find a shortest violation, or a proof by induction.
 
-    It pays where many nodes with few states of their own go their own ways; elsewhere `everyway check` is quicker.
+    This helps with many loosely coupled nodes that each have few states. Otherwise `everyway check` is faster.
     """
     system = as_system(subject_of(context, model), timeouts=timeouts or None, network=network or None)
     promises = promised(system)
     wanted = [find_property(name, promises) for name in property]
     wanted = wanted or [prop for prop in promises if prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER)]
     if not wanted:
-        raise UsageError(f"{system} promises nothing about every state, which is all that is understood.")
+        raise UsageError(
+            f"{system} has no invariant (always, never), the only kind that symbolic checking supports."
+        )
     verdicts = [decide(system, prop, depth=depth, max_seconds=max_seconds) for prop in wanted]
     if output.json:
         print_json([verdict_as_json(one) for one in verdicts], ascii_only=output.ascii)
@@ -76,7 +89,7 @@ def symbolic(
         out = console()
         ascii_only = output.ascii or not supports_unicode(out)
         say(out, str(system), "bold", ascii_only=ascii_only)
-        say(out, system.bounds, "dim", ascii_only=ascii_only)
+        say(out, system.conditions, "dim", ascii_only=ascii_only)
         out.print()
         for verdict in verdicts:
             print_symbolic(verdict, out, ascii_only=ascii_only, verbose=verbose)
@@ -85,19 +98,21 @@ def symbolic(
 
 
 def describe_verdict(verdict: SymbolicVerdict) -> str:
-    """Return a verdict in words, with what it covers."""
+    """Return a verdict and its scope as text."""
     match verdict.outcome.value:
         case "violated":
             reason = (
                 f": {verdict.broken.reason}" if verdict.broken is not None and verdict.broken.reason else ""
             )
-            return f"violated in {verdict.length} steps, and in no fewer{reason}"
+            return f"violated in {counted(verdict.length or 0, 'step')} (the shortest run){reason}"
         case "holds":
-            back = "" if not verdict.k else f", looking {verdict.k} steps back"
-            lemmas = f"{len(verdict.lemmas):,} lemmas" if verdict.lemmas else "no lemmas"
-            return f"holds in every state, however long the run: by induction{back}, with {lemmas}"
+            back = f" over {counted(verdict.k, 'step')}" if verdict.k else ""
+            lemmas = counted(len(verdict.lemmas), "lemma") if verdict.lemmas else "no lemmas"
+            return f"holds in every reachable state: proved by induction{back}, with {lemmas}"
     covered = (
-        f"no run of at most {verdict.depth} steps breaks it" if verdict.depth >= 0 else "nothing is known"
+        f"no run of at most {counted(verdict.depth, 'step')} violates it"
+        if verdict.depth >= 0
+        else "nothing is known"
     )
     return f"unknown: {covered}; {verdict.why}"
 
@@ -105,14 +120,14 @@ def describe_verdict(verdict: SymbolicVerdict) -> str:
 def print_symbolic(
     verdict: SymbolicVerdict, out: Console, *, ascii_only: bool = False, verbose: bool = False
 ) -> None:
-    """Print a verdict, what it took, and if wanted the lemmas that it rests on."""
+    """Print a verdict and its statistics, and with ``verbose`` the lemmas of its proof."""
     mark, plain, style = _MARKS[verdict.outcome.value]
     words = f"{verdict.property.name}: {describe_verdict(verdict)}"
     lead = f" {plain if ascii_only else mark}"
     say(out, words, style, lead=lead, lead_style=style, column=3, ascii_only=ascii_only)
     effort = (
-        f"{verdict.values:,} values of all nodes together, {verdict.messages:,} messages, handlers asked "
-        f"{verdict.questions:,} times, {verdict.clauses:,} clauses, {verdict.seconds:.2f} s"
+        f"{counted(verdict.values, 'node state')}, {counted(verdict.messages, 'message')}, "
+        f"{counted(verdict.questions, 'handler call')}, {counted(verdict.clauses, 'clause')}, {verdict.seconds:.2f} s"
     )
     say(out, effort, "dim", column=3, ascii_only=ascii_only)
     for lemma in verdict.lemmas if verbose else ():
@@ -129,7 +144,7 @@ def _print_traces(system: System, verdicts: list[SymbolicVerdict], out: Console,
 
 
 def verdict_as_json(verdict: SymbolicVerdict) -> dict[str, Any]:
-    """Return a verdict as values that ``json.dumps`` takes."""
+    """Return a verdict as JSON values."""
     return {
         "property": verdict.property.name,
         "outcome": verdict.outcome.value,

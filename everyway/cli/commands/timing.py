@@ -1,4 +1,4 @@
-"""``everyway timing``: for which delays and timeouts a promise holds."""
+"""``everyway timing``: computes the delays and timeouts for which a promise holds."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from everyway.proofs.timing.region import Region, region
 
 UNKNOWN = 3
 _SIMPLE = 4
-"""Pieces of more inequalities than this are counted rather than printed, while the region is not known wholly."""
+"""In an incomplete result, cells with more inequalities than this are counted instead of printed."""
 SCHEMA = "everyway-timing/1"
 
 
@@ -46,9 +46,9 @@ SCHEMA = "everyway-timing/1"
         "everyway timing 3pc --variant as-noted --property agreement --delay 1..10ms --timeout-of coordinator=any",
     ],
     notes=[
-        "What is not given is unknown: the delay of messages, from dmin to dmax, and how long each role waits. "
-        "`any` lets something take any time.",
-        "Exit codes: 0 the region is known, 2 bad input, 3 part of it is unknown as a limit was reached.",
+        "Solves for every time that you do not give: the shortest and longest message delay (dmin and dmax), and each "
+        "role's timeout. Use `any` to leave a time unbounded instead.",
+        "Exit codes: 0 the answer is complete, 2 bad input, 3 part of it is unknown (a limit was reached).",
     ],
 )
 def timing(
@@ -60,29 +60,38 @@ def timing(
         typer.Option("--property", "-p", help="The promise.", autocompletion=properties, show_default=False),
     ],
     faults: FaultOptions,
-    network: Annotated[str, typer.Option(help="bag or fifo.", metavar="bag|fifo", show_default=False)] = "",
+    network: Annotated[
+        str,
+        typer.Option(
+            help="Messages may be reordered (bag), or arrive in order (fifo).",
+            metavar="bag|fifo",
+            show_default=False,
+        ),
+    ] = "",
     time: TimeOptions,
-    max_states: Annotated[int | None, limit("Most zones to visit in one decision.")] = None,
+    max_states: Annotated[
+        int | None, limit("Maximum number of timed states to visit for each sample timing.")
+    ] = None,
     max_decisions: Annotated[
-        int, typer.Option(help="Most decisions to take.", rich_help_panel="Search", min=1)
+        int, typer.Option(help="Maximum number of sample timings to check.", rich_help_panel="Search", min=1)
     ] = 400,
     max_seconds: MaxSecondsOption = None,
     output: FormatOptions,
 ) -> int:
-    """For which delays and timeouts does a promise hold? The answer is a region, checked on both sides of its border.
+    """Compute the delays and timeouts for which a promise holds.
 
-    Zones decide at one point after the other, and their reasons for how many others that is true (docs/time.md).
+    The answer is a set of inequalities, confirmed on both sides of its border. See `everyway learn time`.
     """
     subject = subject_of(context, model)
     system = as_system(subject, faults=faults_of(faults), timeouts="early", network=network or None)
     prop = find_property(property, promised(system))
     if prop.kind not in DECIDED:
         raise UsageError(
-            f"'{prop.name}' is a promise of the kind '{prop.kind.value}'; time bounds decide those about states "
-            f"and steps only."
+            f"'{prop.name}' is a promise of the kind '{prop.kind.value}'; time bounds apply only to promises about "
+            f"states and steps."
         )
     given = timing_of(time, is_drift_alone_fine=True) or Timing()
-    Bounds(system, given)  # raises where they make no sense
+    Bounds(system, given)  # raises UsageError for invalid bounds
     unknown = parameters_of(system, given, is_delay_unknown=not any("=" not in words for words in time.delay))
     limits = Limits(max_states=DEFAULT_MAX_STATES if max_states is None else max_states)
     found = region(system, prop, unknown, limits=limits, max_decisions=max_decisions, max_seconds=max_seconds)
@@ -95,7 +104,7 @@ def timing(
 
 
 def _format_cells(found: Region, cells: tuple[Cell, ...]) -> list[str]:
-    """Return the pieces in words; of a region that is not known wholly, where they are not joined, only simple ones."""
+    """Return the cells as lines of text. An incomplete region is not simplified, so only its small cells are shown."""
     shown = cells if found.is_complete else sorted((c for c in cells if len(c) <= _SIMPLE), key=len)
     words = [format_cell(found, cell) for cell in shown]
     if len(shown) < len(cells):
@@ -112,35 +121,37 @@ def _print(found: Region, sides: list[Sides], name: str, system: Any, *, ascii_o
 
     parameters = found.parameters
     write(str(system), "bold")
-    write(system.bounds, "dim")
-    unknown = (["delays from dmin to dmax"] if parameters.has_delay else []) + [
-        f"timeout of {wait}" for wait in parameters.waits
-    ]
-    write(f"unknown: {', '.join(unknown)}", "dim")
+    write(system.conditions, "dim")
+    unknown = (
+        ["dmin = shortest message delay", "dmax = longest message delay"] if parameters.has_delay else []
+    )
+    unknown += [f"{wait} = timeout of {wait}" for wait in parameters.waits]
+    for number, meaning in enumerate(unknown):
+        write(meaning, "dim", lead="" if number else "solving for", column=13)
     if parameters.given.rules or parameters.given.drift:
-        write(f"given: {parameters.given}", "dim")
+        write(str(parameters.given), "dim", lead="given", column=13)
     terminal.print()
     if found.is_complete and not found.broken:
-        write(f"{name} holds whatever they are", "green")
+        write(f"{name} holds for all values of these times", "green")
     elif found.is_complete and not found.kept:
-        write(f"{name} is violated whatever they are", "bold red")
+        write(f"{name} is violated for all values of these times", "bold red")
     else:
         is_known = found.is_complete
-        write(f"{name} holds {'iff' if is_known else 'where, among others'}", "green")
+        write(f"{name} holds {'if and only if' if is_known else 'at least if'}", "green")
         for words in _format_cells(found, found.kept) or ["nothing is known yet"]:
             write(words, column=4)
-        write(f"and is violated {'iff' if is_known else 'where, among others'}", "bold red")
+        write(f"and is violated {'if and only if' if is_known else 'at least if'}", "bold red")
         for words in _format_cells(found, found.broken) or ["nothing is known yet"]:
             write(words, column=4)
     if found.unknown is not None:
         terminal.print()
         write(
-            f"unknown: part of the region ({found.stopped}), e.g. {parameters.describe(found.unknown)}",
+            f"unknown for some timings ({found.stopped}), e.g. {parameters.describe(found.unknown)}",
             "yellow",
         )
     if sides:
         terminal.print()
-        write("both sides of the border, decided once more")
+        write("checked again on both sides of the border")
         for one in sides:
             for at, outcome in ((one.broken_at, one.found[0]), (one.kept_at, one.found[1])):
                 style = "green" if outcome.value == "holds" else "bold red"
@@ -153,12 +164,15 @@ def _print(found: Region, sides: list[Sides], name: str, system: Any, *, ascii_o
                     ascii_only=ascii_only,
                 )
             if not one.is_confirmed:
-                write("which is not what the region says: a bug in everyway, please report it", "yellow")
+                write(
+                    "this contradicts the inequalities above: a bug in everyway, please report it", "yellow"
+                )
     terminal.print()
-    covers = "together the regions are everything (z3)" if found.is_complete else "not everything is covered"
+    covers = "the answer covers all timings" if found.is_complete else "the answer is incomplete"
     write(
-        f"{counted(found.decisions, 'decision')}, {counted(found.zones, 'zone')}, in {found.seconds:.1f} s; {covers}",
-        lead="decided",
+        f"{counted(found.decisions, 'sample timing')} and {counted(found.zones, 'timed state')} in "
+        f"{found.seconds:.1f} s; {covers}",
+        lead="checked",
         column=10,
     )
 

@@ -1,4 +1,4 @@
-"""What ``everyway prove`` says of the explored models of a theory: whether the proof is about them."""
+"""The refinement checks that ``everyway prove`` runs to confirm that a proof applies to the models."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN
 
 
 def crossings(theory: type[Theory]) -> tuple[Crossing, ...]:
-    """Compare a theory with the explored models that there are bridges from, under their usual parameters."""
+    """Run the refinement check of every bridge to a theory, on the bridge's default instance."""
     found = []
     for bridge in bridges_to(theory):
         with interruptible() as stop_on_signal, progress() as shower:
@@ -59,25 +59,27 @@ def print_crossings(found: Sequence[Crossing], console: Console, *, ascii_only: 
 
 
 def describe_crossing(crossing: Crossing) -> str:
-    """Return in a sentence whether the proof is about an explored model."""
+    """Return a sentence that says whether the proof applies to the model."""
     model, statistics = crossing.bridge.protocol, crossing.search.statistics
     match crossing.outcome:
         case Outcome.HOLDS:
             return (
                 f"{model}: each of the {statistics.transitions:,} transitions of the explored model is a step of the "
-                f"theory or changes nothing there, and the lemmas hold in all {statistics.states:,} states."
+                f"theory or leaves its state unchanged, and the lemmas hold in all {statistics.states:,} states."
             )
         case Outcome.UNKNOWN:
-            return f"{model}: unknown, as the model was not explored to the end ({crossing.search.limit_description})."
+            return (
+                f"{model}: unknown, because the search stopped early ({crossing.search.limit_description})."
+            )
     broken = [verdict.property.name for verdict in crossing.verdicts if verdict.outcome is Outcome.VIOLATED]
-    return f"{model}: the explored model is not what the theory says: {', '.join(broken)} violated."
+    return f"{model}: the explored model does not match the theory: {', '.join(broken)} violated."
 
 
 def values(found: Sequence[Crossing]) -> list[dict[str, Any]]:
-    """Return the comparisons as values that JSON knows."""
+    """Return the results of the refinement checks as JSON values."""
     return [crossing_values(crossing) for crossing in found]
 
 
 def exit_code(proof: int, found: Sequence[Crossing]) -> int:
-    """Return the exit code of a proof and its comparisons: the proof's, unless that is 0."""
+    """Return the proof's exit code, or that of the refinement checks if the proof succeeded."""
     return proof or exit_code_of(Outcome.worst(crossing.outcome for crossing in found))

@@ -1,4 +1,4 @@
-"""Theorems that are proved by induction: ``everyway prove paxos``."""
+"""Runs and reports a proof by induction, as in ``everyway prove paxos``."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from .proof_report import ProofPrinter
 
 
 def prove_by_induction(theory: type[Theory], name: str, model: str, options: ProofOptions) -> int:
-    """Prove a theory and print what came out; return the exit code.
+    """Prove a theory, print the result and return the exit code.
 
     Args:
         theory: what to prove.
@@ -72,7 +72,7 @@ def _draw(theory: type[Theory], proof: Proof, options: ProofOptions) -> None:
 
 
 def _how_to_explore(model: str, variant: str) -> str:
-    """Return the command that explores the model of the same protocol, in the same variant if it has that."""
+    """Return the command that checks the same protocol and variant as a model, or "" if there is none."""
     if not model:
         return ""
     same = variant if variant in find_model(model).variants() else ""
@@ -83,7 +83,7 @@ def _how_to_explore(model: str, variant: str) -> str:
 
 @contextmanager
 def shown_progress() -> Iterator[Callable[[str], None] | None]:
-    """Yield what shows on a terminal which obligation z3 works on; None where nobody would see it."""
+    """Yield a callback that shows progress on stderr, or None if stderr is not a terminal."""
     if not sys.stderr.isatty():
         yield None
         return

@@ -1,4 +1,4 @@
-"""``everyway prove 2pc --find-invariant``: lemmas that are found rather than given."""
+"""``everyway prove --find-invariant``: infers lemmas and reports them."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from attrs import evolve
 
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import console, print_json, say, supports_unicode
+from everyway.language.naming import counted
 from everyway.proofs.bridge.seen_states import SeenStates
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.houdini.invariant import Dropped, Invariant, Stage
@@ -33,7 +34,7 @@ _STYLES = {Outcome.PROVED: "green", Outcome.REFUTED: "bold red", Outcome.UNKNOWN
 
 
 def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
-    """Look for lemmas and print what was found; return the exit code: 0 if they prove the goals, 1 if not.
+    """Infer lemmas and print them. Return the exit code: 0 if they imply the goals, 1 if not, 3 if unknown.
 
     Raises ``UsageError`` for a template with too many clauses.
     """
@@ -67,7 +68,7 @@ def _found(
 
 
 def proved_again(found: Invariant) -> Invariant:
-    """Return what was found, after the goals that it proves were proved once more, from the beginning."""
+    """Confirm the proved goals with an independent proof, and mark them unknown if that fails."""
     goals = tuple(goal for goal in found.specification.goals if found.goals[goal.name] is Outcome.PROVED)
     if not goals or prove(evolve(found.proves, goals=goals), minimises=False).outcome is Outcome.PROVED:
         return found
@@ -98,7 +99,7 @@ class _Printer:
             self._say(words, lead=lead)
         if found.needed:
             self.console.print()
-            self._list("enough", found.needed)
+            self._list("lemmas", found.needed)
         if verbose:
             needed = {one.name for one in found.needed}
             others = [one for one in found.kept if one.name not in needed]
@@ -126,21 +127,20 @@ class _Printer:
 
 
 def _headline(found: Invariant, outcome: Outcome) -> str:
-    count = len(found.needed)
     if outcome is Outcome.PROVED:
-        return f"proved: {count} of the conjuncts that were found are enough"
+        return f"proved with {counted(len(found.needed), 'inferred lemma')}"
     if outcome is Outcome.REFUTED:
-        return "not proved: the invariant that was found does not imply it"
-    return "unknown: z3 could not tell"
+        return "not proved: the inferred invariant does not imply it"
+    return "unknown: z3 could not decide it"
 
 
 def _origins(found: Invariant, seen: list[SeenStates]) -> Iterator[tuple[str, str]]:
-    """Yield where candidates came from and what became of them."""
+    """Yield report lines on where the candidates came from and how many were kept or dropped."""
     models = "; ".join(str(one.bridge.protocol) for one in seen)
     if seen:
-        yield "explored", f"{found.structures:,} different states of the theory, of {models}"
+        yield "explored", f"{found.structures:,} distinct states of the theory, from {models}"
     else:
-        yield "explored", "nothing: there is no bridge from an explored model, so only z3 was asked"
+        yield "explored", "nothing: the theory has no bridge from a model, so only z3 was used"
     if found.silent:
         yield "left out", f"{', '.join(found.silent)}: never true in an explored state"
     yield "kept", f"{len(found.kept):,} of {found.candidates:,} candidates, {found.queries:,} queries to z3"
@@ -149,7 +149,7 @@ def _origins(found: Invariant, seen: list[SeenStates]) -> Iterator[tuple[str, st
         Stage.EXPLORED: "false in an explored state",
         Stage.INITIATION: "false in an initial state",
         Stage.CONSECUTION: "made false by a step",
-        Stage.UNKNOWN: "unknown to z3",
+        Stage.UNKNOWN: "undecided by z3",
     }
     parts = [f"{stages[stage]:,} {words[stage]}" for stage in Stage if stages[stage]]
     if found.trivial:
@@ -164,16 +164,16 @@ def _reason(dropped: Dropped, seen: list[SeenStates]) -> str:
             some, structure = dropped.where
             one = seen[some]
             steps = len(one.search.path_to(int(one.first[structure]))) - 1
-            return f"false in a state that {one.bridge.protocol} reaches in {steps} steps"
+            return f"false in a state that {one.bridge.protocol} reaches in {counted(steps, 'step')}"
         case Stage.INITIATION:
             return "false in an initial state"
         case Stage.UNKNOWN:
-            return f"unknown to z3 ({dropped.why})" + (f", after{action}" if action else "")
+            return f"undecided by z3 ({dropped.why})" + (f", after{action}" if action else "")
     return "made false by" + (action or " a step")
 
 
 def as_json(name: str, theory: type[Theory], found: Invariant, outcome: Outcome) -> dict[str, Any]:
-    """Return what was found as values that JSON knows."""
+    """Return the result of the inference as JSON values."""
 
     def values(conjunct: Conjunct) -> dict[str, Any]:
         return {"name": conjunct.name, "formula": format_formula(conjunct.formula)}

@@ -15,30 +15,28 @@ _LEMMAS = "Finding lemmas"
 
 @frozen
 class ProofOptions(FormatOptions):
-    """How to prove, whatever the theorem."""
+    """Options that apply to every theorem proved by induction."""
 
-    timeout: Annotated[float, typer.Option(help="How long z3 may take for one query, e.g. 90 or 5min.")] = (
-        10.0
-    )
+    timeout: Annotated[float, typer.Option(help="Time limit for each z3 query, e.g. 90 or 5min.")] = 10.0
     bridge: Annotated[
         bool,
         typer.Option(
             "--bridge/--no-bridge",
-            help="Also compare the explored models of the protocol with the theory, step by step.",
+            help="After a proof, check that the protocol's models match the theory in every step.",
         ),
     ] = True
     find_invariant: Annotated[
         bool,
         typer.Option(
             "--find-invariant",
-            help="Find lemmas: the strongest invariant among all clauses of a size.",
+            help="Infer lemmas: the strongest inductive invariant made of short clauses.",
             rich_help_panel=_LEMMAS,
         ),
     ] = False
     literals: Annotated[
         int | None,
         typer.Option(
-            help="How many literals a clause has at most (default 3); with 0 there are no clauses.",
+            help="Maximum literals in a clause (default 3). With 0, only the theory's lemmas are tried.",
             metavar="N",
             show_default=False,
             rich_help_panel=_LEMMAS,
@@ -47,7 +45,7 @@ class ProofOptions(FormatOptions):
     with_lemmas: Annotated[
         bool,
         typer.Option(
-            "--with-lemmas", help="The theory's own lemmas are candidates, too.", rich_help_panel=_LEMMAS
+            "--with-lemmas", help="Add the theory's own lemmas to the candidates.", rich_help_panel=_LEMMAS
         ),
     ] = False
     save_queries: Annotated[

@@ -1,4 +1,4 @@
-"""The report of a proof by induction, as a person reads it in a terminal."""
+"""The terminal report of a proof by induction."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import TO_ASCII, say
-from everyway.language.naming import enumerated
+from everyway.language.naming import counted, enumerated
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.fragment import leaves_fragment
 from everyway.proofs.induction.prover import Obligation, Outcome, Part, Proof
@@ -46,8 +46,8 @@ class ProofPrinter:
         """Print the outcome, the obligations, what was proved, and the counterexamples to induction.
 
         Args:
-            theory: what the proof is of.
-            proof: what came out.
+            theory: the theory.
+            proof: the result of the proof.
             explore: the command that explores the same protocol; empty if there is none.
             verbose: also print the theory as formulas, and every obligation.
         """
@@ -65,7 +65,7 @@ class ProofPrinter:
             self._what_was_proved(theory, proof)
         if proof.outcome is Outcome.UNKNOWN:
             self._what_is_unknown(proof)
-        if proof.outcome is not Outcome.REFUTED:  # of a theory that fails it is no judgement
+        if proof.outcome is not Outcome.REFUTED:  # vacuity warnings are irrelevant once the proof is refuted
             for vacuity in proof.vacuities:
                 self._say(vacuity, "yellow", lead="notice")
         for obligation in proof.refuted:
@@ -73,7 +73,7 @@ class ProofPrinter:
         later = [one for one in proof.refuted if one.part is not Part.INITIATION]
         if later:
             self._say(may_be_reached(later[0]))
-            self._say("Only exploring the protocol can tell" + (":" if explore else "."))
+            self._say("To find out which, check a model of the protocol" + (":" if explore else "."))
             if explore:
                 self._raw([(f"  {explore}", "bold")])
 
@@ -84,7 +84,7 @@ class ProofPrinter:
         say(self.console, words, style, lead=lead, lead_style="dim", column=place, ascii_only=self.ascii_only)
 
     def _verdict(self, name: str, words: str, outcome: Outcome) -> None:
-        """Print a mark, a name, and in the same line or the next what came out."""
+        """Print a mark and a name, followed by the outcome on the same or the next line."""
         lead = f" {self.marks[outcome]} {name}"
         column = len(lead) + 2 if len(lead) <= _WIDEST_NAME else 3
         style = _STYLES[outcome]
@@ -93,7 +93,7 @@ class ProofPrinter:
         )
 
     def _raw(self, parts: Iterable[tuple[str, str]]) -> None:
-        """Print one line of pieces with styles, cut where the terminal ends."""
+        """Print one line of styled pieces, truncated to the terminal's width."""
         from rich.text import Text
 
         line = Text(no_wrap=True, overflow="ellipsis")
@@ -131,7 +131,7 @@ class ProofPrinter:
         made = proof.specification
         groups = [
             ("axiom", made.axioms),
-            ("at first", made.initial),
+            ("initial", made.initial),
             ("lemma", made.lemmas),
             ("goal", made.goals),
         ]
@@ -156,7 +156,7 @@ class ProofPrinter:
         self.console.print()
         cycle = leaves_fragment(made)
         decidable = (
-            "yes: whatever z3 is asked here it can decide, given time" if cycle is None else f"no: {cycle}"
+            "yes: z3 can decide every query of this theory, given time" if cycle is None else f"no: {cycle}"
         )
         self._say(decidable, lead="decidable", column=COLUMN + 1)
         self.console.print()
@@ -171,8 +171,8 @@ class ProofPrinter:
         self._say(f"In every reachable state, {covers(proof)}: {goals}.", lead="proved")
         count = len(made.actions)
         self._say(
-            f"{_number(len(made.lemmas), 'lemma')}, true at the start and kept by "
-            f"{'each of the ' if count > 1 else ''}{_number(count, 'action')}; together they imply "
+            f"{counted(len(made.lemmas), 'lemma')}, true initially and preserved by "
+            f"{'each of the ' if count > 1 else ''}{counted(count, 'action')}; together they imply "
             f"{'the goals' if len(made.goals) > 1 else 'the goal'}.",
             lead="by",
         )
@@ -188,7 +188,7 @@ class ProofPrinter:
         cycle = leaves_fragment(proof.specification)
         if cycle is not None:
             self._say(
-                f"The theory is outside of what z3 can always decide: sorts ask for each other in a circle ({cycle}).",
+                f"z3 may never decide this theory: its quantifiers make sorts depend on each other ({cycle}).",
                 "yellow",
                 lead="notice",
             )
@@ -201,7 +201,7 @@ class ProofPrinter:
         self._say(f"{self.marks[Outcome.REFUTED]} {obligation.name}", "bold red")
         counterexample = obligation.counterexample
         if counterexample is None:
-            self._say("z3 found a counterexample, but no small one within the time for a query.", column=2)
+            self._say("z3 found a counterexample, but could not minimise it within the limits.", column=2)
             self.console.print()
             return
         picture = portrait(proof.specification, counterexample)
@@ -218,18 +218,18 @@ class ProofPrinter:
     def _states(self, picture: Portrait, counterexample: CounterexampleToInduction, part: Part) -> None:
         self._say("; ".join(picture.elements), lead="  with", column=COLUMN)
         is_step = counterexample.action is not None
-        goes = "; what goes has a -" if any(map(has_changes, picture.before)) else ""
-        known = "a state at the start" if part is Part.INITIATION else "all lemmas hold"
+        goes = "; - marks what the step removes" if any(map(has_changes, picture.before)) else ""
+        known = "an initial state" if part is Part.INITIATION else "all lemmas hold"
         self._say(f"{known}{goes}", lead="  before" if is_step else "  state", column=COLUMN)
         self._tables(picture.before)
         if picture.empty:
-            self._say(f"nothing is {', '.join(picture.empty)}", "dim", column=COLUMN)
+            self._say(f"empty: {', '.join(picture.empty)}", "dim", column=COLUMN)
         if is_step:
             self._say(counterexample.step, "bold", lead="  step", column=COLUMN)
             pairs = zip(picture.before, picture.after, strict=True)
             shown = [after for before, after in pairs if has_changes(before) or has_changes(after)]
-            new = "what is new has a +" if any(map(has_changes, shown)) else ""
-            same = "the rest is as before" if len(shown) < len(picture.after) else ""
+            new = "+ marks what the step adds" if any(map(has_changes, shown)) else ""
+            same = "the rest is unchanged" if len(shown) < len(picture.after) else ""
             words = "; ".join(filter(None, [new, same])) if shown else "nothing changes"
             self._say(words, lead="  after", column=COLUMN)
             self._tables(shown)
@@ -252,7 +252,7 @@ class ProofPrinter:
         return (row.element, *("".join(words for words, _ in self._cell(cell, 0)) for cell in row.cells))
 
     def _cell(self, cell: tuple[Mark, ...], width: int) -> list[tuple[str, str]]:
-        """Return a cell's pieces with their styles, filled to a width."""
+        """Return a cell's pieces with their styles, padded to a width."""
         pieces: list[tuple[str, str]] = []
         for number, mark in enumerate(cell):
             sign = {"added": "+", "removed": "-"}.get(mark.change, "")
@@ -280,7 +280,3 @@ def _counts(name: str, obligations: Sequence[Obligation]) -> str:
     time = sum(one.seconds for one in obligations)
     cells = [str(len(obligations)), *(str(count) if count else "-" for count in counts)]
     return _columns(name, *cells, f"{slowest:.3f} s", f"{time:.2f} s")
-
-
-def _number(count: int, word: str) -> str:
-    return f"{count} {word}{'' if count == 1 else 's'}"

@@ -1,4 +1,4 @@
-"""The report of a comparison of a model with a theory, in a terminal and as JSON."""
+"""The report of a refinement check, for the terminal and as JSON."""
 
 from __future__ import annotations
 
@@ -19,10 +19,12 @@ if TYPE_CHECKING:
 
 
 def as_report(crossing: Crossing, limits: Limits | None = None) -> Report:
-    """Return a comparison as the report of a check, so that it can be printed, drawn and replayed like any other."""
+    """Convert a refinement check to an ordinary report, which can be printed, drawn and replayed."""
     search = crossing.search
     findings = [
-        Finding("action-never-taken", f"{name}: no step of the model stands for this action of the theory")
+        Finding(
+            "action-never-taken", f"{name}: no step of the model corresponds to this action of the theory"
+        )
         for name in crossing.never_taken
         if crossing.taken
     ]
@@ -38,7 +40,7 @@ def as_report(crossing: Crossing, limits: Limits | None = None) -> Report:
 
 
 def print_crossing(crossing: Crossing, report: Report, output: FormatOptions, *, quiet: bool) -> None:
-    """Print a comparison, or its JSON."""
+    """Print the result of a refinement check, as text or as JSON."""
     if output.json:
         print_json({**as_json(report), "bridge": crossing_values(crossing)}, ascii_only=output.ascii)
         return
@@ -53,7 +55,7 @@ def print_crossing(crossing: Crossing, report: Report, output: FormatOptions, *,
 
 
 def draw_first(report: Report, console: Console, *, ascii_only: bool) -> None:
-    """Draw the run to the first step that has no counterpart; if all have one, to the first state without a lemma."""
+    """Print the first counterexample: a refinement violation if there is one, otherwise a violated lemma or goal."""
     for verdict in report.verdicts:
         if verdict.outcome is Outcome.VIOLATED:
             console.print()
@@ -63,19 +65,19 @@ def draw_first(report: Report, console: Console, *, ascii_only: bool) -> None:
 
 
 def describe_size(crossing: Crossing) -> list[str]:
-    """Return how much of the theory the model goes through, in sentences."""
+    """Return lines that say how many of the theory's states, steps and actions the model covers."""
     counts = {" and ".join(names): count for names, count in crossing.taken.items() if count}
     listed = ", ".join(f"{name} {count:,}" for name, count in counts.items())
     stutters = crossing.search.statistics.transitions - crossing.steps
     lines = [
-        f"{crossing.structures:,} different states of the theory, {crossing.pairs:,} different steps",
-        f"{crossing.steps:,} transitions of the model are such steps, {stutters:,} change nothing there",
+        f"{crossing.structures:,} distinct states of the theory, {crossing.pairs:,} distinct steps",
+        f"{crossing.steps:,} transitions of the model are such steps, {stutters:,} leave the theory's state unchanged",
     ]
     return [*lines, listed] if listed else lines
 
 
 def crossing_values(crossing: Crossing) -> dict[str, Any]:
-    """Return a comparison as values that JSON knows."""
+    """Return the result of a refinement check as JSON values."""
     statistics = crossing.search.statistics
     return {
         "theory": crossing.bridge.theory.__name__,
