@@ -15,9 +15,9 @@ from everyway.language.quantity import Duration, parse_duration
 DEFAULT_TIMEOUT = 10.0
 """Seconds for one query."""
 SEED = 0
-_LONGEST = 2**32 - 1
+_MAX_TIMEOUT_MILLISECONDS = 2**32 - 1
 """The longest timeout that z3 accepts, in milliseconds."""
-_A_LIMIT = "a limit was reached"
+_LIMIT_REACHED = "a limit was reached"
 
 
 def _timeout(value: Duration) -> float:
@@ -64,7 +64,7 @@ def new_solver(context: Any, limits: SolverLimits) -> Any:
     solver = z3.SimpleSolver(ctx=context)
     solver.set("random_seed", SEED)
     solver.set("ctrl_c", False)  # otherwise z3 handles Ctrl-C itself and answers "unknown"
-    solver.set("timeout", max(1, int(min(limits.timeout * 1000, _LONGEST))))
+    solver.set("timeout", max(1, int(min(limits.timeout * 1000, _MAX_TIMEOUT_MILLISECONDS))))
     if limits.effort is not None:
         solver.set("rlimit", limits.effort)
     return solver
@@ -76,7 +76,7 @@ def ask(context: Any, assertions: Sequence[Any], limits: SolverLimits, *, keeps_
     for assertion in assertions:
         solver.add(assertion)
     reply = check(solver, solver.to_smt2() if keeps_query else "")
-    if reply.why == _A_LIMIT and limits.effort is None:
+    if reply.why == _LIMIT_REACHED and limits.effort is None:
         return evolve(reply, why=f"timeout after {limits.timeout:g} s")
     return reply
 
@@ -93,7 +93,7 @@ def check(solver: Any, query: str = "", assumptions: Sequence[Any] = ()) -> Repl
         return Reply(answer, seconds, query=query, core=core)
     why = str(solver.reason_unknown())
     # z3 reports "canceled" for both the timeout and the effort limit.
-    return Reply(answer, seconds, why=_A_LIMIT if why in ("timeout", "canceled") else why, query=query)
+    return Reply(answer, seconds, why=_LIMIT_REACHED if why in ("timeout", "canceled") else why, query=query)
 
 
 def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:

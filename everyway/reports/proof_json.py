@@ -17,8 +17,8 @@ SCHEMA = "everyway-prove/1"
 
 def as_json(name: str, theory: type[Theory], proof: Proof) -> dict[str, Any]:
     """Return a proof as JSON values. ``name`` is the theorem's name as the user gave it."""
-    made = proof.specification
-    cycle = leaves_fragment(made)
+    specification = proof.specification
+    cycle = leaves_fragment(specification)
     return {
         "schema": SCHEMA,
         "kind": "induction",
@@ -31,9 +31,9 @@ def as_json(name: str, theory: type[Theory], proof: Proof) -> dict[str, Any]:
         "outcome": proof.outcome.value,
         "exit_code": exit_code_of(proof.outcome),
         "seconds": round(proof.seconds, 3),
-        "goals": [_conjunct(goal) for goal in made.goals],
-        "lemmas": [_conjunct(lemma) for lemma in made.lemmas],
-        "axioms": [_conjunct(axiom) for axiom in made.axioms],
+        "goals": [_conjunct(goal) for goal in specification.goals],
+        "lemmas": [_conjunct(lemma) for lemma in specification.lemmas],
+        "axioms": [_conjunct(axiom) for axiom in specification.axioms],
         "obligations": [_obligation(obligation) for obligation in proof.obligations],
         "actions": [
             {"name": firing.action.name, "can_be_taken": firing.can, "seconds": round(firing.seconds, 4)}

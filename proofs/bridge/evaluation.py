@@ -38,7 +38,7 @@ Elements = Mapping[type[Sort], Sequence[Element]]
 """The elements of each sort, in ascending order if the sort is ordered."""
 Column = int
 """A bit set of structures: bit k is the truth value in structure k."""
-Spread = Mapping[Element, Column]
+TermValues = Mapping[Element, Column]
 """The value of a term: maps each element to the structures in which the term has that value."""
 
 
@@ -50,7 +50,7 @@ class Structures:
     """The number of structures."""
     relations: Mapping[str, Mapping[tuple[Element, ...], Column]]
     """Maps a relation's name and arguments to the structures in which it holds. Missing arguments mean none."""
-    functions: Mapping[str, Mapping[tuple[Element, ...], Spread]] = field(factory=dict)
+    functions: Mapping[str, Mapping[tuple[Element, ...], TermValues]] = field(factory=dict)
     """Maps a function's name and arguments to its value in each structure."""
     everywhere: Column = field(init=False)
     """The column in which every structure's bit is set."""
@@ -60,9 +60,9 @@ class Structures:
         return (1 << self.size) - 1
 
 
-Places = list[Any]
+Bindings = list[Any]
 """The current values of the variables in scope, by slot."""
-Asked = Callable[[Structures, Places], Column]
+Evaluator = Callable[[Structures, Bindings], Column]
 
 
 @frozen(eq=False)
@@ -71,20 +71,20 @@ class Term:
 
     place: int = -1
     """For a variable, its slot in the bindings."""
-    value: Callable[[Structures, Places], Spread] | None = None
+    value: Callable[[Structures, Bindings], TermValues] | None = None
 
-    def spread(self, structures: Structures, places: Places) -> Spread:
+    def spread(self, structures: Structures, bindings: Bindings) -> TermValues:
         """Return the term's value in each structure."""
         if self.value is None:
-            return {places[self.place]: structures.everywhere}
-        return self.value(structures, places)
+            return {bindings[self.place]: structures.everywhere}
+        return self.value(structures, bindings)
 
 
 @frozen(eq=False)
-class Compiled:
+class CompiledFormula:
     """A compiled formula. Calling it returns a column."""
 
-    asked: Asked
+    evaluate: Evaluator
     parameters: int
     """The number of free variables."""
     bound: int
@@ -96,10 +96,10 @@ class Compiled:
             raise UsageError(
                 f"wrong number of elements for the formula: expected {self.parameters}, got {len(elements)}."
             )
-        return self.asked(structures, [*elements, *[None] * self.bound])
+        return self.evaluate(structures, [*elements, *[None] * self.bound])
 
 
-def compiled(formula: Formula, elements: Elements, parameters: Sequence[Sort] = ()) -> Compiled:
+def compile_formula(formula: Formula, elements: Elements, parameters: Sequence[Sort] = ()) -> CompiledFormula:
     """Compile a formula for evaluation on columns.
 
     Args:
@@ -115,14 +115,14 @@ def compiled(formula: Formula, elements: Elements, parameters: Sequence[Sort] = 
     >>> class Server(Sort): ...
     >>> votes, s = Relation(Server, Server), Server("s")
     >>> votes.name = "votes"
-    >>> somebody = compiled(exists(Server, lambda other: votes(s, other)), {Server: ["a", "b"]}, [s])
+    >>> somebody = compile_formula(exists(Server, lambda other: votes(s, other)), {Server: ["a", "b"]}, [s])
     >>> two = Structures(2, {"votes": {("a", "b"): 0b10}})
     >>> somebody(two, "a"), somebody(two, "b")
     (2, 0)
     """
     compiler = _Compiler(elements, parameters)
-    asked = compiler.formula(formula)
-    return Compiled(asked, len(parameters), compiler.places - len(parameters))
+    evaluate = compiler.formula(formula)
+    return CompiledFormula(evaluate, len(parameters), compiler.bindings - len(parameters))
 
 
 class _Compiler:
@@ -131,9 +131,9 @@ class _Compiler:
         self._ranks: dict[type[Sort], dict[Element, int]] = {}
         # Keyed by identity, because == on terms builds a formula.
         self._place_of = {id(variable): place for place, variable in enumerate(parameters)}
-        self.places = len(parameters)
+        self.bindings = len(parameters)
 
-    def formula(self, formula: Formula) -> Asked:
+    def formula(self, formula: Formula) -> Evaluator:
         """Return a function that evaluates the formula."""
         match formula:
             case Truth(value=value):
@@ -161,34 +161,34 @@ class _Compiler:
                 return self._quantified(formula)
         raise TypeError(f"not a formula: {formula!r}")
 
-    def _quantified(self, formula: ForAll | Exists) -> Asked:
+    def _quantified(self, formula: ForAll | Exists) -> Evaluator:
         outside = dict(self._place_of)
-        first = self.places
+        first = self.bindings
         for variable in formula.variables:
-            self._place_of[id(variable)] = self.places
-            self.places += 1
-        after = self.places
+            self._place_of[id(variable)] = self.bindings
+            self.bindings += 1
+        after = self.bindings
         tuples = list(product(*(self._range(type(variable)) for variable in formula.variables)))
         body = self.formula(formula.body)
         self._place_of = outside
         if isinstance(formula, ForAll):
 
-            def of_all(structures: Structures, places: Places) -> Column:
+            def of_all(structures: Structures, bindings: Bindings) -> Column:
                 found = structures.everywhere
                 for elements in tuples:
-                    places[first:after] = elements
-                    found &= body(structures, places)
+                    bindings[first:after] = elements
+                    found &= body(structures, bindings)
                     if not found:
                         break
                 return found
 
             return of_all
 
-        def of_some(structures: Structures, places: Places) -> Column:
+        def of_some(structures: Structures, bindings: Bindings) -> Column:
             found = 0
             for elements in tuples:
-                places[first:after] = elements
-                found |= body(structures, places)
+                bindings[first:after] = elements
+                found |= body(structures, bindings)
                 if found == structures.everywhere:
                     break
             return found
@@ -208,7 +208,7 @@ class _Compiler:
             self._ranks[sort] = {element: rank for rank, element in enumerate(self._range(sort))}
         return self._ranks[sort]
 
-    def _atom(self, formula: Atom) -> Asked:
+    def _atom(self, formula: Atom) -> Evaluator:
         name = formula.relation.name
         terms = [self.term(argument) for argument in formula.arguments]
         of = [term.place for term in terms]
@@ -217,34 +217,34 @@ class _Compiler:
         if all(term.value is None for term in terms):
             if len(of) == 1:
                 (only,) = of
-                return lambda structures, places: structures.relations[name].get((places[only],), 0)
+                return lambda structures, bindings: structures.relations[name].get((bindings[only],), 0)
             if len(of) == 2:
                 one, other = of
-                return lambda structures, places: structures.relations[name].get(
-                    (places[one], places[other]), 0
+                return lambda structures, bindings: structures.relations[name].get(
+                    (bindings[one], bindings[other]), 0
                 )
-            return lambda structures, places: structures.relations[name].get(
-                tuple([places[place] for place in of]), 0
+            return lambda structures, bindings: structures.relations[name].get(
+                tuple([bindings[place] for place in of]), 0
             )
 
-        def of_values(structures: Structures, places: Places) -> Column:
+        def of_values(structures: Structures, bindings: Bindings) -> Column:
             table, found = structures.relations[name], 0
-            for key, where in _together(terms, structures, places):
+            for key, where in _joint_values(terms, structures, bindings):
                 found |= where & table.get(key, 0)
             return found
 
         return of_values
 
-    def _compared(self, left: Sort, right: Sort, compare: Callable[[Any, Any], bool]) -> Asked:
+    def _compared(self, left: Sort, right: Sort, compare: Callable[[Any, Any], bool]) -> Evaluator:
         one, other = self.term(left), self.term(right)
         if one.value is None and other.value is None:
-            return lambda structures, places: (
-                structures.everywhere if compare(places[one.place], places[other.place]) else 0
+            return lambda structures, bindings: (
+                structures.everywhere if compare(bindings[one.place], bindings[other.place]) else 0
             )
 
-        def of_values(structures: Structures, places: Places) -> Column:
+        def of_values(structures: Structures, bindings: Bindings) -> Column:
             found = 0
-            for (a, b), where in _together([one, other], structures, places):
+            for (a, b), where in _joint_values([one, other], structures, bindings):
                 if compare(a, b):
                     found |= where
             return found
@@ -260,12 +260,12 @@ class _Compiler:
         name = term.function.name
         arguments = [self.term(argument) for argument in term.arguments]
 
-        def value(structures: Structures, places: Places) -> Spread:
+        def value(structures: Structures, bindings: Bindings) -> TermValues:
             table = structures.functions[name]
             if not arguments:
                 return table[()]
             found: dict[Element, Column] = {}
-            for key, where in _together(arguments, structures, places):
+            for key, where in _joint_values(arguments, structures, bindings):
                 for element, column in table[key].items():
                     if where & column:
                         found[element] = found.get(element, 0) | where & column
@@ -274,13 +274,13 @@ class _Compiler:
         return Term(value=value)
 
 
-def _together(
-    terms: Sequence[Term], structures: Structures, places: Places
+def _joint_values(
+    terms: Sequence[Term], structures: Structures, bindings: Bindings
 ) -> list[tuple[tuple[Element, ...], Column]]:
     """Return each combination of values that the terms take, with the structures in which they take it."""
     found: list[tuple[tuple[Element, ...], Column]] = [((), structures.everywhere)]
     for term in terms:
-        spread = term.spread(structures, places)
+        spread = term.spread(structures, bindings)
         found = [
             ((*key, element), both)
             for key, where in found
@@ -290,45 +290,45 @@ def _together(
     return found
 
 
-def _conjunction(parts: Sequence[Asked]) -> Asked:
-    def asked(structures: Structures, places: Places) -> Column:
+def _conjunction(parts: Sequence[Evaluator]) -> Evaluator:
+    def evaluate(structures: Structures, bindings: Bindings) -> Column:
         found = structures.everywhere
         for part in parts:
-            found &= part(structures, places)
+            found &= part(structures, bindings)
             if not found:
                 break
         return found
 
-    return asked
+    return evaluate
 
 
-def _disjunction(parts: Sequence[Asked]) -> Asked:
-    def asked(structures: Structures, places: Places) -> Column:
+def _disjunction(parts: Sequence[Evaluator]) -> Evaluator:
+    def evaluate(structures: Structures, bindings: Bindings) -> Column:
         found = 0
         for part in parts:
-            found |= part(structures, places)
+            found |= part(structures, bindings)
             if found == structures.everywhere:
                 break
         return found
 
-    return asked
+    return evaluate
 
 
-def _negation(part: Asked) -> Asked:
-    return lambda structures, places: structures.everywhere ^ part(structures, places)
+def _negation(part: Evaluator) -> Evaluator:
+    return lambda structures, bindings: structures.everywhere ^ part(structures, bindings)
 
 
-def _implication(premise: Asked, conclusion: Asked) -> Asked:
-    def asked(structures: Structures, places: Places) -> Column:
-        where = premise(structures, places)
+def _implication(premise: Evaluator, conclusion: Evaluator) -> Evaluator:
+    def evaluate(structures: Structures, bindings: Bindings) -> Column:
+        where = premise(structures, bindings)
         if not where:
             return structures.everywhere
-        return structures.everywhere ^ where | where & conclusion(structures, places)
+        return structures.everywhere ^ where | where & conclusion(structures, bindings)
 
-    return asked
+    return evaluate
 
 
-def _equivalence(left: Asked, right: Asked) -> Asked:
-    return lambda structures, places: (
-        structures.everywhere ^ left(structures, places) ^ right(structures, places)
+def _equivalence(left: Evaluator, right: Evaluator) -> Evaluator:
+    return lambda structures, bindings: (
+        structures.everywhere ^ left(structures, bindings) ^ right(structures, bindings)
     )

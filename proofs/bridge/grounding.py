@@ -15,8 +15,8 @@ from everyway.proofs.language.formula import all_of
 from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Action, Specification
 
-from .evaluation import Column, Compiled, Element, Elements, Spread, Structures, compiled
-from .move import Move
+from .action_instance import ActionInstance
+from .evaluation import Column, CompiledFormula, Element, Elements, Structures, TermValues, compile_formula
 
 Values = tuple[Element, ...]
 Same = Mapping[str, Column]
@@ -24,26 +24,26 @@ Same = Mapping[str, Column]
 
 
 @frozen(eq=False)
-class Edited:
+class CompiledEdit:
     """A compiled edit of a relation."""
 
     relation: str
     adds: bool
     tuples: Sequence[Values]
-    touched: Compiled
+    touched: CompiledFormula
     """Whether the edit applies to a tuple. Takes the action's parameters, then the tuple."""
 
 
 @frozen(eq=False)
-class Set:
+class CompiledAssignment:
     """A compiled assignment to a function."""
 
     function: str
     tuples: Sequence[Values]
     values: Sequence[Element]
-    is_argument: Compiled
+    is_argument: CompiledFormula
     """Whether the assignment applies to some arguments. Takes the action's parameters, then those arguments."""
-    is_value: Compiled
+    is_value: CompiledFormula
     """Whether an element is the assigned value. Takes the action's parameters, then the element."""
 
 
@@ -54,9 +54,9 @@ class GroundAction:
     action: Action
     choices: Sequence[Values]
     """All choices of elements for its parameters."""
-    guard: Compiled
-    edits: Sequence[Edited]
-    settings: Sequence[Set]
+    guard: CompiledFormula
+    edits: Sequence[CompiledEdit]
+    settings: Sequence[CompiledAssignment]
     touches: frozenset[str] = field(init=False)
     """The relations and functions that it may change."""
 
@@ -66,7 +66,7 @@ class GroundAction:
 
     def changed(
         self, before: Structures, values: Values
-    ) -> tuple[dict[str, Mapping[Values, Column]], dict[str, Mapping[Values, Spread]]]:
+    ) -> tuple[dict[str, Mapping[Values, Column]], dict[str, Mapping[Values, TermValues]]]:
         """Return the new values of the relations and functions that the action writes."""
         relations: dict[str, Mapping[Values, Column]] = {}
         for edit in self.edits:
@@ -77,7 +77,7 @@ class GroundAction:
                     held = now.get(key, 0)
                     now[key] = held | touched if edit.adds else held & ~touched
             relations[edit.relation] = now
-        functions: dict[str, Mapping[Values, Spread]] = {}
+        functions: dict[str, Mapping[Values, TermValues]] = {}
         for one in self.settings:
             new = dict(functions.get(one.function, before.functions[one.function]))
             for key in one.tuples:
@@ -115,11 +115,11 @@ class Grounding:
     def _grounded(self, action: Action) -> GroundAction:
         given = action.parameters
         edits = [
-            Edited(
+            CompiledEdit(
                 edit.relation.name,
                 edit.adds,
                 self.tuples(edit.relation.sorts),
-                compiled(edit.formula, self.elements, [*given, *edit.variables]),
+                compile_formula(edit.formula, self.elements, [*given, *edit.variables]),
             )
             for edit in action.step.edits
         ]
@@ -129,26 +129,26 @@ class Grounding:
             value = setting.function.to("value")
             same = [one == other for one, other in zip(variables, setting.arguments, strict=True)]
             settings.append(
-                Set(
+                CompiledAssignment(
                     setting.function.name,
                     self.tuples(setting.function.sorts),
                     list(self.elements[setting.function.to]),
-                    compiled(all_of(*same), self.elements, [*given, *variables]),
-                    compiled(value == setting.value, self.elements, [*given, value]),
+                    compile_formula(all_of(*same), self.elements, [*given, *variables]),
+                    compile_formula(value == setting.value, self.elements, [*given, value]),
                 )
             )
         return GroundAction(
             action,
             self.tuples([type(parameter) for parameter in given]),
-            compiled(action.step.guard, self.elements, given),
+            compile_formula(action.step.guard, self.elements, given),
             edits,
             settings,
         )
 
     def same(self, before: Structures, after: Structures) -> Same:
         """Return, for each mutable relation and function, the structures in which both sides agree on it."""
-        found = {name: _alike(before, after, name) for name in self.varying}
-        return found | {name: _alike_function(before, after, name) for name in self.functions}
+        found = {name: _same_relation(before, after, name) for name in self.varying}
+        return found | {name: _same_function(before, after, name) for name in self.functions}
 
     def taken(
         self,
@@ -157,7 +157,7 @@ class Grounding:
         names: Sequence[str],
         same: Same | None = None,
         alive: Column | None = None,
-    ) -> Iterator[tuple[tuple[Move, ...], Column]]:
+    ) -> Iterator[tuple[tuple[ActionInstance, ...], Column]]:
         """Yield the instances of an action sequence, each with the pairs of structures that it connects.
 
         Args:
@@ -175,9 +175,9 @@ class Grounding:
             if not where:
                 continue
             if not rest:
-                where = self._leads(first, values, before, after, known, where)
+                where = self._produces(first, values, before, after, known, where)
                 if where:
-                    yield (Move(first.action.name, values),), where
+                    yield (ActionInstance(first.action.name, values),), where
                 continue
             touched = frozenset().union(*(self.actions[name].touches for name in names))
             for name, column in known.items():
@@ -187,7 +187,7 @@ class Grounding:
                 continue
             middle, between = self.after(first, values, before, after, known)
             for moves, column in self.taken(middle, after, rest, between, where):
-                yield (Move(first.action.name, values), *moves), column
+                yield (ActionInstance(first.action.name, values), *moves), column
 
     def after(
         self, action: GroundAction, values: Values, before: Structures, after: Structures, same: Same
@@ -196,11 +196,11 @@ class Grounding:
         relations, functions = action.changed(before, values)
         middle = Structures(before.size, {**before.relations, **relations}, {**before.functions, **functions})
         between = dict(same)
-        between |= {name: _alike(middle, after, name) for name in relations}
-        between |= {name: _alike_function(middle, after, name) for name in functions}
+        between |= {name: _same_relation(middle, after, name) for name in relations}
+        between |= {name: _same_function(middle, after, name) for name in functions}
         return middle, between
 
-    def _leads(
+    def _produces(
         self,
         action: GroundAction,
         values: Values,
@@ -224,25 +224,25 @@ class Grounding:
                     return 0
         for name, of in functions.items():
             for key, spread in of.items():
-                where &= _agree(spread, after.functions[name][key])
+                where &= _equal_values(spread, after.functions[name][key])
         return where
 
 
-def _alike(before: Structures, after: Structures, name: str) -> Column:
+def _same_relation(before: Structures, after: Structures, name: str) -> Column:
     was, now, found = before.relations[name], after.relations[name], before.everywhere
     for key in {*was, *now}:
         found &= ~(was.get(key, 0) ^ now.get(key, 0))
     return found
 
 
-def _alike_function(before: Structures, after: Structures, name: str) -> Column:
+def _same_function(before: Structures, after: Structures, name: str) -> Column:
     was, now, found = before.functions[name], after.functions[name], before.everywhere
     for key, spread in was.items():
-        found &= _agree(spread, now[key])
+        found &= _equal_values(spread, now[key])
     return found
 
 
-def _agree(one: Spread, other: Spread) -> Column:
+def _equal_values(one: TermValues, other: TermValues) -> Column:
     found = 0
     for element, column in one.items():
         found |= column & other.get(element, 0)

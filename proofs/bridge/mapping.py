@@ -22,8 +22,8 @@ from everyway.proofs.language.structure import Structure
 from everyway.proofs.language.symbol import Function, Relation
 from everyway.proofs.language.theory import Theory
 
+from .action_instance import format_element
 from .evaluation import Element
-from .move import named
 
 Atom = tuple[str, tuple[Element, ...]]
 Fact = tuple[Any, ...]
@@ -177,7 +177,7 @@ class Abstraction:
         }
         for symbol, *elements in self.bridge.fixed():
             if isinstance(symbol, Relation):
-                found[symbol.name].add(self._checked(symbol, tuple(elements), is_fixed=True))
+                found[symbol.name].add(self._validate(symbol, tuple(elements), is_fixed=True))
         return {name: frozenset(tuples) for name, tuples in found.items()}
 
     @fixed_functions.default
@@ -187,7 +187,7 @@ class Abstraction:
         }
         for symbol, *elements in self.bridge.fixed():
             if isinstance(symbol, Function):
-                *arguments, value = self._checked(symbol, tuple(elements), is_fixed=True)
+                *arguments, value = self._validate(symbol, tuple(elements), is_fixed=True)
                 found[symbol.name][tuple(arguments)] = value
         return found
 
@@ -199,15 +199,15 @@ class Abstraction:
 
     def node(self, node: Node) -> int:
         """Return the facts of a node's state as a bit set."""
-        return self._shown(self.bridge.of_node(node))
+        return self._encode(self.bridge.of_node(node))
 
     def message(self, envelope: Envelope) -> int:
         """Return the facts of a message in flight as a bit set."""
-        return self._shown(self.bridge.of_message(envelope))
+        return self._encode(self.bridge.of_message(envelope))
 
     def observer(self, name: str, memory: Any) -> int:
         """Return the facts of an observer's state as a bit set."""
-        return self._shown(self.bridge.of_observer(name, memory))
+        return self._encode(self.bridge.of_observer(name, memory))
 
     def world(self, world: World) -> int:
         """Return the facts of a global state as a bit set: the union over all its parts."""
@@ -220,13 +220,13 @@ class Abstraction:
             bits |= self.observer(name, world.observer(name))
         return bits
 
-    def _shown(self, facts: Iterable[Fact]) -> int:
+    def _encode(self, facts: Iterable[Fact]) -> int:
         bits = 0
         for symbol, *elements in facts:
-            bits |= 1 << self._bit_of[symbol.name, self._checked(symbol, tuple(elements))]
+            bits |= 1 << self._bit_of[symbol.name, self._validate(symbol, tuple(elements))]
         return bits
 
-    def _checked(
+    def _validate(
         self, symbol: Any, elements: tuple[Element, ...], *, is_fixed: bool = False
     ) -> tuple[Element, ...]:
         """Return a fact's elements, or raise ``ModelError`` if the fact does not fit the theory's signature."""
@@ -246,8 +246,8 @@ class Abstraction:
         for kind, element in zip(sorts, elements, strict=True):
             if element not in self.elements[kind]:
                 raise ModelError(
-                    f"{self._name}: {named(element)} is not in the sort {kind.word()}; elements() gives "
-                    f"{', '.join(map(named, self.elements[kind]))}."
+                    f"{self._name}: {format_element(element)} is not in the sort {kind.word()}; elements() gives "
+                    f"{', '.join(map(format_element, self.elements[kind]))}."
                 )
         return elements
 
@@ -276,8 +276,10 @@ class Abstraction:
                 *arguments, value = elements
                 before = functions[name].setdefault(tuple(arguments), value)
                 if before != value:
-                    self._complain_of(name, tuple(arguments), f"both {named(before)} and {named(value)}")
-        self._see_that_functions_are_total(functions)
+                    self._raise_function_error(
+                        name, tuple(arguments), f"both {format_element(before)} and {format_element(value)}"
+                    )
+        self._require_total_functions(functions)
         return Structure(
             {kind: tuple(these) for kind, these in self.elements.items()},
             self.fixed_relations | {name: frozenset(tuples) for name, tuples in relations.items()},  # type: ignore[operator]
@@ -288,15 +290,15 @@ class Abstraction:
         """Return the Cartesian product of the sorts' elements."""
         return list(product(*(self.elements[kind] for kind in sorts)))
 
-    def _see_that_functions_are_total(
+    def _require_total_functions(
         self, functions: Mapping[str, Mapping[tuple[Element, ...], Element]]
     ) -> None:
         for function in self.specification.functions:
             if not function.is_fixed:
                 for arguments in self.tuples(function.sorts):
                     if arguments not in functions[function.name]:
-                        self._complain_of(function.name, arguments, "no value")
+                        self._raise_function_error(function.name, arguments, "no value")
 
-    def _complain_of(self, function: str, arguments: tuple[Element, ...], what: str) -> None:
-        text = ", ".join(map(named, arguments))
+    def _raise_function_error(self, function: str, arguments: tuple[Element, ...], what: str) -> None:
+        text = ", ".join(map(format_element, arguments))
         raise ModelError(f"{self._name} maps a state to a structure in which {function}({text}) has {what}.")

@@ -18,11 +18,11 @@ from everyway.language import World
 from everyway.proofs.language.specification import Conjunct
 from everyway.proofs.language.structure import Structure
 
+from .action_instance import ActionInstance, format_element
 from .evaluation import Structures
 from .grounding import Grounding
 from .mapping import Abstraction, Bridge
-from .move import Move, named
-from .nearest import changes, several, why_not
+from .nearest import abbreviate, changes, explain_mismatch
 
 NAME = "refines theory"
 
@@ -33,7 +33,7 @@ class TheoryRefinement:
 
     abstraction: Abstraction
     grounding: Grounding = field(init=False)
-    _moves: dict[tuple[int, int], tuple[Move, ...] | None] = field(factory=dict, init=False)
+    _moves: dict[tuple[int, int], tuple[ActionInstance, ...] | None] = field(factory=dict, init=False)
     """Cache of the action instances that connect two structures; None if there are none."""
 
     @grounding.default
@@ -50,7 +50,7 @@ class TheoryRefinement:
                 text.append(text[-1])
             elif moves is None:
                 text.append(
-                    several(changes(self.abstraction.structure(was), self.abstraction.structure(now)))
+                    abbreviate(changes(self.abstraction.structure(was), self.abstraction.structure(now)))
                 )
             else:
                 text.append(", then ".join(map(str, moves)))
@@ -76,21 +76,21 @@ class TheoryRefinement:
         if self.moves(was, now) is not None:
             return True
         node = getattr(action, "node", None)
-        reason = why_not(
+        reason = explain_mismatch(
             self.abstraction.specification, self.abstraction.structure(was), self.abstraction.structure(now)
         )
         return broken(reason, [node] if isinstance(node, str) else ())
 
-    def moves(self, was: int, now: int) -> tuple[Move, ...] | None:
+    def moves(self, was: int, now: int) -> tuple[ActionInstance, ...] | None:
         """Return the action instances that take one structure to another in one model step, or None if none do."""
         if was == now:
             return ()
         if (was, now) not in self._moves:
-            self._moves[was, now] = self._found(was, now)
+            self._moves[was, now] = self._find_instances(was, now)
         return self._moves[was, now]
 
-    def _found(self, was: int, now: int) -> tuple[Move, ...] | None:
-        before, after = (side_by_side([self.abstraction.structure(bits)]) for bits in (was, now))
+    def _find_instances(self, was: int, now: int) -> tuple[ActionInstance, ...] | None:
+        before, after = (to_columns([self.abstraction.structure(bits)]) for bits in (was, now))
         same = self.grounding.same(before, after)
         for names in sequences(self.abstraction):
             for moves, _ in self.grounding.taken(before, after, names, same):
@@ -106,7 +106,7 @@ def sequences(abstraction: Abstraction) -> Sequence[tuple[str, ...]]:
     ]
 
 
-def side_by_side(structures: Sequence[Structure]) -> Structures:
+def to_columns(structures: Sequence[Structure]) -> Structures:
     """Convert structures over the same elements to columns."""
     relations: dict[str, dict[tuple[Any, ...], int]] = {name: {} for name in structures[0].relations}
     functions: dict[str, dict[tuple[Any, ...], dict[Any, int]]] = {
@@ -134,7 +134,7 @@ def fails(structure: Structure, conjunct: Conjunct) -> str:
 
 def format_choice(chosen: Mapping[Any, Any]) -> str:
     """Return an assignment of elements to variables as text."""
-    return ", ".join(f"{variable} = {named(element)}" for variable, element in chosen.items())
+    return ", ".join(f"{variable} = {format_element(element)}" for variable, element in chosen.items())
 
 
 def refines(bridge: Bridge | Abstraction) -> Property:

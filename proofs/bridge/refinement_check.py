@@ -24,15 +24,15 @@ from everyway.invariants.property import Property
 from everyway.language import EverywayError
 from everyway.proofs.language.specification import Conjunct
 
-from .evaluation import compiled
+from .evaluation import compile_formula
+from .explored_structures import ExploredStructures
 from .grounding import Grounding
 from .mapping import Bridge
 from .refinement import keeps, refines, sequences
-from .seen_states import SeenStates
 
 
 @frozen(eq=False)
-class Crossing:
+class RefinementResult:
     """The result of checking a model against a theory."""
 
     bridge: Bridge
@@ -70,13 +70,13 @@ class Crossing:
         return tuple(action.name for action in actions if action.name not in ever)
 
 
-def cross(
+def check_refinement(
     bridge: Bridge,
     *,
     limits: Limits | None = None,
     on_progress: ProgressCallback | None = None,
     **environment: Unpack[SystemOptions],
-) -> Crossing:
+) -> RefinementResult:
     """Compare every reachable state and step of a model with a theory.
 
     Args:
@@ -90,27 +90,27 @@ def cross(
         UsageError: if the faults do not apply to the protocol.
     """
     started = time.monotonic()
-    explored = SeenStates(bridge, limits=limits, on_progress=on_progress, **environment)
-    crossing = _Crossing(explored)
-    refinement, taken = crossing.refinement()
-    kept = crossing.kept()
-    return Crossing(
+    explored = ExploredStructures(bridge, limits=limits, on_progress=on_progress, **environment)
+    comparison = _RefinementChecker(explored)
+    refinement, taken = comparison.refinement()
+    kept = comparison.kept()
+    return RefinementResult(
         bridge,
         explored.search,
         refinement,
         kept,
         len(explored.shown),
-        len(crossing.before),
-        crossing.steps,
+        len(comparison.before),
+        comparison.steps,
         taken,
         time.monotonic() - started,
     )
 
 
-class _Crossing:
+class _RefinementChecker:
     """Decides refinement, lemmas and goals on an explored model."""
 
-    def __init__(self, seen: SeenStates) -> None:
+    def __init__(self, seen: ExploredStructures) -> None:
         self.seen = seen
         self.abstraction = seen.abstraction
         self.promise = refines(self.abstraction)
@@ -124,7 +124,7 @@ class _Crossing:
         search = seen.search
         for before, after, _ in search.steps(search.expanded_numbers()):
             known = before[after >= 0]
-            was, now = seen.stands_for[known], seen.stands_for[after[after >= 0]]
+            was, now = seen.structure_of_state[known], seen.structure_of_state[after[after >= 0]]
             moved = was != now
             steps += int(moved.sum())
             code, first = np.unique(was[moved] * count + now[moved], return_index=True)
@@ -147,7 +147,7 @@ class _Crossing:
                 covered = self._covered(left, names, taken)
                 left = np.delete(left, covered)
         if not len(left):
-            return self._unless_cut(self.promise), taken
+            return self._verdict_without_violation(self.promise), taken
         path = self.seen.search.path_to(int(self.sources[left].min()), self.promise)
         violation = self.promise.judge(path[-2].state, path[-1].action, path[-1].state)
         return self._violated(self.promise, path, violation), taken
@@ -161,8 +161,8 @@ class _Crossing:
 
     def _covered(self, left: Any, names: Sequence[tuple[str, ...]], taken: dict[tuple[str, ...], int]) -> Any:
         """Return the positions in ``left`` of the pairs that the named actions connect, and count them in ``taken``."""
-        before = self.seen.side_by_side(self.before[left])
-        after = self.seen.side_by_side(self.after[left])
+        before = self.seen.to_columns(self.before[left])
+        after = self.seen.to_columns(self.after[left])
         same = self.grounding.same(before, after)
         covered = 0
         for one in names:
@@ -184,14 +184,14 @@ class _Crossing:
 
     def _kept(self, conjunct: Conjunct, prop: Property) -> Verdict:
         structures = self.seen.structures
-        holds = compiled(conjunct.formula, self.abstraction.elements)(structures)
+        holds = compile_formula(conjunct.formula, self.abstraction.elements)(structures)
         broken = self.seen.where(structures.everywhere ^ holds)
         if not len(broken):
-            return self._unless_cut(prop)
+            return self._verdict_without_violation(prop)
         path = self.seen.search.path_to(int(self.seen.first[broken].min()))
         return self._violated(prop, path, prop.judge(path[-1].state))
 
-    def _unless_cut(self, prop: Property) -> Verdict:
+    def _verdict_without_violation(self, prop: Property) -> Verdict:
         search = self.seen.search
         if search.is_complete:
             return Verdict(prop, Outcome.HOLDS)

@@ -17,8 +17,8 @@ from typing import Any
 
 from attrs import define, evolve, field
 
-from everyway.proofs.bridge.evaluation import Elements, Structures, compiled
-from everyway.proofs.bridge.refinement import side_by_side
+from everyway.proofs.bridge.evaluation import Elements, Structures, compile_formula
+from everyway.proofs.bridge.refinement import to_columns
 from everyway.proofs.induction.counterexample import Disagreement
 from everyway.proofs.induction.prover import Outcome
 from everyway.proofs.induction.smallest import structure_of
@@ -30,7 +30,7 @@ from everyway.proofs.language.theory import symbols
 from everyway.proofs.solver import Answer, SolverLimits, check, new_solver
 
 from .invariant import Dropped, Invariant, Stage
-from .template import Clause, Examples, Language, Template
+from .template import Clause, ClauseSpace, Examples, Template
 
 ROUNDS = 100
 """Maximum iterations of z3's model-based quantifier instantiation."""
@@ -84,7 +84,7 @@ class _Candidate:
     indicator: Any
     """A Boolean that enables the candidate when it is passed as an assumption."""
     symbols: frozenset[str]
-    rests: dict[str, frozenset[Key]] = field(factory=dict)
+    premises: dict[str, frozenset[Key]] = field(factory=dict)
     """For each action known to preserve the candidate, the unsat core of that proof."""
 
 
@@ -105,7 +105,7 @@ def _first_falsified(
     conjunct: Conjunct, explored: Sequence[tuple[Structures, Elements]]
 ) -> tuple[int, int] | None:
     for number, (structures, elements) in enumerate(explored):
-        wrong = structures.everywhere ^ compiled(conjunct.formula, elements)(structures)
+        wrong = structures.everywhere ^ compile_formula(conjunct.formula, elements)(structures)
         if wrong:
             return number, (wrong & -wrong).bit_length() - 1
     return None
@@ -124,7 +124,7 @@ class _Search:
         self.watch = watch
         self.translation = Translation(specification)
         self.z3 = self.translation.z3
-        self.language = Language(specification, template) if template is not None else None
+        self.clauses = ClauseSpace(specification, template) if template is not None else None
         self.kept: dict[Key, _Candidate] = {}
         self.dropped: dict[Key, Dropped] = {}
         self.implied: dict[Key, tuple[Conjunct, frozenset[Key]]] = {}
@@ -137,10 +137,10 @@ class _Search:
         """The counterexample states from z3. They correspond to the last entries of ``examples``."""
         self.waiting: list[tuple[Key, Conjunct]] = []
         """Candidates whose premise was dropped, and which must be examined again."""
-        self.queries = self.looked_at = 0
-        self.consequences = _Known(self, self._solver([]))
+        self.queries = self.examined = 0
+        self.consequences = _CandidateSolver(self, self._solver([]))
         self.initial = self._solver([self.translation.formula(one.formula) for one in specification.initial])
-        self.of_action = {action.name: _OfAction(self, action) for action in specification.actions}
+        self.of_action = {action.name: _ConsecutionSolver(self, action) for action in specification.actions}
 
     def _solver(self, assertions: Sequence[Any]) -> Any:
         solver = new_solver(self.translation.context, self.limits)
@@ -164,15 +164,15 @@ class _Search:
             if where is None:
                 first.append((name, conjunct))
             else:
-                self.looked_at += 1
+                self.examined += 1
                 self.dropped[name] = Dropped(conjunct, Stage.EXPLORED, where)
-        if self.language is not None:
-            self.examples += [self.language.examples(*some) for some in explored]
+        if self.clauses is not None:
+            self.examples += [self.clauses.examples(*some) for some in explored]
             first += [
-                (clause, self.language.conjunct(clause)) for clause in self.language.minimal(self.examples)
+                (clause, self.clauses.conjunct(clause)) for clause in self.clauses.minimal(self.examples)
             ]
         self._add(first)
-        while self._refuted_by_a_step():
+        while self._drop_by_consecution():
             pass
         goals, needed = self._goals()
         return Invariant(
@@ -185,7 +185,7 @@ class _Search:
             len(self.trivial),
             goals,
             needed,
-            self.looked_at,
+            self.examined,
             sum(structures.size for structures, _ in explored),
             silent,
             self.queries,
@@ -201,7 +201,7 @@ class _Search:
             key, conjunct = waiting.pop(0)
             if any(key in known for known in (self.kept, self.implied, self.dropped, self.trivial)):
                 continue
-            self.looked_at += 1
+            self.examined += 1
             self.watch(f"{len(self.kept)} candidates kept, checking initial states")
             if not self._holds_so_far(key, conjunct):
                 waiting += self._weaker(key)
@@ -209,16 +209,16 @@ class _Search:
             formula = self.translation.formula(conjunct.formula)
             reply = self.consequences.ask(self.z3.Not(formula))
             if reply.answer is Answer.UNSAT:
-                rests = self.core(reply)
-                if rests:
-                    self.implied[key] = conjunct, rests
+                premises = self.core(reply)
+                if premises:
+                    self.implied[key] = conjunct, premises
                 else:
                     self.trivial[key] = None
                 self._cover(key)
                 continue
             reply = self._ask(self.initial, [self.z3.Not(formula)])
             if reply.answer is Answer.UNSAT:
-                indicator = self.z3.Bool(f"candidate!{self.looked_at}", self.translation.context)
+                indicator = self.z3.Bool(f"candidate!{self.examined}", self.translation.context)
                 known = frozenset(symbol.name for symbol in symbols(conjunct.formula))
                 self.kept[key] = _Candidate(conjunct, formula, indicator, known)
                 self._cover(key)
@@ -227,9 +227,9 @@ class _Search:
                 self.dropped[key] = Dropped(conjunct, Stage.UNKNOWN, why=reply.why)
             else:
                 state, _ = self._structure(reply.model, {})
-                self._see(state, [one.formula for one in self.specification.initial], conjunct)
+                self._confirm(state, [one.formula for one in self.specification.initial], conjunct)
                 self.dropped[key] = Dropped(conjunct, Stage.INITIATION, state=state)
-                self._drop_what_is_false(state, Stage.INITIATION, None)
+                self._drop_falsified(state, Stage.INITIATION, None)
             waiting += self._weaker(key)
 
     def _holds_so_far(self, key: Key, conjunct: Conjunct) -> bool:
@@ -245,17 +245,17 @@ class _Search:
         return True
 
     def _cover(self, key: Key) -> None:
-        if self.language is not None and isinstance(key, tuple):
-            self.covered |= self.language.images(key)
+        if self.clauses is not None and isinstance(key, tuple):
+            self.covered |= self.clauses.images(key)
 
     def _weaker(self, key: Key) -> list[tuple[Key, Conjunct]]:
         """Return the weakenings of a dropped clause that no kept clause subsumes."""
-        if self.language is None or not isinstance(key, tuple):
+        if self.clauses is None or not isinstance(key, tuple):
             return []
-        language = self.language
+        clauses = self.clauses
         return [
-            (clause, language.conjunct(clause))
-            for clause in sorted(language.weaker(key))
+            (clause, clauses.conjunct(clause))
+            for clause in sorted(clauses.weaker(key))
             if clause not in self.dropped and not self._is_covered(clause)
         ]
 
@@ -268,7 +268,7 @@ class _Search:
 
     # Dropping candidates.
 
-    def _refuted_by_a_step(self) -> bool:
+    def _drop_by_consecution(self) -> bool:
         """Look for a step that falsifies a candidate. If there is one, drop all that it falsifies and return True."""
         for action in self.of_action.values():
             for key, candidate in list(self.kept.items()):
@@ -284,20 +284,20 @@ class _Search:
                     )
                 else:
                     before, values = self._structure(reply.model, action.parameters)
-                    self._see(before, [action.action.step.guard, *self._formulas()], None, values)
+                    self._confirm(before, [action.action.step.guard, *self._formulas()], None, values)
                     state = after(before, action.action, values)
-                    self._see(state, [], candidate.conjunct)
-                    self._drop_what_is_false(state, Stage.CONSECUTION, action.action)
+                    self._confirm(state, [], candidate.conjunct)
+                    self._drop_falsified(state, Stage.CONSECUTION, action.action)
                 return True
         return False
 
     def _formulas(self) -> list[Any]:
         return [one.conjunct.formula for one in self.kept.values()]
 
-    def _drop_what_is_false(self, state: Structure, stage: Stage, action: Action | None) -> None:
+    def _drop_falsified(self, state: Structure, stage: Stage, action: Action | None) -> None:
         self.states.append(state)
-        if self.language is not None:
-            self.examples.append(self.language.examples(side_by_side([state]), state.elements))
+        if self.clauses is not None:
+            self.examples.append(self.clauses.examples(to_columns([state]), state.elements))
         wrong = [
             key
             for key, one in self.kept.items()
@@ -318,17 +318,17 @@ class _Search:
     def _drop(self, key: Key, dropped: Dropped, *, adds: bool = True) -> None:
         del self.kept[key]
         self.dropped[key] = dropped
-        if self.language is not None and isinstance(key, tuple):
-            self.covered -= self.language.images(key)
+        if self.clauses is not None and isinstance(key, tuple):
+            self.covered -= self.clauses.images(key)
         for candidate in self.kept.values():
-            for name, rests in list(candidate.rests.items()):
-                if key in rests:
-                    del candidate.rests[name]
-        again = [(other, conjunct) for other, (conjunct, rests) in self.implied.items() if key in rests]
+            for name, premises in list(candidate.premises.items()):
+                if key in premises:
+                    del candidate.premises[name]
+        again = [(other, conjunct) for other, (conjunct, premises) in self.implied.items() if key in premises]
         for other, _ in again:
             del self.implied[other]
-            if self.language is not None and isinstance(other, tuple):
-                self.covered -= self.language.images(other)
+            if self.clauses is not None and isinstance(other, tuple):
+                self.covered -= self.clauses.images(other)
         if adds:
             self._add([*again, *self._weaker(key)])
         else:
@@ -352,8 +352,8 @@ class _Search:
                 needed |= dict.fromkeys(self.core(reply))
         waiting = list(needed)
         while waiting:
-            for rests in self.kept[waiting.pop()].rests.values():
-                more = [key for key in sorted(rests, key=str) if key not in needed]
+            for premises in self.kept[waiting.pop()].premises.values():
+                more = [key for key in sorted(premises, key=str) if key not in needed]
                 needed |= dict.fromkeys(more)
                 waiting += more
         return found, tuple(one.conjunct for key, one in self.kept.items() if key in needed)
@@ -382,7 +382,7 @@ class _Search:
         state, values = structure_of(self.translation, model, elements, dict(parameters))
         return state, dict(values)
 
-    def _see(
+    def _confirm(
         self,
         state: Structure,
         true: Iterable[Any],
@@ -401,7 +401,7 @@ class _Search:
             )
 
 
-class _Known:
+class _CandidateSolver:
     """An incremental solver that assumes the candidates that are currently kept."""
 
     def __init__(self, search: _Search, solver: Any) -> None:
@@ -420,7 +420,7 @@ class _Known:
         return self.search._ask(self.solver, [assertion], [one.indicator for one in kept])
 
 
-class _OfAction:
+class _ConsecutionSolver:
     """The consecution queries for one action."""
 
     def __init__(self, search: _Search, action: Action) -> None:
@@ -428,7 +428,7 @@ class _OfAction:
         self.action = action
         self.parameters = search.translation.parameters(action.parameters)
         guard = search.translation.formula(action.step.guard, self.parameters)
-        self.known = _Known(search, search._solver([guard]))
+        self.known = _CandidateSolver(search, search._solver([guard]))
         self.touches = frozenset(
             [edit.relation.name for edit in action.step.edits]
             + [setting.function.name for setting in action.step.settings]
@@ -436,7 +436,7 @@ class _OfAction:
 
     def keeps(self, candidate: _Candidate) -> bool:
         """Return whether the action is known to preserve a candidate."""
-        return not candidate.symbols & self.touches or self.action.name in candidate.rests
+        return not candidate.symbols & self.touches or self.action.name in candidate.premises
 
     def ask(self, candidate: _Candidate) -> Any:
         """Check whether the action can falsify a candidate from a state in which all kept candidates hold."""
@@ -444,5 +444,5 @@ class _OfAction:
         later = search.translation.formula(candidate.conjunct.formula, self.parameters, self.action.step)
         reply = self.known.ask(search.z3.Not(later))
         if reply.answer is Answer.UNSAT:
-            candidate.rests[self.action.name] = search.core(reply)
+            candidate.premises[self.action.name] = search.core(reply)
         return reply

@@ -18,7 +18,7 @@ from typing import Any
 from attrs import field, frozen
 
 from everyway.language.errors import UsageError
-from everyway.proofs.bridge.evaluation import Column, Compiled, Elements, Structures, compiled
+from everyway.proofs.bridge.evaluation import Column, CompiledFormula, Elements, Structures, compile_formula
 from everyway.proofs.language.formula import (
     Atom,
     Defined,
@@ -33,12 +33,12 @@ from everyway.proofs.language.formula import (
 )
 from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Conjunct, Specification
-from everyway.proofs.language.substitution import substituted
+from everyway.proofs.language.substitution import substitute
 
 Clause = tuple[int, ...]
 """Literals in ascending order. A literal is twice the atom's index, plus one if it is negated."""
 
-MOST_CLAUSES = 3_000_000
+MAX_CLAUSES = 3_000_000
 """Templates with more clauses than this are rejected."""
 
 
@@ -71,7 +71,7 @@ def variables_of(specification: Specification, kind: type[Sort]) -> int:
     return max([most, *goals])
 
 
-class Language:
+class ClauseSpace:
     """The atoms and clauses of a template.
 
     Args:
@@ -102,18 +102,22 @@ class Language:
         ]
         self._renamings = self._all_renamings()
         size = sum(_choose(len(self.literals), k) for k in range(1, template.literals + 1))
-        if size > MOST_CLAUSES:
+        if size > MAX_CLAUSES:
             raise UsageError(
                 f"{len(self.atoms)} atoms make {size:,} clauses of at most {template.literals} literals, more than "
-                f"{MOST_CLAUSES:,}: use fewer literals, variables or relations."
+                f"{MAX_CLAUSES:,}: use fewer literals, variables or relations."
             )
 
     # Atoms.
 
     def _atoms(self) -> Iterator[Formula]:
         wanted = {*self.template.relations, *self.template.without}
-        made = self.specification
-        known = [one.name for several in (made.relations, made.functions, made.derived) for one in several]
+        specification = self.specification
+        known = [
+            one.name
+            for several in (specification.relations, specification.functions, specification.derived)
+            for one in several
+        ]
         unknown = wanted - set(known)
         if unknown:
             listed = ", ".join(known)
@@ -154,7 +158,7 @@ class Language:
         for terms in self._terms([type(variable) for variable in others]):
             given = {**dict(zip(others, terms, strict=True)), **{one: one for one in some}}
             body: Formula = Defined(
-                name, tuple(given[variable] for variable in variables), substituted(formula, given)
+                name, tuple(given[variable] for variable in variables), substitute(formula, given)
             )
             yield Exists(some, body) if some else body
 
@@ -234,9 +238,9 @@ class Language:
 
     # Examples.
 
-    def compiled(self, elements: Elements) -> list[Compiled]:
+    def compile_formula(self, elements: Elements) -> list[CompiledFormula]:
         """Return the atoms, compiled for structures over some elements."""
-        return [compiled(atom, elements, self._all_variables) for atom in self.atoms]
+        return [compile_formula(atom, elements, self._all_variables) for atom in self.atoms]
 
     @property
     def _all_variables(self) -> list[Sort]:
@@ -244,7 +248,7 @@ class Language:
 
     def examples(self, structures: Structures, elements: Elements) -> Examples:
         """Evaluate every literal on the structures, so that clauses can be tested quickly."""
-        asked = self.compiled(elements)
+        asked = self.compile_formula(elements)
         ranges = [elements[type(variable)] for variable in self._all_variables]
         columns = [0] * len(self.atoms)
         for number, chosen in enumerate(product(*ranges)):

@@ -24,7 +24,7 @@ from everyway.proofs.language.structure import Structure
 
 
 @frozen
-class Guilty:
+class BlamedTuple:
     """A tuple on which a formula's truth value depends."""
 
     relation: str
@@ -33,7 +33,7 @@ class Guilty:
     """True if the tuple is in the relation, False if it is missing."""
 
 
-def blame(formula: Formula, state: Structure, values: Mapping[Sort, Any]) -> frozenset[Guilty]:
+def blame(formula: Formula, state: Structure, values: Mapping[Sort, Any]) -> frozenset[BlamedTuple]:
     """Return the tuples that determine a formula's truth value in a state.
 
     A true existential blames its first witness, and a false universal its first counterexample. A false existential and
@@ -42,13 +42,13 @@ def blame(formula: Formula, state: Structure, values: Mapping[Sort, Any]) -> fro
     return frozenset(_blame(formula, state, dict(values)))
 
 
-def _blame(formula: Formula, state: Structure, values: dict[Sort, Any]) -> Iterator[Guilty]:
+def _blame(formula: Formula, state: Structure, values: dict[Sort, Any]) -> Iterator[BlamedTuple]:
     holds = state.holds(formula, values)
     inner: list[Formula] = []
     match formula:
         case Atom():
             arguments = tuple(state.value(term, values) for term in formula.arguments)
-            yield Guilty(formula.relation.name, arguments, holds)
+            yield BlamedTuple(formula.relation.name, arguments, holds)
         case Not() | Defined():
             inner = [formula.body]
         case And():

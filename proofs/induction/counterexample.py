@@ -46,7 +46,7 @@ class CounterexampleToInduction:
         return f"{self.action.name}({given})" if given else self.action.name
 
 
-def confirmed(
+def confirm_counterexample(
     specification: Specification,
     conjunct: Conjunct,
     before: Structure,

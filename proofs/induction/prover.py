@@ -19,7 +19,7 @@ from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Action, Conjunct, Specification
 from everyway.proofs.solver import Answer, SolverLimits, ask
 
-from .counterexample import CounterexampleToInduction, confirmed
+from .counterexample import CounterexampleToInduction, confirm_counterexample
 from .smallest import smallest
 from .translation import Translation
 
@@ -143,13 +143,13 @@ def prove(
         OSError: if a query cannot be saved.
     """
     started = time.perf_counter()
-    attempt = _Attempt(specification, limits or SolverLimits(), queries, minimises, watch)
+    attempt = _Prover(specification, limits or SolverLimits(), queries, minimises, watch)
     obligations = (*attempt.initiation(), *attempt.consecution(), *attempt.safety())
     firings = tuple(attempt.firings())
     return Proof(specification, obligations, firings, attempt.can_start(), time.perf_counter() - started)
 
 
-class _Attempt:
+class _Prover:
     """One attempt to prove a specification."""
 
     def __init__(
@@ -220,7 +220,9 @@ class _Attempt:
             found = smallest(self.translation, everything, parameters, self.limits)
             if found is not None:
                 before, values = found
-                counterexample = confirmed(self.specification, conjunct, before, action, values, assumed)
+                counterexample = confirm_counterexample(
+                    self.specification, conjunct, before, action, values, assumed
+                )
         return Obligation(
             part, conjunct, Outcome.REFUTED, reply.seconds, action, counterexample=counterexample
         )

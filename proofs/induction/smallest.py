@@ -11,7 +11,7 @@ from everyway.proofs.solver import Answer, SolverLimits, check, new_solver
 
 from .translation import Translation
 
-_MOST_ELEMENTS = 8
+_MAX_ELEMENTS = 8
 """The largest size that is tried for a sort. If a sort needs more elements, no counterexample is shown."""
 
 
@@ -31,22 +31,22 @@ def smallest(
         solver.add(assertion)
     elements: dict[type[Sort], list[Any]] = {}
     for kind in sorted(translation.sorts, key=lambda kind: kind.is_auxiliary):
-        found = _bounded(translation, solver, kind)
+        found = _minimise_sort(translation, solver, kind)
         if found is None:
             return None
         elements[kind] = found
     reply = check(solver)
     if reply.answer is not Answer.SAT:
         return None
-    model = _with_few_tuples(translation, solver, elements, reply.model)
+    model = _minimise_tuples(translation, solver, elements, reply.model)
     return structure_of(translation, model, elements, parameters)
 
 
-def _bounded(translation: Translation, solver: Any, kind: type[Sort]) -> list[Any] | None:
+def _minimise_sort(translation: Translation, solver: Any, kind: type[Sort]) -> list[Any] | None:
     """Permanently restrict a sort to its smallest possible size, and return constants for its elements."""
     z3 = translation.z3
-    constants = [translation.new(kind, kind.initial()) for _ in range(_MOST_ELEMENTS)]
-    for count in range(1, _MOST_ELEMENTS + 1):
+    constants = [translation.new(kind, kind.initial()) for _ in range(_MAX_ELEMENTS)]
+    for count in range(1, _MAX_ELEMENTS + 1):
         used = constants[:count]
         x = translation.new(kind, "x")
         bound = z3.ForAll([x], z3.Or([x == constant for constant in used]))
@@ -62,7 +62,7 @@ def _bounded(translation: Translation, solver: Any, kind: type[Sort]) -> list[An
     return None
 
 
-def _with_few_tuples(
+def _minimise_tuples(
     translation: Translation, solver: Any, elements: dict[type[Sort], list[Any]], model: Any
 ) -> Any:
     """Greedily remove tuples from the relations while the query stays satisfiable, and return the final model."""

@@ -24,21 +24,21 @@ class Formula:
     __slots__ = ()
 
     def __and__(self, other: Formula) -> Formula:
-        return And((*_parts(self, And), *_parts(_checked(other), And)))
+        return And((*_parts(self, And), *_parts(_require_formula(other), And)))
 
     def __or__(self, other: Formula) -> Formula:
-        return Or((*_parts(self, Or), *_parts(_checked(other), Or)))
+        return Or((*_parts(self, Or), *_parts(_require_formula(other), Or)))
 
     def __invert__(self) -> Formula:
         return self.body if isinstance(self, Not) else Not(self)
 
     def implies(self, conclusion: Formula) -> Formula:
         """Return the implication from this formula to ``conclusion``."""
-        return Implies(self, _checked(conclusion))
+        return Implies(self, _require_formula(conclusion))
 
     def iff(self, other: Formula) -> Formula:
         """Return the equivalence of this formula and ``other``."""
-        return Iff(self, _checked(other))
+        return Iff(self, _require_formula(other))
 
     def __bool__(self) -> NoReturn:
         raise ModelError(
@@ -149,13 +149,13 @@ FALSE = Truth(False)
 
 def all_of(*parts: Formula) -> Formula:
     """Return the conjunction of the formulas, or ``TRUE`` if there are none."""
-    flat = [part for whole in parts for part in _parts(_checked(whole), And)]
+    flat = [part for whole in parts for part in _parts(_require_formula(whole), And)]
     return flat[0] if len(flat) == 1 else And(tuple(flat)) if flat else TRUE
 
 
 def any_of(*parts: Formula) -> Formula:
     """Return the disjunction of the formulas, or ``FALSE`` if there are none."""
-    flat = [part for whole in parts for part in _parts(_checked(whole), Or)]
+    flat = [part for whole in parts for part in _parts(_require_formula(whole), Or)]
     return flat[0] if len(flat) == 1 else Or(tuple(flat)) if flat else FALSE
 
 
@@ -228,10 +228,10 @@ def bound(sorts: tuple[type[Sort], ...], body: Callable[..., Formula]) -> tuple[
             f"the function must take one variable for each sort ({listed}), but takes {len(names)}."
         )
     variables = tuple(kind(name) for kind, name in zip(sorts, names, strict=True))
-    return variables, _checked(body(*variables))
+    return variables, _require_formula(body(*variables))
 
 
-def _checked(formula: Any) -> Formula:
+def _require_formula(formula: Any) -> Formula:
     if not isinstance(formula, Formula):
         raise ModelError(
             f"a formula is needed, not {formula!r}. Call a relation, as in self.voted(a, b, v). For constants, use "
@@ -244,7 +244,7 @@ def _parts(formula: Formula, kind: type[And] | type[Or]) -> tuple[Formula, ...]:
     return formula.parts if isinstance(formula, kind) else (formula,)
 
 
-PLAIN_SIGNS: Mapping[str, str] = {
+ASCII_SYMBOLS: Mapping[str, str] = {
     "∀": "forall",
     "∃": "exists",
     "∧": "and",
@@ -262,7 +262,7 @@ def format_formula(formula: Formula, *, ascii_only: bool = False) -> str:
     """Return a formula in standard logical notation, with words for the symbols if ``ascii_only`` is set."""
     text = _text(formula, 0)
     if ascii_only:
-        for sign, word in PLAIN_SIGNS.items():
+        for sign, word in ASCII_SYMBOLS.items():
             text = text.replace(sign, word)
     return text
 

@@ -57,14 +57,14 @@ class Sort:
     def __eq__(self, other: object) -> Formula:  # type: ignore[override]
         from .formula import Equal
 
-        return Equal(self, self._alike(other))
+        return Equal(self, self._require_same_sort(other))
 
     def __ne__(self, other: object) -> Formula:  # type: ignore[override]
         return ~(self == other)
 
     __hash__ = object.__hash__
 
-    def _alike(self, other: object) -> Sort:
+    def _require_same_sort(self, other: object) -> Sort:
         if not isinstance(other, Sort) or type(other) is not type(self):
             text = type(other).word() if isinstance(other, Sort) else repr(other)
             raise ModelError(
@@ -94,12 +94,12 @@ class Ordered(Sort):
     def __lt__(self, other: Ordered) -> Formula:
         from .formula import Less
 
-        return Less(self, self._alike(other))
+        return Less(self, self._require_same_sort(other))
 
     def __gt__(self, other: Ordered) -> Formula:
         from .formula import Less
 
-        return Less(self._alike(other), self)
+        return Less(self._require_same_sort(other), self)
 
     def __le__(self, other: Ordered) -> Formula:
         return ~(self > other)

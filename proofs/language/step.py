@@ -81,7 +81,10 @@ class Step:
             )
         return evolve(
             self,
-            settings=(*self.settings, Setting(_mutable(term.function), term.arguments, term._alike(value))),
+            settings=(
+                *self.settings,
+                Setting(_mutable(term.function), term.arguments, term._require_same_sort(value)),
+            ),
         )
 
     def _pointwise(self, atoms: tuple[Formula, ...], *, adds: bool) -> Step:

@@ -8,7 +8,7 @@ from .formula import And, Atom, Defined, Equal, Exists, ForAll, Formula, Iff, Im
 from .sort import Sort
 
 
-def substituted(formula: Formula, terms: Mapping[Sort, Sort]) -> Formula:
+def substitute(formula: Formula, terms: Mapping[Sort, Sort]) -> Formula:
     """Return a formula with terms in place of its free variables.
 
     A quantifier must not bind a variable of the same name as one in the new terms.
@@ -20,7 +20,7 @@ def substituted(formula: Formula, terms: Mapping[Sort, Sort]) -> Formula:
         return type(term)(term.name, term.function, tuple(map(of, term.arguments)))
 
     def inside(part: Formula) -> Formula:
-        return substituted(part, terms)
+        return substitute(part, terms)
 
     match formula:
         case Truth():

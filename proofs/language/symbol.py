@@ -32,7 +32,7 @@ class Relation:
         """Return the formula that the relation holds for these terms."""
         from .formula import Atom
 
-        return Atom(self, _fitting(self, arguments))
+        return Atom(self, _check_arguments(self, arguments))
 
     def __repr__(self) -> str:
         return f"{self.name}({', '.join(kind.word() for kind in self.sorts)})"
@@ -56,7 +56,7 @@ class Function(Generic[S]):
 
     def __call__(self, *arguments: Sort) -> S:
         """Return the term for the function's value at these arguments."""
-        return self.to(self.name, self, _fitting(self, arguments))
+        return self.to(self.name, self, _check_arguments(self, arguments))
 
     def __repr__(self) -> str:
         return f"{self.name}({', '.join(kind.word() for kind in self.sorts)}): {self.to.word()}"
@@ -76,7 +76,7 @@ def _sorts(sorts: tuple[Any, ...]) -> tuple[type[Sort], ...]:
     return sorts
 
 
-def _fitting(symbol: Relation | Function[Any], arguments: tuple[Any, ...]) -> tuple[Sort, ...]:
+def _check_arguments(symbol: Relation | Function[Any], arguments: tuple[Any, ...]) -> tuple[Sort, ...]:
     fits = len(arguments) == len(symbol.sorts) and all(
         type(argument) is kind for argument, kind in zip(arguments, symbol.sorts, strict=True)
     )

@@ -122,7 +122,7 @@ class Theory:
         """Return the theories that deviate from this one, by variant name."""
         return {
             kind.variant: kind
-            for kind in _below(cls)
+            for kind in _subclasses(cls)
             if "variant" in vars(kind) and kind.variant and kind.textbook() is cls
         }
 
@@ -132,10 +132,10 @@ class Theory:
         return _first_paragraph(cls)
 
 
-def _below(cls: type[Theory]) -> Iterator[type[Theory]]:
+def _subclasses(cls: type[Theory]) -> Iterator[type[Theory]]:
     for kind in cls.__subclasses__():
         yield kind
-        yield from _below(kind)
+        yield from _subclasses(kind)
 
 
 def _first_paragraph(of: Any) -> str:
@@ -159,7 +159,7 @@ def _specification(cls: type[Theory]) -> Specification:
     actions = tuple(_action(theory, method) for method in methods.get("action", ()))
     relations = tuple(member for _, member in members if isinstance(member, Relation))
     functions = tuple(member for _, member in members if isinstance(member, Function))
-    made = Specification(
+    specification = Specification(
         name=cls.__name__,
         sorts=_sorts(relations, functions, actions, [*lemmas, *goals]),
         relations=relations,
@@ -171,8 +171,8 @@ def _specification(cls: type[Theory]) -> Specification:
         lemmas=lemmas,
         goals=goals,
     )
-    _check(made)
-    return made
+    _validate(specification)
+    return specification
 
 
 def _members(cls: type[Theory]) -> list[tuple[str, Any]]:
@@ -247,26 +247,35 @@ def _sorts(
     return tuple(found)
 
 
-def _check(made: Specification) -> None:
+def _validate(specification: Specification) -> None:
     """Raise ``ModelError`` for errors in a theory that would make its proof misleading."""
-    for what, found in (("an action", made.actions), ("an @initially", made.initial), ("a goal", made.goals)):
+    for what, found in (
+        ("an action", specification.actions),
+        ("an @initially", specification.initial),
+        ("a goal", specification.goals),
+    ):
         if not found:
-            raise ModelError(f"{made.name} has no method declared as {what}.")
-    own = {id(symbol) for symbol in (*made.relations, *made.functions)}
-    for axiom in made.axioms:
+            raise ModelError(f"{specification.name} has no method declared as {what}.")
+    own = {id(symbol) for symbol in (*specification.relations, *specification.functions)}
+    for axiom in specification.axioms:
         for symbol in symbols(axiom.formula):
             if not symbol.is_fixed:
                 raise ModelError(
-                    f"{made.name}: axiom {axiom.name} uses {symbol!r}, which can change; declare it with fixed=True, "
-                    f"or make the axiom a lemma."
+                    f"{specification.name}: axiom {axiom.name} uses {symbol!r}, which can change; declare it with "
+                    f"fixed=True, or make the axiom a lemma."
                 )
-    formulas = [c.formula for c in (*made.axioms, *made.initial, *made.lemmas, *made.goals)]
-    formulas += [action.step.guard for action in made.actions]
-    formulas += [edit.formula for action in made.actions for edit in action.step.edits]
+    formulas = [
+        c.formula
+        for c in (*specification.axioms, *specification.initial, *specification.lemmas, *specification.goals)
+    ]
+    formulas += [action.step.guard for action in specification.actions]
+    formulas += [edit.formula for action in specification.actions for edit in action.step.edits]
     for formula in formulas:
         for symbol in symbols(formula):
             if id(symbol) not in own:
-                raise ModelError(f"{made.name}: {symbol!r} is used but is not an attribute of this theory.")
+                raise ModelError(
+                    f"{specification.name}: {symbol!r} is used but is not an attribute of this theory."
+                )
 
 
 def symbols(formula: Formula) -> Iterator[Relation | Function[Any]]:

@@ -19,8 +19,8 @@ from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.prover import Obligation, Part, Proof
 from everyway.proofs.language import Theory
 
-from .state_table import NOTHING, YES, Mark, Portrait, Table, portrait
-from .wording import may_be_reached, says_broken, title
+from .state_table import NOTHING, YES, Mark, StateTables, Table, state_tables
+from .wording import describe_violation, reachability_note, title
 
 FORMATS = (".svg", ".png")
 _SIZE = 13.0
@@ -33,11 +33,11 @@ _INSIDE = 16.0
 _BETWEEN_TABLES = 14.0
 _HEAD = 46.0
 """Height of a panel's heading, in pixels."""
-_NARROWEST = 560.0
-_NARROWEST_STEP = 150.0
+_MIN_WIDTH = 560.0
+_MIN_STEP_WIDTH = 150.0
 
 
-def checked_suffix(path: Path) -> str:
+def validate_suffix(path: Path) -> str:
     """Return the file's suffix in lower case, if it names a supported format.
 
     Raises ``UnknownFormat``, a ``UsageError``.
@@ -59,7 +59,7 @@ def save(theory: type[Theory], proof: Proof, obligation: Obligation, path: Path,
         ValueError: if the obligation has no counterexample.
         OSError: if the file cannot be written.
     """
-    suffix = checked_suffix(path)
+    suffix = validate_suffix(path)
     fixed: ThemeName = "light" if theme == "auto" and suffix == ".png" else theme
     svg = to_svg(theory, proof, obligation, fixed)
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -103,9 +103,9 @@ class _Painter:
         self.theme_name = theme
         self.theme = THEMES[theme]
         self.canvas = Canvas(self.theme)
-        self.portrait: Portrait = portrait(proof.specification, counterexample)
-        after = self.portrait.after or self.portrait.before
-        self.columns = [_columns(pair) for pair in zip(self.portrait.before, after, strict=True)]
+        self.state_tables: StateTables = state_tables(proof.specification, counterexample)
+        after = self.state_tables.after or self.state_tables.before
+        self.columns = [_columns(pair) for pair in zip(self.state_tables.before, after, strict=True)]
 
     def paint(self) -> str:
         canvas, theme = self.canvas, self.theme
@@ -114,40 +114,40 @@ class _Painter:
         step_width = self._step_width() if is_step else 0.0
         panel = max(inner + 2 * _INSIDE, 220.0)
         width = 2 * PAD + (2 * panel + step_width if is_step else panel)
-        if width < _NARROWEST:
-            panel += (_NARROWEST - width) / (2 if is_step else 1)
-            width = _NARROWEST
+        if width < _MIN_WIDTH:
+            panel += (_MIN_WIDTH - width) / (2 if is_step else 1)
+            width = _MIN_WIDTH
         room = width - 2 * PAD
         summary = (
             *wrapped(self.theory.about(), 12.5, room),
-            *wrapped("; ".join(self.portrait.elements), 12.5, room),
+            *wrapped("; ".join(self.state_tables.elements), 12.5, room),
         )
         headline = "not inductive" if self.obligation.part is Part.CONSECUTION else "not proved"
         canvas.title(headline, title(self.theory), summary, is_violation=True)
         top = 57 + 16 * len(summary) + 4
         bottom = top + _HEAD + self._height() + 10
-        broken = says_broken(self.counterexample, ascii_only=True)  # fonts lack the logical symbols
+        broken = describe_violation(self.counterexample, ascii_only=True)  # fonts lack the logical symbols
         kind = "goal" if self.counterexample.conjunct in self.proof.specification.goals else "lemma"
         last = f"a {kind} is violated"
         first = "initial state" if self.obligation.part is Part.INITIATION else "all lemmas hold"
         if is_step:
             right = width - PAD - panel
-            self._panel(PAD, top, panel, bottom, "before", first, self.portrait.before, is_broken=False)
-            self._panel(right, top, panel, bottom, "after", last, self.portrait.after, is_broken=True)
+            self._panel(PAD, top, panel, bottom, "before", first, self.state_tables.before, is_broken=False)
+            self._panel(right, top, panel, bottom, "after", last, self.state_tables.after, is_broken=True)
             self._step(PAD + panel, right, (top + bottom) / 2)
         else:
             words = f"{first}, and {last}"
-            self._panel(PAD, top, panel, bottom, "a state", words, self.portrait.before, is_broken=True)
+            self._panel(PAD, top, panel, bottom, "a state", words, self.state_tables.before, is_broken=True)
         y = bottom + 20
-        if self.portrait.empty:
+        if self.state_tables.empty:
             where = "both states" if is_step else "this state"
-            for line in wrapped(f"Empty in {where}: {', '.join(self.portrait.empty)}.", 12, room):
+            for line in wrapped(f"Empty in {where}: {', '.join(self.state_tables.empty)}.", 12, room):
                 canvas.text(PAD, y, line, 12, theme.soft, "start", italic=True)
                 y += 16
         sentence = tuple(wrapped(broken.sentence, 14, room - 34, bold=True))
         below = (
             *wrapped(broken.formula, 12, room - 34),
-            *wrapped(may_be_reached(self.obligation), 12, room - 34),
+            *wrapped(reachability_note(self.obligation), 12, room - 34),
         )
         end = y + 20 + 18 * len(sentence) + 16 * len(below)
         canvas.box(14, y, width - 14, end, sentence, below, is_violation=True)
@@ -156,8 +156,8 @@ class _Painter:
 
     def _height(self) -> float:
         """Return the height of all tables together."""
-        rows = sum(len(table.rows) + _has_heads(table) for table in self.portrait.before)
-        return rows * _ROW + _BETWEEN_TABLES * max(len(self.portrait.before) - 1, 0)
+        rows = sum(len(table.rows) + _has_heads(table) for table in self.state_tables.before)
+        return rows * _ROW + _BETWEEN_TABLES * max(len(self.state_tables.before) - 1, 0)
 
     def _panel(
         self,
@@ -244,7 +244,7 @@ class _Painter:
         widest = max(
             [text_width(name, 14, bold=True), *(text_width(words, _SIZE) for words in self._step_words())]
         )
-        return max(widest + 40, _NARROWEST_STEP)
+        return max(widest + 40, _MIN_STEP_WIDTH)
 
     def _step(self, left: float, right: float, y: float) -> None:
         """Paint the arrow between the states, with the action above it and its parameters below."""

@@ -10,7 +10,7 @@ from typing import Any, Literal
 
 from attrs import frozen
 
-from everyway.proofs.induction.blame import Guilty, blame
+from everyway.proofs.induction.blame import BlamedTuple, blame
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Specification
@@ -53,7 +53,7 @@ class Table:
 
 
 @frozen
-class Portrait:
+class StateTables:
     """The tables of a counterexample's state, or of its states before and after the step."""
 
     elements: tuple[str, ...]
@@ -65,7 +65,7 @@ class Portrait:
     """The names of the empty relations."""
 
 
-def portrait(specification: Specification, counterexample: CounterexampleToInduction) -> Portrait:
+def state_tables(specification: Specification, counterexample: CounterexampleToInduction) -> StateTables:
     """Return a counterexample as tables."""
     before, after = counterexample.before, counterexample.after
     blamed = _blamed(counterexample)
@@ -81,13 +81,13 @@ def portrait(specification: Specification, counterexample: CounterexampleToInduc
         if relation.name not in shown and relation.name not in sets
     ]
     if after is None:
-        return Portrait(
+        return StateTables(
             _elements(specification, before, sets),
             _tables(specification, before, None, shown, blamed),
             (),
             tuple(empty),
         )
-    return Portrait(
+    return StateTables(
         _elements(specification, before, sets),
         # The violation is in the state after the step, so no tuple before it is blamed.
         _tables(specification, before, after, shown, frozenset()),
@@ -133,7 +133,7 @@ def _tables(
     state: Structure,
     other: Structure | None,
     shown: set[str],
-    blamed: frozenset[Guilty],
+    blamed: frozenset[BlamedTuple],
     *,
     is_after: bool = False,
 ) -> tuple[Table, ...]:
@@ -141,7 +141,7 @@ def _tables(
 
     def mark(name: str, chosen: Tuple, text: str) -> Mark:
         is_new = other is not None and chosen not in other.relations[name]
-        return Mark(text or YES, change if is_new else "", Guilty(name, chosen, True) in blamed)
+        return Mark(text or YES, change if is_new else "", BlamedTuple(name, chosen, True) in blamed)
 
     def cell(name: str, element: Any, marks: tuple[Mark, ...]) -> tuple[Mark, ...]:
         """Return the marks. An empty cell gets a blamed placeholder if a missing tuple causes the violation."""
@@ -214,7 +214,7 @@ def _in_order(state: Structure, specification: Specification, name: str) -> list
     )
 
 
-def _blamed(counterexample: CounterexampleToInduction) -> frozenset[Guilty]:
+def _blamed(counterexample: CounterexampleToInduction) -> frozenset[BlamedTuple]:
     """Return the tuples that cause the violation."""
     return blame(counterexample.conjunct.body, counterexample.broken, instance_values(counterexample))
 

@@ -9,7 +9,7 @@ from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.prover import Obligation, Outcome, Part, Proof
 from everyway.proofs.language import TRUE, Step, Theory, format_formula
 from everyway.proofs.language.formula import And, Equal
-from everyway.proofs.language.substitution import named, substituted
+from everyway.proofs.language.substitution import named, substitute
 
 from .state_table import instance_values
 
@@ -48,11 +48,11 @@ class Broken:
     """The conjunct, with the violating elements substituted."""
 
 
-def says_broken(counterexample: CounterexampleToInduction, *, ascii_only: bool = False) -> Broken:
+def describe_violation(counterexample: CounterexampleToInduction, *, ascii_only: bool = False) -> Broken:
     """Describe the conjunct that a counterexample violates, as a sentence and as a formula."""
     conjunct = counterexample.conjunct
     where = "after the step" if counterexample.action else "in this state"
-    instance = substituted(conjunct.body, named(instance_values(counterexample)))
+    instance = substitute(conjunct.body, named(instance_values(counterexample)))
     about = f": {conjunct.about}" if conjunct.about else ""
     return Broken(
         f"{conjunct.name}{about}",
@@ -60,14 +60,14 @@ def says_broken(counterexample: CounterexampleToInduction, *, ascii_only: bool =
     )
 
 
-def may_be_reached(obligation: Obligation) -> str:
+def reachability_note(obligation: Obligation) -> str:
     """Return a note on whether the counterexample is reachable, and what follows for the protocol."""
     if obligation.part is Part.INITIATION:
         return f"This is an initial state, so {obligation.conjunct.name} does not hold in the protocol."
     return "Such a state may be unreachable. If it is reachable, the protocol is wrong; if not, a lemma is missing."
 
 
-def says_changes(step: Step, *, ascii_only: bool = False) -> str:
+def describe_updates(step: Step, *, ascii_only: bool = False) -> str:
     """Return what a step changes, e.g. "adds voted(a, b, v); removes left(x, c) where x = a"."""
     words = []
     for edit in step.edits:

@@ -9,23 +9,23 @@
 """
 
 from .automata import Automata
-from .bounded import Bounded, BoundedAnswer, search
-from .claims import Claim, TooManyLessonsError
+from .bounded import BoundedAnswer, BoundedChecker, search
+from .claims import Claim, TooManyClausesError
 from .deciding import SymbolicVerdict, decide
 from .induction import Induction, Proof
 from .sat import Solver, SolverGaveUpError
 
 __all__ = [
     "Automata",
-    "Bounded",
     "BoundedAnswer",
+    "BoundedChecker",
     "Claim",
     "Induction",
     "Proof",
     "Solver",
     "SolverGaveUpError",
     "SymbolicVerdict",
-    "TooManyLessonsError",
+    "TooManyClausesError",
     "decide",
     "search",
 ]

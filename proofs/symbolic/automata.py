@@ -29,11 +29,11 @@ from everyway.language import (
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.message import Envelope
 
-MOST_QUESTIONS = 300_000
+MAX_HANDLER_CALLS = 300_000
 
 
 @frozen(eq=False)
-class Move:
+class LocalTransition:
     """A transition of one node's automaton."""
 
     source: int
@@ -50,11 +50,11 @@ class Label:
     node: int
     takes: int
     """The envelope that is delivered; -1 if none is."""
-    moves: list[Move] = field(factory=list)
+    moves: list[LocalTransition] = field(factory=list)
 
 
 @frozen(eq=False)
-class Flaw:
+class HandlerError:
     """A local state and trigger for which the handler raises a model error. The pair must be unreachable."""
 
     node: int
@@ -74,7 +74,7 @@ class Automata:
     """
 
     def __init__(self, system: System) -> None:
-        refuse_others(system)
+        require_supported(system)
         self.system = system
         system.allows_resending = True
         self.names = system.roster.names
@@ -86,7 +86,7 @@ class Automata:
         self.envelopes: list[Envelope] = []
         self.envelope_levels: list[int] = []
         self.labels: list[Label] = []
-        self.violations: list[Flaw] = []
+        self.violations: list[HandlerError] = []
         self.rounds = 0
         """The number of completed rounds. The automata cover all runs of up to this many steps."""
         self.is_closed = False
@@ -97,7 +97,7 @@ class Automata:
         self._labels: dict[Any, Label] = {}
         self._to: list[list[int]] = [[] for _ in self.names]
         self._asked: set[tuple[int, int, int]] = set()
-        self._moves: dict[tuple[int, int], list[tuple[int, int, Move]]] = {}
+        self._moves: dict[tuple[int, int], list[tuple[int, int, LocalTransition]]] = {}
         for world in system.initial():
             self.world = world
             self.starts.append(tuple(self._value(i, state, 0) for i, state in enumerate(world.states)))
@@ -134,9 +134,9 @@ class Automata:
 
     def _ask(self, node: int, value: int, takes: int, level: int) -> None:
         self.questions += 1
-        if self.questions > MOST_QUESTIONS:
+        if self.questions > MAX_HANDLER_CALLS:
             raise UsageError(
-                f"{self.names[node]} still reaches new states after {MOST_QUESTIONS:,} handler calls. Bound its "
+                f"{self.names[node]} still reaches new states after {MAX_HANDLER_CALLS:,} handler calls. Bound its "
                 f"counters and collections for every possible message, or use `everyway check`."
             )
         state = self.values[node][value]
@@ -149,7 +149,7 @@ class Automata:
                 if self.system.timeouts is Timeouts.EARLY:
                     outcomes += behaviour.on_occasion(Occasion.TIMEOUT, state)
         except ModelError as error:
-            self.violations.append(Flaw(node, value, takes, str(error)))
+            self.violations.append(HandlerError(node, value, takes, str(error)))
             return
         for outcome in outcomes:
             action = outcome.action
@@ -159,7 +159,7 @@ class Automata:
             if key not in self._labels:
                 self._labels[key] = Label(node, takes)
                 self.labels.append(self._labels[key])
-            self._labels[key].moves.append(Move(value, target, sends, action))
+            self._labels[key].moves.append(LocalTransition(value, target, sends, action))
 
     def _value(self, node: int, state: Node, level: int) -> int:
         numbers = self._numbers[node]
@@ -223,7 +223,7 @@ class Automata:
         return self._to[node]
 
 
-def refuse_others(system: Any) -> None:
+def require_supported(system: Any) -> None:
     """Raise ``UsageError``, with the reason, if symbolic checking does not support the system."""
     where = "symbolic checking"
     if not isinstance(system, System):

@@ -15,11 +15,11 @@ from everyway.explorer import Visit
 from everyway.language import EverywayError, World
 
 from .automata import Automata
-from .claims import Claim, Watch
-from .frames import Frame, Frames, Taken
+from .claims import Claim, FrameClaim
+from .frames import Frame, Frames, StepVariables
 from .sat import Solver, SolverGaveUpError
 
-FIRST_CAP = 2
+INITIAL_COUNTER_CAP = 2
 
 
 @frozen
@@ -36,32 +36,32 @@ class BoundedAnswer:
     questions: int = 0
 
 
-class Bounded:
+class BoundedChecker:
     """An incremental bounded model checker for one property."""
 
     def __init__(self, automata: Automata, claim: Claim) -> None:
         self.automata = automata
         self.claim = claim
-        self._cap = FIRST_CAP
+        self._cap = INITIAL_COUNTER_CAP
         self._restart()
 
     def _restart(self) -> None:
         self.solver = Solver()
         self.frames = Frames(self.automata, self.solver, self._cap)
-        self._moments: list[Frame] = []
-        self._taken: list[Taken] = []
+        self._frames: list[Frame] = []
+        self._taken: list[StepVariables] = []
 
     def _reach(self, depth: int) -> Frame:
         while self.automata.rounds < depth and not self.automata.is_closed:
             self.automata.grow()
-        while len(self._moments) <= depth:
-            frame = self.frames.frame(len(self._moments))
-            if self._moments:
-                self._taken.append(self.frames.step(self._moments[-1], frame))
+        while len(self._frames) <= depth:
+            frame = self.frames.frame(len(self._frames))
+            if self._frames:
+                self._taken.append(self.frames.step(self._frames[-1], frame))
             else:
                 self.frames.begin(frame)
-            self._moments.append(frame)
-        return self._moments[depth]
+            self._frames.append(frame)
+        return self._frames[depth]
 
     def at(self, depth: int) -> tuple[Visit, ...] | None:
         """Return a run of exactly ``depth`` steps that ends in a violation, or None if there is none.
@@ -69,7 +69,7 @@ class Bounded:
         Raises ``SolverGaveUpError``.
         """
         frame = self._reach(depth)
-        watch = Watch(self.claim, self.solver, frame, self.frames.cap)
+        watch = FrameClaim(self.claim, self.solver, frame, self.frames.cap)
         exactly: list[int] = []
         while True:
             solution = self.solver.solve([watch.broken, *exactly])
@@ -84,7 +84,7 @@ class Bounded:
             values = self.frames.values_in(frame, solution)
             copies = self.frames.copies_in(frame, solution)
             world = self.automata.world_of(values, copies)
-            if watch.doubts(solution, values, copies, world):
+            if watch.is_spurious(solution, values, copies, world):
                 continue
             if any(_is_true(taken.overflow, solution) for taken in self._taken[:depth]):
                 exactly = [-taken.overflow for taken in self._taken[:depth]]
@@ -94,7 +94,7 @@ class Bounded:
     def _path(self, solution: frozenset[int], depth: int) -> tuple[Visit, ...]:
         """Return the run that a solution encodes, after replaying it with the reference semantics."""
         system = self.automata.system
-        worlds = [self.frames.world_in(frame, solution) for frame in self._moments[: depth + 1]]
+        worlds = [self.frames.world_in(frame, solution) for frame in self._frames[: depth + 1]]
         start = next((world for world in system.initial() if _alike(world, worlds[0])), None)
         if start is None:
             raise EverywayError(
@@ -125,7 +125,7 @@ class Bounded:
 
     def _actions(self, solution: frozenset[int], number: int) -> list[object]:
         label = next(label for label, taken in self._taken[number].labels.items() if taken in solution)
-        value = self.frames.values_in(self._moments[number], solution)[self.automata.labels[label].node]
+        value = self.frames.values_in(self._frames[number], solution)[self.automata.labels[label].node]
         return [move.action for move in self.automata.labels[label].moves if move.source == value]
 
 
@@ -144,7 +144,7 @@ def _alike(one: World, other: World) -> bool:
 
 
 def search(
-    bounded: Bounded,
+    bounded: BoundedChecker,
     depth: int,
     *,
     deadline: float | None = None,
@@ -178,5 +178,5 @@ def search(
     return _answer(bounded, done)
 
 
-def _answer(bounded: Bounded, done: int, why: str = "") -> BoundedAnswer:
+def _answer(bounded: BoundedChecker, done: int, why: str = "") -> BoundedAnswer:
     return BoundedAnswer(done, None, why, bounded.solver.clauses, bounded.solver.questions)

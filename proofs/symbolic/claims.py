@@ -23,18 +23,18 @@ from .automata import Automata
 from .frames import Frame
 from .sat import Solver
 
-MOST_COMBINATIONS = 4_096
+MAX_TABULATED_COMBINATIONS = 4_096
 """A per-node or per-pair predicate is tabulated in advance if it has at most this many combinations of values."""
-MOST_LESSONS = 20_000
+MAX_LEARNED_CLAUSES = 20_000
 """Maximum number of clauses to learn for one property."""
 
 
-class TooManyLessonsError(UsageError):
+class TooManyClausesError(UsageError):
     """The property reads too much of the state to be learned clause by clause."""
 
 
 @frozen(eq=False)
-class Lesson:
+class LearnedClause:
     """A learned fact: a part of the property has this result in all states that match these reads."""
 
     part: int
@@ -54,10 +54,10 @@ class Claim:
 
     prop: Property
     automata: Automata
-    lessons: list[Lesson] = field(factory=list)
-    _questions: list[Callable[[World], bool]] = field(factory=list)
+    learned_clauses: list[LearnedClause] = field(factory=list)
+    _tests: list[Callable[[World], bool]] = field(factory=list)
     _quantified: list[Part] = field(factory=list)
-    _said: dict[tuple[int, tuple[int, ...]], bool] = field(factory=dict)
+    _results: dict[tuple[int, tuple[int, ...]], bool] = field(factory=dict)
 
     def __attrs_post_init__(self) -> None:
         if self.prop.kind not in (PropertyKind.ALWAYS, PropertyKind.NEVER):
@@ -68,9 +68,9 @@ class Claim:
         predicate = self.prop.predicate
         if isinstance(predicate, Quantified) and self.prop.when is None:
             self._quantified = list(predicate.parts(self.automata.world))
-            self._questions = [_question(self._part(part)) for part in predicate.parts(self.automata.world)]
+            self._tests = [_violation_test(self._part(part)) for part in predicate.parts(self.automata.world)]
         else:
-            self._questions = [_question(self.prop)]
+            self._tests = [_violation_test(self.prop)]
 
     def _part(self, predicate: Any) -> Property:
         return Property(self.prop.name, self.prop.kind, predicate, self.prop.promise)
@@ -78,11 +78,11 @@ class Claim:
     @property
     def parts(self) -> int:
         """The number of parts."""
-        return len(self._questions)
+        return len(self._tests)
 
     def is_broken(self, world: World) -> bool:
         """Return whether a state violates the property."""
-        return any(question(world) for question in self._questions)
+        return any(question(world) for question in self._tests)
 
     def table(self, part: int, frame: Frame) -> list[tuple[tuple[int, frozenset[int]], ...]] | None:
         """Return the combinations of values that violate a part, or None if the part must be learned lazily.
@@ -94,16 +94,16 @@ class Claim:
         chosen = self._quantified[part]
         nodes = [self.automata.system.roster.position[name] for name in chosen.names]
         known = [sorted(frame.values[node]) for node in nodes]
-        if math.prod(map(len, known)) > MOST_COMBINATIONS:
+        if math.prod(map(len, known)) > MAX_TABULATED_COMBINATIONS:
             return None
         by_last: dict[tuple[int, ...], set[int]] = {}
         for values in itertools.product(*known):
             key = (part, values)
-            if key not in self._said:
+            if key not in self._results:
                 states = [self.automata.values[n][v] for n, v in zip(nodes, values, strict=True)]
                 made = self._part(lambda world, states=states: chosen.relation(*states))
-                self._said[key] = _question(made)(self.automata.world)
-            if self._said[key]:
+                self._results[key] = _violation_test(made)(self.automata.world)
+            if self._results[key]:
                 by_last.setdefault(values[:-1], set()).add(values[-1])
         alike: dict[frozenset[int], set[tuple[int, ...]]] = {}
         for first, last in by_last.items():
@@ -116,9 +116,9 @@ class Claim:
                 found.append(((nodes[0], frozenset(one for (one,) in firsts)), (nodes[1], lasts)))
         return found
 
-    def ask(self, part: int, values: tuple[int, ...], copies: dict[int, int], world: World) -> Lesson:
+    def ask(self, part: int, values: tuple[int, ...], copies: dict[int, int], world: World) -> LearnedClause:
         """Evaluate one part on a state, and record the result with the reads that it depends on."""
-        says, reads = recorded([world], self._questions[part])
+        says, reads = recorded([world], self._tests[part])
         seen: dict[int, frozenset[int]] = {}
         boxes: dict[int, tuple[tuple[int, int], ...]] = {}
         for read in reads:
@@ -128,17 +128,17 @@ class Claim:
             elif read.part == "messages":
                 there = ((one, copies.get(one, 0)) for one in self.automata.mailbox(read.position))
                 boxes[read.position] = tuple((one, count) for one, count in there if count)
-        lesson = Lesson(part, tuple(seen.items()), tuple(boxes.items()), says)
-        self.lessons.append(lesson)
-        if len(self.lessons) > MOST_LESSONS:
-            raise TooManyLessonsError(
-                f"'{self.prop.name}' reads too much of the state to be encoded in {MOST_LESSONS:,} clauses. If it is "
-                f"about every node or every pair of nodes, declare it with @every(Kind) or @every_pair(Kind)."
+        learned = LearnedClause(part, tuple(seen.items()), tuple(boxes.items()), says)
+        self.learned_clauses.append(learned)
+        if len(self.learned_clauses) > MAX_LEARNED_CLAUSES:
+            raise TooManyClausesError(
+                f"'{self.prop.name}' reads too much of the state to be encoded in {MAX_LEARNED_CLAUSES:,} clauses. "
+                f"If it is about every node or every pair of nodes, declare it with @every(Kind) or @every_pair(Kind)."
             )
-        return lesson
+        return learned
 
 
-def _question(prop: Property) -> Callable[[World], bool]:
+def _violation_test(prop: Property) -> Callable[[World], bool]:
     def is_broken(world: World) -> bool:
         try:
             return prop.is_premise_met(world) and prop.judge(world) is not None
@@ -149,7 +149,7 @@ def _question(prop: Property) -> Callable[[World], bool]:
 
 
 @define(eq=False)
-class Watch:
+class FrameClaim:
     """The encoding of a property in one frame: a literal for each part, which is true if that part is violated."""
 
     claim: Claim
@@ -164,14 +164,14 @@ class Watch:
     """
     broken: int = 0
     """A literal that is true if the property is violated in the frame, or a handler fails there."""
-    _flaws: list[tuple[int, Any]] = field(factory=list)
+    _handler_errors: list[tuple[int, Any]] = field(factory=list)
     _known: set[int] = field(factory=set)
     """The parts that are fully tabulated for this frame."""
     _learned: int = 0
     _groups: dict[tuple[int, frozenset[int]], int] = field(factory=dict)
 
     def __attrs_post_init__(self) -> None:
-        self.parts = self.solver.several(self.claim.parts)
+        self.parts = self.solver.new_variables(self.claim.parts)
         self._tabulate()
         violations = []
         for violation in self.claim.automata.violations:
@@ -184,7 +184,7 @@ class Watch:
             if copies:
                 self.solver.add(-literal, copies[0])
             self.solver.add(literal, -value, *(-one for one in copies[:1]))
-            self._flaws.append((literal, violation))
+            self._handler_errors.append((literal, violation))
             violations.append(literal)
         self.broken = self.solver.any_of([*self.parts, *violations])
         self.learn()
@@ -209,11 +209,11 @@ class Watch:
 
     def learn(self) -> None:
         """Add clauses for the facts that were learned since the last call."""
-        for lesson in self.claim.lessons[self._learned :]:
-            literals = [-self._group(node, values) for node, values in lesson.values]
+        for learned in self.claim.learned_clauses[self._learned :]:
+            literals = [-self._group(node, values) for node, values in learned.values]
             is_possible = True
             is_capped = False
-            for node, held in lesson.mailboxes:
+            for node, held in learned.mailboxes:
                 there = dict(held)
                 # Envelopes discovered after this fact was learned had no copies in flight.
                 for envelope in {*there, *self.claim.automata.mailbox(node)}:
@@ -227,10 +227,10 @@ class Watch:
                         literals.append(copies[count])
             if is_possible:
                 if is_capped and not self.claim.automata.is_set:
-                    self.are_capped.add(lesson.is_broken)
-                part = self.parts[lesson.part]
-                self.solver.add(*literals, part if lesson.is_broken else -part)
-        self._learned = len(self.claim.lessons)
+                    self.are_capped.add(learned.is_broken)
+                part = self.parts[learned.part]
+                self.solver.add(*literals, part if learned.is_broken else -part)
+        self._learned = len(self.claim.learned_clauses)
 
     def _group(self, node: int, values: frozenset[int]) -> int:
         known = self.frame.values[node]
@@ -244,7 +244,7 @@ class Watch:
                 self._groups[key] = never
         return self._groups[key]
 
-    def doubts(
+    def is_spurious(
         self, solution: frozenset[int], values: tuple[int, ...], copies: dict[int, int], world: World
     ) -> bool:
         """Evaluate the parts that a solution claims are violated, and return whether any claim was spurious."""

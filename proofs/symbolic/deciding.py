@@ -15,14 +15,14 @@ from everyway.language import System
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 
 from .automata import Automata
-from .bounded import Bounded, search
-from .claims import Claim, TooManyLessonsError
-from .frames import refuse_repeats
+from .bounded import BoundedChecker, search
+from .claims import Claim, TooManyClausesError
+from .frames import reject_repeated_sends
 from .induction import Induction, describe_lemma
 from .sat import SolverGaveUpError
 
 DEPTH = 20
-MOST_K = 3
+MAX_K = 3
 FIRST_DEPTH = 8
 """Runs of up to this many steps are searched before a proof is tried, because most bugs appear early."""
 
@@ -65,7 +65,7 @@ def decide(
     prop: Property,
     *,
     depth: Count = DEPTH,
-    most_k: int = MOST_K,
+    max_k: int = MAX_K,
     max_seconds: Duration | None = None,
     on_progress: Callable[[str], None] | None = None,
 ) -> SymbolicVerdict:
@@ -89,7 +89,7 @@ def decide(
     report = on_progress or (lambda words: None)
     automata = Automata(system)
     claim = Claim(prop, automata)
-    bounded = Bounded(automata, claim)
+    bounded = BoundedChecker(automata, claim)
     facts: dict[str, Any] = {}
 
     def verdict(outcome: Outcome, **more: Any) -> SymbolicVerdict:
@@ -104,7 +104,7 @@ def decide(
             questions=automata.questions,
         )
 
-    def looked(until: int) -> SymbolicVerdict | None:
+    def search_to(until: int) -> SymbolicVerdict | None:
         """Search runs of up to ``until`` steps. Return a verdict if one is a violation or the search stopped early."""
         first = facts.get("depth", -1) + 1
         answer = search(
@@ -121,34 +121,34 @@ def decide(
         return verdict(Outcome.UNKNOWN, why=answer.why) if answer.why else None
 
     try:
-        ended = looked(min(depth, max(FIRST_DEPTH, most_k)))
+        ended = search_to(min(depth, max(FIRST_DEPTH, max_k)))
         if ended is not None:
             return ended
         why = ""
         try:
             report("computing each node's states")
             automata.close()
-            refuse_repeats(automata)
+            reject_repeated_sends(automata)
             induction = Induction(automata)
             for size in (2, 3):
-                if size == 3 and (ended := looked(depth)) is not None:
+                if size == 3 and (ended := search_to(depth)) is not None:
                     return ended
                 report(f"looking for lemmas, {size} facts at a time")
                 induction.find_lemmas(size, deadline)
-                for k in range(min(depth, most_k) + 1):
+                for k in range(min(depth, max_k) + 1):
                     report(f"{len(induction.lemmas)} lemmas; induction over {k} steps")
                     proof = induction.prove(claim, k, deadline)
                     if proof.is_proved and induction.check_lemmas():
                         lemmas = tuple(describe_lemma(lemma) for lemma in induction.lemmas)
                         return verdict(Outcome.HOLDS, k=k, lemmas=lemmas)
                     why = proof.why
-        except TooManyLessonsError as error:
+        except TooManyClausesError as error:
             why = str(error)
         except SolverGaveUpError:
             why = "the time limit was reached before a proof was found"
-        ended = looked(depth)
+        ended = search_to(depth)
         if ended is not None:
             return ended
         return verdict(Outcome.UNKNOWN, why=f"no proof: {why}" if why else "no proof was found")
-    except TooManyLessonsError as error:
+    except TooManyClausesError as error:
         return verdict(Outcome.UNKNOWN, why=str(error))

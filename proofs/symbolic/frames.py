@@ -28,7 +28,7 @@ class Frame:
 
 
 @frozen(eq=False)
-class Taken:
+class StepVariables:
     """The step between two frames."""
 
     labels: dict[int, int]
@@ -59,13 +59,13 @@ class Frames:
             known = [
                 value for value, first in enumerate(automata.levels[node]) if level is None or first <= level
             ]
-            variables = dict(zip(known, solver.several(len(known)), strict=True))
+            variables = dict(zip(known, solver.new_variables(len(known)), strict=True))
             solver.exactly_one(list(variables.values()))
             values.append(variables)
         copies = {}
         for envelope, first in enumerate(automata.envelope_levels):
             if level is None or first <= level:
-                copies[envelope] = tuple(solver.several(self.cap))
+                copies[envelope] = tuple(solver.new_variables(self.cap))
                 for fewer, more in zip(copies[envelope], copies[envelope][1:], strict=False):
                     solver.add(-more, fewer)
         return Frame(tuple(values), copies)
@@ -73,7 +73,7 @@ class Frames:
     def begin(self, frame: Frame) -> None:
         """Assert that a frame is an initial state."""
         solver = self.solver
-        chosen = solver.several(len(self.automata.starts))
+        chosen = solver.new_variables(len(self.automata.starts))
         solver.add(*chosen)
         for one, start in zip(chosen, self.automata.starts, strict=True):
             for node, value in enumerate(start):
@@ -81,7 +81,7 @@ class Frames:
         for copies in frame.copies.values():
             solver.add(-copies[0])
 
-    def step(self, before: Frame, after: Frame) -> Taken:
+    def step(self, before: Frame, after: Frame) -> StepVariables:
         """Assert that one step leads from ``before`` to ``after``."""
         automata, solver = self.automata, self.solver
         labels: dict[int, int] = {}
@@ -124,7 +124,7 @@ class Frames:
             sent = sending.get(envelope, [])
             taken_out = taking.get(envelope, [])
             self._count(before.copies.get(envelope), copies, sent, taken_out, overflows)
-        return Taken(labels, solver.any_of(overflows) if overflows else self._never())
+        return StepVariables(labels, solver.any_of(overflows) if overflows else self._never())
 
     def _count(
         self,
@@ -204,7 +204,7 @@ class Frames:
         return self.automata.world_of(self.values_in(frame, solution), self.copies_in(frame, solution))
 
 
-def refuse_repeats(automata: Automata) -> None:
+def reject_repeated_sends(automata: Automata) -> None:
     """Raise ``UsageError`` if a step sends the same message twice to one node on a bag network.
 
     The counters can only grow by one in each step.

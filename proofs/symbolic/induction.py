@@ -26,19 +26,19 @@ from everyway.language import World
 from everyway.language.naming import shown
 
 from .automata import Automata
-from .bounded import FIRST_CAP
-from .claims import Claim, Watch
+from .bounded import INITIAL_COUNTER_CAP
+from .claims import Claim, FrameClaim
 from .frames import Frame, Frames
 from .sat import Solver, SolverGaveUpError
 
-MOST_FACTS = 700
-MOST_CANDIDATES = 250_000
-MOST_VALUES_OF_A_FIELD = 24
-MOST_VALUES_OF_A_NODE = 8
+MAX_FACTS = 700
+MAX_CANDIDATES = 250_000
+MAX_FIELD_VALUES = 24
+MAX_NODE_VALUES = 8
 WALKS = 12
 STEPS, STEPS_PER_NODE = 100, 40
 """The length of a random walk is the first number plus the second for each node, enough to visit all nodes."""
-STEPS_ON = 40
+STEPS_AFTER_COUNTEREXAMPLE = 40
 
 
 @frozen
@@ -98,10 +98,10 @@ class Induction:
         previous lemmas in place.
         """
         facts = list(_facts(self.automata, whole=size > 2))
-        candidates = self._never_seen_together(facts[:MOST_FACTS], size)
-        looked_at = candidates[:MOST_CANDIDATES]
+        candidates = self._never_seen_together(facts[:MAX_FACTS], size)
+        looked_at = candidates[:MAX_CANDIDATES]
         self.lemmas = self._inductive(looked_at, deadline)
-        return len(facts) <= MOST_FACTS and len(candidates) == len(looked_at)
+        return len(facts) <= MAX_FACTS and len(candidates) == len(looked_at)
 
     def _never_seen_together(self, facts: list[Fact], size: int) -> list[Lemma]:
         """Return the sets of facts that were never true together on a random walk, and that no lemma subsumes."""
@@ -130,7 +130,7 @@ class Induction:
                         wider.add(chosen)
                     if chosen not in seen and not _same_node(facts, chosen):
                         found.append(tuple(facts[number] for number in chosen))
-                        if len(found) > MOST_CANDIDATES:
+                        if len(found) > MAX_CANDIDATES:
                             return found
             possible = wider
         return found
@@ -138,7 +138,7 @@ class Induction:
     def _inductive(self, candidates: list[Lemma], deadline: float | None) -> list[Lemma]:
         """Return the largest inductive subset of the candidates."""
         solver = Solver()
-        frames = Frames(self.automata, solver, FIRST_CAP)
+        frames = Frames(self.automata, solver, INITIAL_COUNTER_CAP)
         before, after = frames.frame(None), frames.frame(None)
         frames.step(before, after)
         here, there = _Facts(solver, before), _Facts(solver, after)
@@ -149,8 +149,8 @@ class Induction:
             assumed.append(holds)
         # One literal for each candidate that is violated after the step, so that one query covers them all.
         broken = [_all_of(solver, [there.literal(fact) for fact in lemma]) for lemma in candidates]
-        sieve = _Sieve(candidates)
-        chance = random.Random(1)
+        sieve = _CandidateFilter(candidates)
+        rng = random.Random(1)
         while len(sieve.kept):
             self.rounds += 1
             _limit(solver, deadline)
@@ -162,24 +162,24 @@ class Induction:
             values, copies = frames.values_in(after, solution), frames.copies_in(after, solution)
             sieve.drop(values, copies)
             # The remaining candidates hold in this state, so they must also hold in its successors.
-            for _ in range(STEPS_ON):
+            for _ in range(STEPS_AFTER_COUNTEREXAMPLE):
                 steps = self.automata.steps(values, copies)
                 if not steps:
                     break
-                _, values, copies = chance.choice(steps)
+                _, values, copies = rng.choice(steps)
                 sieve.drop(values, copies)
         return [candidates[number] for number in sieve.kept]
 
     def check_lemmas(self) -> bool:
         """Check with fresh solvers that the lemmas hold initially and that every step preserves them."""
         solver = Solver()
-        frames = Frames(self.automata, solver, FIRST_CAP)
+        frames = Frames(self.automata, solver, INITIAL_COUNTER_CAP)
         start = frames.frame(None)
         frames.begin(start)
         if solver.solve([self._some_broken(solver, start)]) is not None:
             return False
         solver = Solver()
-        frames = Frames(self.automata, solver, FIRST_CAP)
+        frames = Frames(self.automata, solver, INITIAL_COUNTER_CAP)
         before, after = frames.frame(None), frames.frame(None)
         self._claim(solver, before)
         frames.step(before, after)
@@ -200,17 +200,17 @@ class Induction:
     def prove(self, claim: Claim, k: int, deadline: float | None = None) -> Proof:
         """Try to prove the inductive step: k steps that satisfy the property cannot lead to a violation.
 
-        Raises ``SolverGaveUpError`` at the deadline, and ``TooManyLessonsError`` if the property cannot be encoded.
+        Raises ``SolverGaveUpError`` at the deadline, and ``TooManyClausesError`` if the property cannot be encoded.
         """
         solver = Solver()
-        frames = Frames(self.automata, solver, FIRST_CAP)
-        moments = [frames.frame(None)]
+        frames = Frames(self.automata, solver, INITIAL_COUNTER_CAP)
+        path_frames = [frames.frame(None)]
         for _ in range(k):
-            moments.append(frames.frame(None))
-            frames.step(moments[-2], moments[-1])
-        watches = [Watch(claim, solver, moment, frames.cap) for moment in moments]
-        for moment in moments:
-            self._claim(solver, moment)
+            path_frames.append(frames.frame(None))
+            frames.step(path_frames[-2], path_frames[-1])
+        watches = [FrameClaim(claim, solver, frame, frames.cap) for frame in path_frames]
+        for frame in path_frames:
+            self._claim(solver, frame)
         for watch in watches[:-1]:
             solver.add(-watch.broken)
         while True:
@@ -223,23 +223,23 @@ class Induction:
                     why = f"it depends on the copies of a message in flight, which are counted only up to {frames.cap}"
                     return Proof(False, k, (), why)
                 return Proof(True, k, ())
-            doubted = False
-            for number, (watch, moment) in enumerate(zip(watches, moments, strict=True)):
-                values = frames.values_in(moment, solution)
-                copies = frames.copies_in(moment, solution)
+            is_refined = False
+            for number, (watch, frame) in enumerate(zip(watches, path_frames, strict=True)):
+                values = frames.values_in(frame, solution)
+                copies = frames.copies_in(frame, solution)
                 world = self.automata.world_of(values, copies)
                 if number == k:
-                    doubted |= watch.doubts(solution, values, copies, world)
+                    is_refined |= watch.is_spurious(solution, values, copies, world)
                 else:
-                    doubted |= _misses(watch, values, copies, world)
+                    is_refined |= _learn_missed_violation(watch, values, copies, world)
             for watch in watches:
                 watch.learn()
-            if not doubted:
+            if not is_refined:
                 why = "a step from a possibly unreachable state violates it"
                 return Proof(False, k, (), why)
 
 
-class _Sieve:
+class _CandidateFilter:
     """Filters candidates: drops those whose facts are all true in some state."""
 
     def __init__(self, candidates: list[Lemma]) -> None:
@@ -281,12 +281,14 @@ def _same_node(facts: list[Fact], chosen: tuple[int, ...]) -> bool:
     return len(chosen) > 1 and len(nodes) == 1 and -1 not in nodes
 
 
-def _misses(watch: Watch, values: tuple[int, ...], copies: dict[int, int], world: World) -> bool:
+def _learn_missed_violation(
+    watch: FrameClaim, values: tuple[int, ...], copies: dict[int, int], world: World
+) -> bool:
     """Return whether a state that was assumed to satisfy the property violates it, and learn from it if so."""
     if not watch.claim.is_broken(world):
         return False
-    lessons = [watch.claim.ask(part, values, copies, world) for part in range(watch.claim.parts)]
-    return any(lesson.is_broken for lesson in lessons)
+    learned_clauses = [watch.claim.ask(part, values, copies, world) for part in range(watch.claim.parts)]
+    return any(learned.is_broken for learned in learned_clauses)
 
 
 def _limit(solver: Solver, deadline: float | None) -> None:
@@ -347,30 +349,30 @@ def _of_node(states: list[Any], name: str, whole: bool) -> Iterator[tuple[frozen
             if isinstance(value, frozenset):
                 for member in value:
                     members.setdefault(member, set()).add(number)
-        if len(by_value) <= MOST_VALUES_OF_A_FIELD and not members:
+        if len(by_value) <= MAX_FIELD_VALUES and not members:
             for value, numbers in by_value.items():
                 yield frozenset(numbers), f"{name}.{declared.name} = {shown(value)}"
         for member, numbers in members.items():
             yield frozenset(numbers), f"{name}.{declared.name} has {shown(member)}"
             yield frozenset(range(len(states))) - numbers, f"{name}.{declared.name} lacks {shown(member)}"
-    if whole and len(states) <= MOST_VALUES_OF_A_NODE:
+    if whole and len(states) <= MAX_NODE_VALUES:
         for number, state in enumerate(states):
             yield frozenset([number]), f"{name} is {state!r}"
 
 
 def _walks(automata: Automata) -> Iterator[tuple[tuple[int, ...], dict[int, int]]]:
     """Yield the states of deterministic random walks that prefer rarely taken steps."""
-    chance = random.Random(0)
+    rng = random.Random(0)
     taken = [0] * len(automata.labels)
     for start in automata.starts:
         yield start, {}
     for _ in range(WALKS):
-        values, copies = chance.choice(automata.starts), dict[int, int]()
+        values, copies = rng.choice(automata.starts), dict[int, int]()
         for _ in range(STEPS + STEPS_PER_NODE * len(automata.names)):
             steps = automata.steps(values, copies)
             if not steps:
                 break
             weights = [1 / (1 + taken[label]) ** 2 for label, _, _ in steps]
-            ((label, values, copies),) = chance.choices(steps, weights)
+            ((label, values, copies),) = rng.choices(steps, weights)
             taken[label] += 1
             yield values, copies

@@ -50,7 +50,7 @@ class Solver:
         self.variables += 1
         return self.variables
 
-    def several(self, count: int) -> list[int]:
+    def new_variables(self, count: int) -> list[int]:
         """Return ``count`` fresh variables."""
         first = self.variables + 1
         self.variables += count

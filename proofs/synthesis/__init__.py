@@ -13,7 +13,16 @@ transition tables:
 ``cap.py`` runs all the queries.
 """
 
-from .cap import QUESTIONS, CapReport, Question, Recheck, TableAnswer, prove_cap, rechecked, searched
+from .cap import (
+    QUESTIONS,
+    CapReport,
+    Question,
+    Recheck,
+    TableAnswer,
+    prove_cap,
+    recheck_model,
+    solve_question,
+)
 from .demands import Demand, Promise, Violation, violations
 from .model import SynthesisedRegister, as_python, protocol_of
 from .scenarios import AVAILABILITY, CONSISTENCY, Induction, ScenarioAnswer, ask, induction
@@ -43,8 +52,8 @@ __all__ = [
     "induction",
     "protocol_of",
     "prove_cap",
-    "rechecked",
-    "searched",
+    "recheck_model",
+    "solve_question",
     "synthesise",
     "violations",
 ]

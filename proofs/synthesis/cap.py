@@ -13,8 +13,8 @@ from everyway.language.quantity import Count, Duration, parse_count, parse_durat
 from .demands import Demand, Promise, violations
 from .model import KEEPS_READING, SynthesisedRegister, convergent, protocol_of
 from .scenarios import AVAILABILITY, CONSISTENCY, Induction, ScenarioAnswer, ask, induction
-from .search import MOST_ROUNDS, Result, Synthesis, synthesise
-from .strategy import NOTHING, Family, Move, Strategy
+from .search import MAX_ROUNDS, Result, Synthesis, synthesise
+from .strategy import NOTHING, Family, Strategy, TableEntry
 
 ROUNDS = (1, 4, 16)
 """The reply deadlines that are checked directly, in rounds. Induction covers all others."""
@@ -147,7 +147,7 @@ def prove_cap(
     states: int = 2,
     *,
     messages: int = 1,
-    max_rounds: Count = MOST_ROUNDS,
+    max_rounds: Count = MAX_ROUNDS,
     max_seconds: Duration | None = None,
     seed: int = 0,
 ) -> CapReport:
@@ -184,14 +184,14 @@ def prove_cap(
 
 
 def _answered(question: Question, family: Family, **limits: Any) -> TableAnswer:
-    synthesis = searched(question, family, **limits)
+    synthesis = solve_question(question, family, **limits)
     if synthesis.strategy is None:
         return TableAnswer(question, synthesis)
     model = protocol_of(synthesis.strategy, f"A register that is {question.words}.")
-    return TableAnswer(question, synthesis, model, tuple(rechecked(model, cut) for cut in (False, True)))
+    return TableAnswer(question, synthesis, model, tuple(recheck_model(model, cut) for cut in (False, True)))
 
 
-def searched(question: Question, family: Family, *, seed: int = 0, **limits: Any) -> Synthesis:
+def solve_question(question: Question, family: Family, *, seed: int = 0, **limits: Any) -> Synthesis:
     """Solve a synthesis problem, and simplify the strategy if one is found.
 
     If a strategy is expected, the much smaller family without spontaneous steps is searched first. A negative result
@@ -201,18 +201,18 @@ def searched(question: Question, family: Family, *, seed: int = 0, **limits: Any
     if question.expected is Result.FOUND:
         quick = synthesise(evolve(family, ticks=False), question.demands, seed=seed, **limits)
         if quick.strategy is not None:
-            return plainer(quick)
+            return simplify(quick)
         spent = quick.rounds
     whole = synthesise(family, question.demands, seed=seed, **limits)
-    return plainer(evolve(whole, rounds=whole.rounds + spent)) if whole.strategy else whole
+    return simplify(evolve(whole, rounds=whole.rounds + spent)) if whole.strategy else whole
 
 
-def plainer(synthesis: Synthesis) -> Synthesis:
+def simplify(synthesis: Synthesis) -> Synthesis:
     """Simplify a strategy by removing each state change, message and reply that the demands do not need."""
     strategy, used = synthesis.strategy, synthesis.used
     assert strategy is not None
     for cell in sorted(used):
-        for move in _plainer(cell.state, strategy.moves[cell]):
+        for move in _simplifications(cell.state, strategy.moves[cell]):
             tried = Strategy(strategy.family, {**strategy.moves, cell: move})
             broken, cells = violations(tried, synthesis.demands)
             if not broken:
@@ -221,11 +221,11 @@ def plainer(synthesis: Synthesis) -> Synthesis:
     return evolve(synthesis, strategy=strategy, used=used)
 
 
-def _plainer(state: int, move: Move) -> list[Move]:
+def _simplifications(state: int, move: TableEntry) -> list[TableEntry]:
     """Return the simplifications of a table entry, simplest first."""
     silent = (0,) * len(move.sends)
     candidates = {
-        Move(after, sends, reply): None
+        TableEntry(after, sends, reply): None
         for after in (state, move.next)
         for sends in (silent, move.sends)
         for reply in (NOTHING, move.reply)
@@ -236,7 +236,7 @@ def _plainer(state: int, move: Move) -> list[Move]:
     return [one for one in ranked if one != move]
 
 
-def rechecked(model: SynthesisedRegister, partitions: bool) -> Recheck:
+def recheck_model(model: SynthesisedRegister, partitions: bool) -> Recheck:
     """Check all promises of a synthesised model with the table engine, including liveness."""
     faults = Faults(partitions=at_most(1), heals=at_most(0)) if partitions else Faults()
     system = System(model, faults)

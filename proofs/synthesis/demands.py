@@ -57,7 +57,7 @@ class Violation:
 
 ONE_MESSAGE = always(lambda state: state.overflow < 0, name="one message on a link")
 LINEARIZABLE = always(lambda state: HISTORIES.broken(state.history) or True, name=Promise.CONSISTENT.value)
-MOST_STATES = 200_000
+MAX_STATES = 200_000
 
 
 def _valid(state: RunState) -> bool:
@@ -122,10 +122,10 @@ def violations(strategy: Strategy, demands: tuple[Demand, ...]) -> tuple[list[Vi
         }
         properties = [ONE_MESSAGE, *(prop for prop, _, _ in asked.values())]
         exploration = explore(
-            Check(runs, properties, engine="reference", limits=Limits(max_states=MOST_STATES))
+            Check(runs, properties, engine="reference", limits=Limits(max_states=MAX_STATES))
         )
         if not exploration.is_complete:
-            raise EverywayError(f"{runs} has more than {MOST_STATES:,} states.")
+            raise EverywayError(f"{runs} has more than {MAX_STATES:,} states.")
         used |= runs.used
         for verdict in exploration.verdicts():
             if verdict.outcome is not Outcome.VIOLATED:

@@ -36,7 +36,19 @@ from everyway.language import (
     on,
 )
 
-from .strategy import NOTHING, READ, RECEIVE, TICK, WRITE, Cell, Family, Move, Occasion, Strategy, name_of
+from .strategy import (
+    NOTHING,
+    READ,
+    RECEIVE,
+    TICK,
+    WRITE,
+    Cell,
+    Family,
+    Strategy,
+    TableEntry,
+    Trigger,
+    name_of,
+)
 
 Rows = tuple[tuple[int, str, int, tuple[tuple[NodeId, int], ...], int | None], ...]
 """A replica's table.
@@ -62,10 +74,10 @@ class Table:
 
     rows: Rows
 
-    def row(self, state: int, occasion: str) -> tuple[int, tuple[tuple[NodeId, int], ...], int | None]:
+    def row(self, state: int, trigger: str) -> tuple[int, tuple[tuple[NodeId, int], ...], int | None]:
         """Return the next state, the messages to send, and the reply."""
         for at, when, after, sends, reply in self.rows:
-            if at == state and when == occasion:
+            if at == state and when == trigger:
                 return after, sends, reply
         return state, (), None
 
@@ -109,9 +121,9 @@ class TableReplica(Node):
         """React to a message."""
         return self.reacting(f"{message.number} from {sender}")
 
-    def reacting(self, occasion: str) -> Step:
+    def reacting(self, trigger: str) -> Step:
         """Return the step that the table specifies for a trigger."""
-        after, sends, reply = self.table.row(self.state, occasion)
+        after, sends, reply = self.table.row(self.state, trigger)
         reacted = evolve(self, state=after)
         if reply is not None and self.waiting:
             reacted = evolve(reacted, waiting="", answer=reply)
@@ -159,8 +171,8 @@ def _nobody_waits_at(name: NodeId) -> Property:
 @always
 def one_message_on_a_link(world: World) -> bool:
     """No link ever holds two messages."""
-    under_way = [(envelope.sender, envelope.to) for envelope in world.in_flight(Signal)]
-    return max(map(under_way.count, under_way), default=0) <= 1
+    in_flight = [(envelope.sender, envelope.to) for envelope in world.in_flight(Signal)]
+    return max(map(in_flight.count, in_flight), default=0) <= 1
 
 
 @always
@@ -241,19 +253,19 @@ def rows_of(strategy: Strategy, replica: int) -> Rows:
             if message
         )
         reply = None if move.reply == NOTHING else move.reply
-        rows.append((cell.state, _key(cell.occasion), move.next, sends, reply))
+        rows.append((cell.state, _key(cell.trigger), move.next, sends, reply))
     return tuple(rows)
 
 
-def does_something(cell: Cell, move: Move) -> bool:
+def does_something(cell: Cell, move: TableEntry) -> bool:
     """Return whether a table entry changes the state, sends a message or replies."""
     return move.next != cell.state or any(move.sends) or move.reply != NOTHING
 
 
-def _key(occasion: Occasion) -> str:
-    if occasion.kind == RECEIVE:
-        return f"{occasion.message} from {name_of(occasion.sender)}"
-    return occasion.kind
+def _key(trigger: Trigger) -> str:
+    if trigger.kind == RECEIVE:
+        return f"{trigger.message} from {name_of(trigger.sender)}"
+    return trigger.kind
 
 
 def protocol_of(strategy: Strategy, words: str) -> SynthesisedRegister:

@@ -15,7 +15,7 @@ from attrs import frozen
 
 from .demands import Promise, Violation
 from .runs import PARTITION, Reaction, RunState, is_cut
-from .strategy import NOTHING, READ, RECEIVE, TICK, WRITE, Cell, Occasion, Part, Strategy
+from .strategy import NOTHING, READ, RECEIVE, TICK, WRITE, Cell, Choice, Strategy, Trigger
 
 
 @frozen
@@ -32,7 +32,7 @@ class _Event:
         return self.cell.replica
 
 
-def relevant(strategy: Strategy, violation: Violation) -> frozenset[Part]:
+def relevant(strategy: Strategy, violation: Violation) -> frozenset[Choice]:
     """Return the choices that a violation depends on."""
     return _Relevance(strategy, violation).parts()
 
@@ -47,30 +47,30 @@ class _Relevance:
         for number in range(1, len(path)):
             reaction, before, after = path[number][0], path[number - 1][1], path[number][1]
             assert isinstance(reaction, Reaction)
-            if reaction.occasion.kind != PARTITION:
-                cell = Cell(reaction.replica, before.states[reaction.replica], reaction.occasion)
+            if reaction.trigger.kind != PARTITION:
+                cell = Cell(reaction.replica, before.states[reaction.replica], reaction.trigger)
                 self.events.append(_Event(number, cell, before, after))
-        self._parts: set[Part] = set()
+        self._parts: set[Choice] = set()
         self._followed: set[int] = set()
 
-    def parts(self) -> frozenset[Part]:
+    def parts(self) -> frozenset[Choice]:
         """Return the relevant choices."""
         if self.violation.loop is None:
-            self._of_a_stem()
+            self._mark_safety_violation()
         else:
-            self._of_a_loop(self.violation.loop)
+            self._mark_liveness_violation(self.violation.loop)
         return frozenset(self._parts)
 
     # Safety violations.
 
-    def _of_a_stem(self) -> None:
+    def _mark_safety_violation(self) -> None:
         last = self.events[-1]
         if self.violation.overflow:
             link = self.violation.path[-1][1].overflow
             sender, to = _ends(link, self.family.replicas)
             first = self._sender_of(sender, to, last.number)
             for event in (last, first):
-                self._use(event, Part(event.cell, "send", to))
+                self._use(event, Choice(event.cell, "send", to))
         elif self.violation.demand.promise is Promise.VALID:
             self._use_answer(last)
         else:
@@ -85,19 +85,19 @@ class _Relevance:
     def _use_answer(self, answer: _Event) -> None:
         """Mark a reply as relevant, and also the absence of an earlier reply to the same request."""
         for event in self._since_request(answer):
-            self._use(event, Part(event.cell, "reply"))
+            self._use(event, Choice(event.cell, "reply"))
 
     def _since_request(self, last: _Event) -> Iterator[_Event]:
         """Yield a replica's steps in reverse, from ``last`` back to the pending request."""
         for event in reversed(self.events):
             if event.number <= last.number and event.replica == last.replica:
                 yield event
-                if event.cell.occasion.kind in (WRITE, READ):
+                if event.cell.trigger.kind in (WRITE, READ):
                     return
 
     # Liveness violations.
 
-    def _of_a_loop(self, loop: int) -> None:
+    def _mark_liveness_violation(self, loop: int) -> None:
         path, replica = self.violation.path, self.violation.replica
         end = path[-1][1]
         side = [other for other in range(self.family.replicas) if not is_cut(end.cut, replica, other)]
@@ -105,49 +105,49 @@ class _Relevance:
         for event in self.events:
             if event.replica not in own:
                 continue  # relevant only if one of its messages reaches this side of the partition
-            self._use(event, Part(event.cell, "next"))
+            self._use(event, Choice(event.cell, "next"))
             for other in side:
                 # Not sending is relevant too: in a fair run, an extra message would have to be delivered.
                 if other != event.replica:
-                    self._use(event, Part(event.cell, "send", other))
+                    self._use(event, Choice(event.cell, "send", other))
         everybody = self.violation.demand.promise is Promise.CONVERGENT
         for event in self.events:
             # A client that sends another request needs its reply, and one that waits forever needs the lack of one.
             counts = event.replica == replica or self._asks_later(event)
             if self._is_awaited(event) and event.replica in own and (everybody or counts):
-                self._use(event, Part(event.cell, "reply"))
-        self._rest(loop, side)
+                self._use(event, Choice(event.cell, "reply"))
+        self._mark_idle_ticks(loop, side)
 
     def _is_awaited(self, event: _Event) -> bool:
         """Return whether a client is waiting for a reply during this step."""
-        return bool(event.before.waiting[event.replica]) or event.cell.occasion.kind in (WRITE, READ)
+        return bool(event.before.waiting[event.replica]) or event.cell.trigger.kind in (WRITE, READ)
 
     def _asks_later(self, event: _Event) -> bool:
         return any(
             later.replica == event.replica
             and later.number > event.number
-            and later.cell.occasion.kind in (WRITE, READ)
+            and later.cell.trigger.kind in (WRITE, READ)
             for later in self.events
         )
 
-    def _rest(self, loop: int, side: list[int]) -> None:
+    def _mark_idle_ticks(self, loop: int, side: list[int]) -> None:
         """For each replica with no tick in the loop, mark an idle tick as relevant, because it makes the loop fair."""
         path = self.violation.path
         round_trip = [state for _, state in path[loop:]]
         for replica in side:
             ticks = any(
-                event.number > loop and event.replica == replica and event.cell.occasion.kind == TICK
+                event.number > loop and event.replica == replica and event.cell.trigger.kind == TICK
                 for event in self.events
             )
             if ticks:
                 continue
-            cells = [(Cell(replica, state.states[replica], Occasion(TICK)), state) for state in round_trip]
+            cells = [(Cell(replica, state.states[replica], Trigger(TICK)), state) for state in round_trip]
             idle = [(cell, state) for cell, state in cells if self._is_idle(cell, state)]
-            cell, state = min(idle, key=lambda pair: Part(pair[0], "next") not in self._parts)
-            self._parts.add(Part(cell, "next"))
-            self._parts |= {Part(cell, "send", other) for other in side if other != replica}
+            cell, state = min(idle, key=lambda pair: Choice(pair[0], "next") not in self._parts)
+            self._parts.add(Choice(cell, "next"))
+            self._parts |= {Choice(cell, "send", other) for other in side if other != replica}
             if state.waiting[replica]:
-                self._parts.add(Part(cell, "reply"))
+                self._parts.add(Choice(cell, "reply"))
 
     def _is_idle(self, cell: Cell, state: RunState) -> bool:
         move = self.strategy.moves[cell]
@@ -156,22 +156,22 @@ class _Relevance:
 
     # Dependencies between choices.
 
-    def _use(self, event: _Event, part: Part) -> None:
+    def _use(self, event: _Event, part: Choice) -> None:
         self._parts.add(part)
         if event.number in self._followed:
             return
         self._followed.add(event.number)
         earlier = self._before(event)
         if earlier is not None:
-            self._use(earlier, Part(earlier.cell, "next"))
-        kind, sender, _ = event.cell.occasion
+            self._use(earlier, Choice(earlier.cell, "next"))
+        kind, sender, _ = event.cell.trigger
         if kind == RECEIVE:
             source = self._sender_of(sender, event.replica, event.number)
-            self._use(source, Part(source.cell, "send", event.replica))
+            self._use(source, Choice(source.cell, "send", event.replica))
         elif kind in (WRITE, READ) and (past := self._past_request(event)) is not None:
             # A client sends its next request only after a reply.
             for answered in self._between(past, event):
-                self._use(answered, Part(answered.cell, "reply"))
+                self._use(answered, Choice(answered.cell, "reply"))
 
     def _before(self, event: _Event) -> _Event | None:
         return next(
@@ -198,7 +198,7 @@ class _Relevance:
                 for one in reversed(self.events)
                 if one.number < event.number
                 and one.replica == event.replica
-                and one.cell.occasion.kind in (WRITE, READ)
+                and one.cell.trigger.kind in (WRITE, READ)
             ),
             None,
         )

@@ -17,7 +17,19 @@ from attrs import define, field
 from everyway.invariants.consistency import Call, Invoked, Linearizability, Register, Returned
 from everyway.invariants.consistency.history import Happening
 
-from .strategy import NOTHING, READ, RECEIVE, TICK, WRITE, Cell, Family, Move, Occasion, Strategy, name_of
+from .strategy import (
+    NOTHING,
+    READ,
+    RECEIVE,
+    TICK,
+    WRITE,
+    Cell,
+    Family,
+    Strategy,
+    TableEntry,
+    Trigger,
+    name_of,
+)
 
 PARTITION = "partition"
 
@@ -26,14 +38,14 @@ class Reaction(NamedTuple):
     """One step: a replica handles a trigger, or the network is partitioned."""
 
     replica: int
-    occasion: Occasion
+    trigger: Trigger
     side: int = 0
     """For a partition: the replicas on the side without N1, as bits."""
 
     @property
     def is_fault(self) -> bool:
         """Whether this is a fault, which fairness never forces."""
-        return self.occasion.kind == PARTITION
+        return self.trigger.kind == PARTITION
 
 
 class RunState(NamedTuple):
@@ -128,30 +140,30 @@ class RegisterRuns:
         for replica in range(self.family.replicas):
             for request in self.family.requests(replica):
                 if not state.waiting[replica] and not (request == WRITE and state.wrote):
-                    yield self._step(state, replica, Occasion(request))
-            yield self._step(state, replica, Occasion(TICK))
+                    yield self._step(state, replica, Trigger(request))
+            yield self._step(state, replica, Trigger(TICK))
         for (sender, to), message in zip(self.links, state.links, strict=True):
             if message and not is_cut(state.cut, sender, to):
-                yield self._step(state, to, Occasion(RECEIVE, sender, message))
+                yield self._step(state, to, Trigger(RECEIVE, sender, message))
         if self.partitions and not state.cut:
             for side in range(2, 2**self.family.replicas, 2):
-                yield Reaction(-1, Occasion(PARTITION), side), state._replace(cut=side)
+                yield Reaction(-1, Trigger(PARTITION), side), state._replace(cut=side)
 
     def fair(self, reaction: Reaction) -> object:
         """Return the step's fairness class, or None. Deliveries and ticks are fair, and reads if ``keeps_reading``."""
-        kind = reaction.occasion.kind
+        kind = reaction.trigger.kind
         if kind in (TICK, RECEIVE) or (kind == READ and self.keeps_reading):
-            return (reaction.replica, reaction.occasion)
+            return (reaction.replica, reaction.trigger)
         return None
 
-    def _step(self, state: RunState, replica: int, occasion: Occasion) -> tuple[Reaction, RunState]:
-        cell = Cell(replica, state.states[replica], occasion)
+    def _step(self, state: RunState, replica: int, trigger: Trigger) -> tuple[Reaction, RunState]:
+        cell = Cell(replica, state.states[replica], trigger)
         self.used.add(cell)
-        move: Move = self._moves[cell]
+        move: TableEntry = self._moves[cell]
         links = list(state.links)
         overflow = -1
-        if occasion.kind == RECEIVE:
-            links[self._link[occasion.sender, replica]] = 0
+        if trigger.kind == RECEIVE:
+            links[self._link[trigger.sender, replica]] = 0
         for other, message in zip(self.family.others(replica), move.sends, strict=True):
             if message:
                 link = self._link[replica, other]
@@ -159,10 +171,10 @@ class RegisterRuns:
                     overflow = link
                 links[link] = message
         waiting, wrote, history, last = state.waiting, state.wrote, state.history, state.last
-        if occasion.kind in (WRITE, READ):
-            waiting = _replaced(waiting, replica, occasion.kind)
-            wrote = wrote or occasion.kind == WRITE
-            history = HISTORIES.after(history, replica, occasion.kind)
+        if trigger.kind in (WRITE, READ):
+            waiting = _replaced(waiting, replica, trigger.kind)
+            wrote = wrote or trigger.kind == WRITE
+            history = HISTORIES.after(history, replica, trigger.kind)
         if move.reply != NOTHING and waiting[replica]:
             request = waiting[replica]
             history = HISTORIES.after(history, replica, request, move.reply)
@@ -171,7 +183,7 @@ class RegisterRuns:
                 last = _replaced(last, replica, move.reply)
         states = _replaced(state.states, replica, move.next)
         after = RunState(states, tuple(links), waiting, wrote, history, state.cut, last, overflow)
-        return Reaction(replica, occasion), after
+        return Reaction(replica, trigger), after
 
     def __str__(self) -> str:
         return f"a strategy of {self.family}"

@@ -28,7 +28,7 @@ from attrs import define, field, frozen
 from everyway.language import EverywayError, UsageError
 
 CONSISTENCY, AVAILABILITY = "consistency", "availability"
-MILLISECONDS = 60_000
+TIMEOUT_MILLISECONDS = 60_000
 """Time limit for each z3 query."""
 
 
@@ -63,7 +63,7 @@ class Induction:
         return self.start == self.step == self.conclusion == "unsat"
 
 
-class _Local(NamedTuple):
+class _Side(NamedTuple):
     """The state of one side of the partition in a run, as z3 terms."""
 
     states: dict[int, Any]
@@ -106,22 +106,22 @@ class _Replicas:
             self._functions[name] = self.z3.Function(name, *sorts)
         return self._functions[name]
 
-    def start(self, side: tuple[int, ...]) -> _Local:
+    def start(self, side: tuple[int, ...]) -> _Side:
         """Return the initial state of a side, with no messages and no replies."""
         states = {replica: self.z3.Const(f"start {replica + 1}", self.state) for replica in side}
         links: dict[tuple[int, int], tuple[tuple[Any, Any], ...]] = {}
-        return _Local(states, links, dict.fromkeys(side, self.answer.nothing))
+        return _Side(states, links, dict.fromkeys(side, self.answer.nothing))
 
     def moved(
-        self, local: _Local, replica: int, occasion: str, message: Any = None, given: Any = True
-    ) -> _Local:
+        self, local: _Side, replica: int, trigger: str, message: Any = None, given: Any = True
+    ) -> _Side:
         """Return the state of a side after a replica handles a trigger. The step happens only if ``given`` holds."""
         z3 = self.z3
         side = tuple(local.states)
         state = local.states[replica]
         inputs = (state,) if message is None else (state, message)
         sorts = tuple(term.sort() for term in inputs)
-        name = f"{replica + 1} on {occasion}"
+        name = f"{replica + 1} on {trigger}"
         happens = z3.BoolVal(True, self.context) if given is True else given
         after = self.function(f"next {name}", *sorts, self.state)(*inputs)
         reply = self.function(f"reply {name}", *sorts, self.answer)(*inputs)
@@ -137,15 +137,15 @@ class _Replicas:
         is_first = z3.And(happens, before == self.answer.nothing)
         replies = local.replies | {replica: z3.If(is_first, reply, before)}
         states = local.states | {replica: z3.If(happens, after, state)}
-        return _Local(states, links, replies)
+        return _Side(states, links, replies)
 
-    def round(self, local: _Local) -> _Local:
+    def round(self, local: _Side) -> _Side:
         """Return the state of a side after each replica has handled its pending messages and a tick."""
         for replica in tuple(local.states):
             for sender in tuple(local.states):
-                under_way = local.links.get((sender, replica), ())
+                in_flight = local.links.get((sender, replica), ())
                 local = local._replace(links={**local.links, (sender, replica): ()})
-                for is_there, message in under_way:
+                for is_there, message in in_flight:
                     local = self.moved(local, replica, f"message from {sender + 1}", message, is_there)
             local = self.moved(local, replica, "tick")
         return local
@@ -207,20 +207,20 @@ def induction(replicas: int) -> Induction:
     start = _differs(z3, strategy, one, other)
 
     # Arbitrary states of N2's side. Earlier messages are equal in both runs and stay so, so they are omitted.
-    def anywhere(run: str) -> _Local:
+    def anywhere(run: str) -> _Side:
         states = {replica: z3.Const(f"state {replica} {run}", strategy.state) for replica in side}
         replies = {replica: z3.Const(f"reply {replica} {run}", strategy.answer) for replica in side}
-        return _Local(states, {}, replies)
+        return _Side(states, {}, replies)
 
     one, other = anywhere("one"), anywhere("other")
     same = z3.Not(_difference(z3, one, other))
     message = z3.Const("any message", strategy.message)
     steps = []
     for replica in side:
-        occasions = [("tick", None), ("read", None)]
-        occasions += [(f"message from {sender + 1}", message) for sender in side if sender != replica]
-        for occasion, given in occasions:
-            after, after_too = (strategy.moved(moment, replica, occasion, given) for moment in (one, other))
+        triggers = [("tick", None), ("read", None)]
+        triggers += [(f"message from {sender + 1}", message) for sender in side if sender != replica]
+        for trigger, given in triggers:
+            after, after_too = (strategy.moved(moment, replica, trigger, given) for moment in (one, other))
             steps.append(_differs(z3, strategy, after, after_too, same))
     step = "unsat" if set(steps) == {"unsat"} else next(one for one in steps if one != "unsat")
 
@@ -241,18 +241,18 @@ def _begin(replicas: int) -> tuple[Any, _Replicas]:
 def _solver(z3: Any, strategy: _Replicas) -> Any:
     solver = z3.Solver(ctx=strategy.context)
     solver.set("random_seed", 0)
-    solver.set("timeout", MILLISECONDS)
+    solver.set("timeout", TIMEOUT_MILLISECONDS)
     solver.add(strategy.old != strategy.new)
     return solver
 
 
-def _rounds(strategy: _Replicas, local: _Local, rounds: int) -> _Local:
+def _rounds(strategy: _Replicas, local: _Side, rounds: int) -> _Side:
     for _ in range(rounds):
         local = strategy.round(local)
     return local
 
 
-def _difference(z3: Any, one: _Local, other: _Local) -> Any:
+def _difference(z3: Any, one: _Side, other: _Side) -> Any:
     """Return the formula that a side's state differs between two runs."""
     differences = [one.states[replica] != other.states[replica] for replica in one.states]
     differences += [one.replies[replica] != other.replies[replica] for replica in one.replies]
@@ -262,7 +262,7 @@ def _difference(z3: Any, one: _Local, other: _Local) -> Any:
     return z3.Or(differences)
 
 
-def _differs(z3: Any, strategy: _Replicas, one: _Local, other: _Local, given: Any = None) -> str:
+def _differs(z3: Any, strategy: _Replicas, one: _Side, other: _Side, given: Any = None) -> str:
     solver = _solver(z3, strategy)
     if given is not None:
         solver.add(given)

@@ -19,9 +19,9 @@ from everyway.language.quantity import Count, Duration, parse_count, parse_durat
 
 from .demands import Demand, violations
 from .relevance import relevant
-from .strategy import Cell, Family, Move, Part, Strategy, part_of
+from .strategy import Cell, Choice, Family, Strategy, TableEntry, choice_value
 
-MOST_ROUNDS = 5_000
+MAX_ROUNDS = 5_000
 _NO_STRATEGY: tuple[Any, Any] = (None, frozenset())
 
 
@@ -57,7 +57,7 @@ def synthesise(
     family: Family,
     demands: tuple[Demand, ...],
     *,
-    max_rounds: Count = MOST_ROUNDS,
+    max_rounds: Count = MAX_ROUNDS,
     max_seconds: Duration | None = None,
     seed: int = 0,
 ) -> Synthesis:
@@ -115,10 +115,10 @@ class _Proposals:
         self._solver: Any = z3.SolverFor("QF_FD", context)
         self._solver.set("random_seed", seed)
         self._z3: Any = z3
-        self._is: dict[tuple[Part, int], Any] = {}
-        self._values: dict[Part, tuple[int, ...]] = {}
+        self._is: dict[tuple[Choice, int], Any] = {}
+        self._values: dict[Choice, tuple[int, ...]] = {}
         self._renamings = list(family.renamings())
-        self._ruled_out: set[frozenset[tuple[Part, int]]] = set()
+        self._ruled_out: set[frozenset[tuple[Choice, int]]] = set()
         for cell in family.cells():
             for part, values in family.parts(cell):
                 literals = [z3.Bool(f"{part}={value}", context) for value in values]
@@ -141,13 +141,13 @@ class _Proposals:
         }
         moves = {}
         for cell in self.family.cells():
-            sends = tuple(chosen[Part(cell, "send", other)] for other in self.family.others(cell.replica))
-            moves[cell] = Move(chosen[Part(cell, "next")], sends, chosen[Part(cell, "reply")])
+            sends = tuple(chosen[Choice(cell, "send", other)] for other in self.family.others(cell.replica))
+            moves[cell] = TableEntry(chosen[Choice(cell, "next")], sends, chosen[Choice(cell, "reply")])
         return Strategy(self.family, moves)
 
-    def rule_out(self, strategy: Strategy, parts: frozenset[Part]) -> None:
+    def rule_out(self, strategy: Strategy, parts: frozenset[Choice]) -> None:
         """Rule out all strategies that agree with this one on ``parts``, up to symmetry."""
-        made = [(part, part_of(strategy.moves[part.cell], part)) for part in parts]
+        made = [(part, choice_value(strategy.moves[part.cell], part)) for part in parts]
         for renaming in self._renamings:
             alike = frozenset(renaming.part(part, value) for part, value in made)
             if alike not in self._ruled_out:

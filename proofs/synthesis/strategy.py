@@ -21,7 +21,7 @@ NOTHING = -1
 """No answer."""
 
 
-class Occasion(NamedTuple):
+class Trigger(NamedTuple):
     """An event that a replica handles: a request, a tick or a message."""
 
     kind: str
@@ -36,10 +36,10 @@ class Cell(NamedTuple):
 
     replica: int
     state: int
-    occasion: Occasion
+    trigger: Trigger
 
 
-class Move(NamedTuple):
+class TableEntry(NamedTuple):
     """The contents of a cell: the next state, the messages to send, and the reply."""
 
     next: int
@@ -49,7 +49,7 @@ class Move(NamedTuple):
     """The reply to the client: 0, 1 or ``NOTHING``. The value is ignored for a write."""
 
 
-class Part(NamedTuple):
+class Choice(NamedTuple):
     """One of the choices in a cell: the next state, the answer, or what is sent to one replica."""
 
     cell: Cell
@@ -58,7 +58,7 @@ class Part(NamedTuple):
     to: int = -1
 
 
-def part_of(move: Move, part: Part) -> int:
+def choice_value(move: TableEntry, part: Choice) -> int:
     """Return the value that a table entry gives to one choice."""
     match part.what:
         case "next":
@@ -100,36 +100,36 @@ class Family:
             return (READ,)
         return (WRITE, READ) if self.reads_everywhere else (WRITE,)
 
-    def occasions(self, replica: int) -> Iterator[Occasion]:
+    def triggers(self, replica: int) -> Iterator[Trigger]:
         """Yield all triggers of a replica."""
-        yield from (Occasion(request) for request in self.requests(replica))
-        yield Occasion(TICK)
+        yield from (Trigger(request) for request in self.requests(replica))
+        yield Trigger(TICK)
         for sender in self.others(replica):
             for message in range(1, self.messages + 1):
-                yield Occasion(RECEIVE, sender, message)
+                yield Trigger(RECEIVE, sender, message)
 
     def cells(self) -> Iterator[Cell]:
         """Yield all cells of the tables."""
         for replica in range(self.replicas):
             for state in range(self.states):
-                for occasion in self.occasions(replica):
-                    yield Cell(replica, state, occasion)
+                for trigger in self.triggers(replica):
+                    yield Cell(replica, state, trigger)
 
-    def parts(self, cell: Cell) -> Iterator[tuple[Part, tuple[int, ...]]]:
+    def parts(self, cell: Cell) -> Iterator[tuple[Choice, tuple[int, ...]]]:
         """Yield the choices in a cell, each with the values that it may have."""
-        if cell.occasion.kind == TICK and not self.ticks:
+        if cell.trigger.kind == TICK and not self.ticks:
             yield from ((part, (value,)) for part, value in self._idle(cell))
             return
-        yield Part(cell, "next"), tuple(range(self.states))
+        yield Choice(cell, "next"), tuple(range(self.states))
         for other in self.others(cell.replica):
-            yield Part(cell, "send", other), tuple(range(self.messages + 1))
+            yield Choice(cell, "send", other), tuple(range(self.messages + 1))
         can_read = READ in self.requests(cell.replica)
-        yield Part(cell, "reply"), (NOTHING, 0, 1) if can_read else (NOTHING, 0)
+        yield Choice(cell, "reply"), (NOTHING, 0, 1) if can_read else (NOTHING, 0)
 
-    def _idle(self, cell: Cell) -> Iterator[tuple[Part, int]]:
-        yield Part(cell, "next"), cell.state
-        yield from ((Part(cell, "send", other), 0) for other in self.others(cell.replica))
-        yield Part(cell, "reply"), NOTHING
+    def _idle(self, cell: Cell) -> Iterator[tuple[Choice, int]]:
+        yield Choice(cell, "next"), cell.state
+        yield from ((Choice(cell, "send", other), 0) for other in self.others(cell.replica))
+        yield Choice(cell, "reply"), NOTHING
 
     @property
     def size(self) -> int:
@@ -167,16 +167,16 @@ class Renaming:
     """For each replica, by its old name, the new names of its states."""
     messages: tuple[int, ...]
 
-    def part(self, part: Part, value: int) -> tuple[Part, int]:
+    def part(self, part: Choice, value: int) -> tuple[Choice, int]:
         """Return a choice and its value under the new names."""
         (replica, state, (kind, sender, message)), what, to = part
-        occasion = Occasion(kind, self.replicas[sender] if sender >= 0 else sender, self.messages[message])
-        cell = Cell(self.replicas[replica], self.states[replica][state], occasion)
+        trigger = Trigger(kind, self.replicas[sender] if sender >= 0 else sender, self.messages[message])
+        cell = Cell(self.replicas[replica], self.states[replica][state], trigger)
         if what == "next":
-            return Part(cell, what), self.states[replica][value]
+            return Choice(cell, what), self.states[replica][value]
         if what == "send":
-            return Part(cell, what, self.replicas[to]), self.messages[value]
-        return Part(cell, what), value
+            return Choice(cell, what, self.replicas[to]), self.messages[value]
+        return Choice(cell, what), value
 
 
 @frozen
@@ -184,12 +184,14 @@ class Strategy:
     """The behaviour of all replicas: an entry for each cell of a family."""
 
     family: Family
-    moves: Mapping[Cell, Move] = field(hash=False)
+    moves: Mapping[Cell, TableEntry] = field(hash=False)
 
     def restricted(self, cells: frozenset[Cell]) -> Strategy:
         """Return a copy in which all other cells do nothing. It is equivalent if only these cells are used."""
         moves = {
-            cell: move if cell in cells else Move(cell.state, (0,) * (self.family.replicas - 1), NOTHING)
+            cell: move
+            if cell in cells
+            else TableEntry(cell.state, (0,) * (self.family.replicas - 1), NOTHING)
             for cell, move in self.moves.items()
         }
         return Strategy(self.family, moves)
@@ -200,15 +202,15 @@ def name_of(replica: int) -> str:
     return f"N{replica + 1}"
 
 
-def describe_occasion(family: Family, occasion: Occasion) -> str:
+def describe_trigger(family: Family, trigger: Trigger) -> str:
     """Return a trigger as text."""
-    if occasion.kind != RECEIVE:
-        return occasion.kind
-    message = f"message {occasion.message}" if family.messages > 1 else "message"
-    return f"{message} from {name_of(occasion.sender)}"
+    if trigger.kind != RECEIVE:
+        return trigger.kind
+    message = f"message {trigger.message}" if family.messages > 1 else "message"
+    return f"{message} from {name_of(trigger.sender)}"
 
 
-def format_sends(family: Family, cell: Cell, move: Move) -> str:
+def format_sends(family: Family, cell: Cell, move: TableEntry) -> str:
     """Return the messages that a table entry sends, as text."""
     sent = [
         f"{message} to {name_of(other)}" if family.messages > 1 else name_of(other)
@@ -220,7 +222,7 @@ def format_sends(family: Family, cell: Cell, move: Move) -> str:
     return ", ".join(sent) if family.messages > 1 else f"message to {', '.join(sent)}"
 
 
-def describe_reply(family: Family, cell: Cell, move: Move) -> str:
+def describe_reply(family: Family, cell: Cell, move: TableEntry) -> str:
     """Return the reply of a table entry, as text."""
     if move.reply == NOTHING:
         return "-"

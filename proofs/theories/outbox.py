@@ -38,7 +38,7 @@ class Outbox(Theory):
     """The message is in the outbox table."""
     fetched = Relation(Message)
     """The relay has read the message; volatile."""
-    confirmed = Relation(Message)
+    confirm_counterexample = Relation(Message)
     """The broker has confirmed the message to the relay; volatile."""
     queued = Relation(Message)
     """The broker holds the message."""
@@ -55,7 +55,7 @@ class Outbox(Theory):
             self.ordered,
             self.outbox,
             self.fetched,
-            self.confirmed,
+            self.confirm_counterexample,
             self.queued,
             self.seen,
             self.effect,
@@ -80,17 +80,19 @@ class Outbox(Theory):
     @action
     def publish_and_hear(self, m: Message) -> Step:
         """The relay sends the message to the broker and receives a confirmation."""
-        return when(self.fetched(m)).add(self.queued(m), self.confirmed(m))
+        return when(self.fetched(m)).add(self.queued(m), self.confirm_counterexample(m))
 
     @action
     def delete(self, m: Message) -> Step:
         """The relay deletes a message that the broker has confirmed."""
-        return when(self.confirmed(m)).remove(self.outbox(m), self.fetched(m), self.confirmed(m))
+        return when(self.confirm_counterexample(m)).remove(
+            self.outbox(m), self.fetched(m), self.confirm_counterexample(m)
+        )
 
     @action
     def crash_relay(self) -> Step:
         """The relay crashes and restarts, losing its memory."""
-        return when().remove_all(self.fetched).remove_all(self.confirmed)
+        return when().remove_all(self.fetched).remove_all(self.confirm_counterexample)
 
     @action
     def carry_out(self, m: Message) -> Step:
@@ -119,7 +121,7 @@ class Outbox(Theory):
     @lemma
     def confirmed_is_kept(self, m: Message) -> Formula:
         """A confirmed message is at the broker or has been processed."""
-        return given(self.confirmed(m)).then(self.queued(m) | self.effect(m))
+        return given(self.confirm_counterexample(m)).then(self.queued(m) | self.effect(m))
 
     @lemma
     @goal

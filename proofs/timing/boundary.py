@@ -21,7 +21,7 @@ from everyway.language.timing import Timing
 from .inequality import Cell, Inequality
 from .region import Region
 
-LARGEST = 500
+MAX_PARAMETER_VALUE = 500
 """The largest value that is tried for a parameter."""
 
 
@@ -50,22 +50,22 @@ def borders(
         # Time bounds are closed, so the border belongs to the side on which a run exists: a counterexample, or a
         # witness for a "possible" property.
         on, beside = (region.broken, region.kept) if one.is_strict else (region.kept, region.broken)
-        points = _beside(one, on, beside, region)
+        points = _border_points(one, on, beside, region)
         if points is None:
             continue
         timings = [region.parameters.timing([number / Fraction(1000) for number in at]) for at in points]
         if not one.is_strict:
             timings.reverse()
-        outcomes = [_decided(system, prop, timing, limits) for timing in timings]
+        outcomes = [_check_point(system, prop, timing, limits) for timing in timings]
         yield Sides(one, timings[0], timings[1], (outcomes[0], outcomes[1]))
 
 
-def _decided(system: System, prop: Property, timing: Timing, limits: Limits | None) -> Outcome:
+def _check_point(system: System, prop: Property, timing: Timing, limits: Limits | None) -> Outcome:
     search = TimedSearch(system, timing, [prop], limits=limits, stop_when_decided=True).run()
     return search.verdicts()[0].outcome
 
 
-def _beside(
+def _border_points(
     one: Inequality, on: Sequence[Cell], beside: Sequence[Cell], region: Region
 ) -> tuple[list[Fraction], list[Fraction]] | None:
     """Return a point on the border and a neighbour across it, or None if none is found."""
@@ -76,7 +76,7 @@ def _beside(
     at = [z3.Int(name, context) for name in names]
     solver = z3.Optimize(ctx=context)
     for variable in at:
-        solver.add(variable >= 1, variable <= LARGEST)
+        solver.add(variable >= 1, variable <= MAX_PARAMETER_VALUE)
     solver.add(sum(c * v for c, v in zip(one.row, at, strict=True)) == 0, _within(on, at))
     solver.minimize(z3.Sum(*at))
     for position in reversed(range(len(names))):

@@ -15,7 +15,7 @@ import numpy as np
 from everyway.explorer.timed.location import Invariant
 from everyway.explorer.timed.schedule import Leg, differences
 
-from .inequality import Cell, Inequality, Row, shrunk
+from .inequality import Cell, Inequality, Row, normalise
 
 Rows = Any
 """An array of upper bounds, one linear expression in each row."""
@@ -33,43 +33,47 @@ def feasible(
         parameters: the number of parameters. All are non-negative.
     """
     zero = np.zeros(parameters, dtype=np.int64)
-    most: dict[tuple[int, int], Rows] = {}  # (a, b) maps to upper bounds on time(a) - time(b)
+    upper_bounds: dict[tuple[int, int], Rows] = {}  # (a, b) maps to upper bounds on time(a) - time(b)
     for one in differences(start, legs):
         row = zero if one.limit is None else expression(one.limit.rule, one.limit.side)
         if one.kind == "at least":
-            _note(most, (one.earlier, one.later), -row[None, :])
+            _add_bounds(upper_bounds, (one.earlier, one.later), -row[None, :])
         else:
-            _note(most, (one.later, one.earlier), row[None, :])
+            _add_bounds(upper_bounds, (one.later, one.earlier), row[None, :])
     cycles: set[Row] = set()
     left = set(range(len(legs) + 1))
     while left:
-        step = min(left, key=lambda number: _work(most, number))
+        step = min(left, key=lambda number: _elimination_cost(upper_bounds, number))
         left.discard(step)
-        entering = [(ends[0], rows) for ends, rows in most.items() if ends[1] == step and ends[0] != step]
-        leaving = [(ends[1], rows) for ends, rows in most.items() if ends[0] == step and ends[1] != step]
-        most = {ends: rows for ends, rows in most.items() if step not in ends}
+        entering = [
+            (ends[0], rows) for ends, rows in upper_bounds.items() if ends[1] == step and ends[0] != step
+        ]
+        leaving = [
+            (ends[1], rows) for ends, rows in upper_bounds.items() if ends[0] == step and ends[1] != step
+        ]
+        upper_bounds = {ends: rows for ends, rows in upper_bounds.items() if step not in ends}
         for before, first in entering:
             for after, second in leaving:
                 rows = (first[:, None, :] + second[None, :, :]).reshape(-1, parameters)
                 if before != after:
-                    _note(most, (before, after), rows)
+                    _add_bounds(upper_bounds, (before, after), rows)
                 else:  # parameters are non-negative, so a sum can be negative only if a coefficient is
-                    cycles |= {shrunk(tuple(row)) for row in rows[(rows < 0).any(axis=1)].tolist()}
+                    cycles |= {normalise(tuple(row)) for row in rows[(rows < 0).any(axis=1)].tolist()}
     if not cycles:
         return frozenset()
     least = _least(np.array(sorted(cycles), dtype=np.int64))
     return frozenset(Inequality(tuple(-c for c in row), is_strict=False) for row in least.tolist())
 
 
-def _work(most: dict[tuple[int, int], Rows], step: int) -> int:
-    entering = sum(len(rows) for ends, rows in most.items() if ends[1] == step)
-    leaving = sum(len(rows) for ends, rows in most.items() if ends[0] == step)
+def _elimination_cost(upper_bounds: dict[tuple[int, int], Rows], step: int) -> int:
+    entering = sum(len(rows) for ends, rows in upper_bounds.items() if ends[1] == step)
+    leaving = sum(len(rows) for ends, rows in upper_bounds.items() if ends[0] == step)
     return entering * leaving
 
 
-def _note(most: dict[tuple[int, int], Rows], ends: tuple[int, int], rows: Rows) -> None:
-    known = most.get(ends)
-    most[ends] = _least(rows if known is None else np.concatenate([known, rows]))
+def _add_bounds(upper_bounds: dict[tuple[int, int], Rows], ends: tuple[int, int], rows: Rows) -> None:
+    known = upper_bounds.get(ends)
+    upper_bounds[ends] = _least(rows if known is None else np.concatenate([known, rows]))
 
 
 def _least(rows: Rows) -> Rows:

@@ -18,7 +18,7 @@ def value(row: Row, point: Sequence[Fraction]) -> Fraction:
     return sum((coefficient * one for coefficient, one in zip(row, point, strict=True)), Fraction(0))
 
 
-def shrunk(row: Row) -> Row:
+def normalise(row: Row) -> Row:
     """Return the expression divided by the greatest common divisor of its coefficients."""
     common = gcd(*row) or 1
     return tuple(coefficient // common for coefficient in row)

@@ -116,7 +116,8 @@ def parameters_of(system: System, given: Timing, *, is_delay_unknown: bool = Tru
     )
     if not waits and not is_delay_unknown:
         raise UsageError(
-            "every time is given, so there is nothing to solve for: omit --delay or a --timeout-of, or use `everyway check`."
+            "every time is given, so there is nothing to solve for: omit --delay or a --timeout-of, or use "
+            "`everyway check`."
         )
     fixed = [rule for rule in given.rules if not rule.takes.is_any]
     unit = None

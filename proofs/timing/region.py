@@ -28,10 +28,10 @@ from everyway.language.errors import EverywayError
 from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 from everyway.language.system import System
 
-from .danger import dangerous
 from .feasibility import feasible
-from .inequality import Cell, Inequality, Row, shrunk, value
+from .inequality import Cell, Inequality, Row, normalise, value
 from .parameters import Parameters
+from .relevant_states import relevant_states
 
 Point = tuple[Fraction, ...]
 _ROUNDINGS = (12, 60, 600, 10_000, 1_000_000)
@@ -68,14 +68,14 @@ def decide(
     parameters: Parameters,
     point: Sequence[Fraction],
     limits: Limits,
-    matters: Callable[[Any], bool],
+    is_relevant: Callable[[Any], bool],
 ) -> tuple[Outcome, Cell, int]:
     """Check one point. Return the outcome, the cell that it generalises to, and the number of zones visited.
 
     Raises ``EverywayError`` if the cell does not contain the point, which would be a bug.
     """
     size = len(parameters.names)
-    reasons = Assumptions(parameters.expression, size, matters)
+    reasons = Assumptions(parameters.expression, size, is_relevant)
     search = TimedSearch(
         system,
         parameters.timing(point),
@@ -93,8 +93,8 @@ def decide(
         start, legs = run
         cell = feasible(search.first_stay(start), legs, parameters.expression, size)
     else:
-        rows = [Inequality(shrunk(row), is_strict=True) for row in reasons.negative]
-        rows += [Inequality(shrunk(row), is_strict=False) for row in reasons.not_positive]
+        rows = [Inequality(normalise(row), is_strict=True) for row in reasons.negative]
+        rows += [Inequality(normalise(row), is_strict=False) for row in reasons.not_positive]
         cell = frozenset(one for one in rows if not one.is_always)
     if not all(one.holds(point) for one in cell):
         raise EverywayError(
@@ -119,9 +119,9 @@ class _Space:
 
         self._context = z3.Context()  # a private context, so that answers do not depend on earlier queries
         self.variables = [z3.Real(name, self._context) for name in self.parameters.names]
-        self._solver = self._about(self.base())
+        self._solver = self._new_solver(self.base())
 
-    def _about(self, *facts: Any) -> Any:
+    def _new_solver(self, *facts: Any) -> Any:
         """Return a new solver with these assertions."""
         import z3
 
@@ -215,7 +215,7 @@ class _Space:
         return broken, self._generalised(self._bordering(kept, broken), broken)
 
     def _are_disjoint(self) -> bool:
-        return _contradicts(self._about(self.base(), self._any_of(self.kept)), self._any_of(self.broken))
+        return _contradicts(self._new_solver(self.base(), self._any_of(self.kept)), self._any_of(self.broken))
 
     def _bordering(self, cells: Sequence[Cell], others: Sequence[Cell]) -> list[Cell]:
         """Widen each cell to the borders of ``others``, unless it would then overlap one of them."""
@@ -223,7 +223,7 @@ class _Space:
         borders = {one.opposite for other in others for one in other}
         found = []
         for cell in cells:
-            solver = self._about(self.base(), self.formula(cell))
+            solver = self._new_solver(self.base(), self.formula(cell))
             around = frozenset(
                 one
                 for one in sorted(borders, key=_order)
@@ -235,13 +235,13 @@ class _Space:
 
     def _are_apart(self, one: Cell, other: Cell) -> bool:
 
-        return _contradicts(self._about(self.base(), self.formula(one)), self.formula(other))
+        return _contradicts(self._new_solver(self.base(), self.formula(one)), self.formula(other))
 
     def _generalised(self, cells: Sequence[Cell], others: Sequence[Cell]) -> tuple[Cell, ...]:
         """Drop inequalities that are not needed to avoid ``others``, and then cells that the rest cover."""
         import z3
 
-        apart = self._about(self.base(), self._any_of(others))
+        apart = self._new_solver(self.base(), self._any_of(others))
         wide: list[Cell] = []
         for cell in cells:
             for one in sorted(cell, key=_simplicity, reverse=True):
@@ -252,7 +252,7 @@ class _Space:
         kept = list(dict.fromkeys(sorted(wide, key=lambda cell: (len(cell), sorted(map(_order, cell))))))
         for cell in reversed(list(kept)):
             rest = [other for other in kept if other is not cell]
-            inside = self._about(self.base(), self.formula(cell), z3.Not(self._any_of(rest)))
+            inside = self._new_solver(self.base(), self.formula(cell), z3.Not(self._any_of(rest)))
             if inside.check() == z3.unsat:
                 kept = rest
         return tuple(kept)
@@ -287,7 +287,7 @@ def region(
     space = _Space(parameters)
     limits = limits or Limits()
     decisions = zones = 0
-    matters = dangerous(system, prop, None if max_seconds is None else max_seconds / 4)
+    is_relevant = relevant_states(system, prop, None if max_seconds is None else max_seconds / 4)
     stopped = ""
     unknown = space.unknown()
     while unknown is not None:
@@ -300,7 +300,7 @@ def region(
         if max_seconds is not None:
             left = max(max_seconds - (time.monotonic() - started), 0.1)
             limits = evolve(limits, max_seconds=left)
-        outcome, cell, visited = decide(system, prop, parameters, unknown, limits, matters)
+        outcome, cell, visited = decide(system, prop, parameters, unknown, limits, is_relevant)
         decisions += 1
         zones += visited
         if outcome is Outcome.UNKNOWN:

@@ -15,7 +15,7 @@ from everyway.proofs.catalogue import THEOREMS, Theorem
 
 ENDLESS = (Path(__file__).parent.parent / "proofs" / "endless.py").read_text(encoding="utf-8")
 
-PATIENTLY = ("--timeout", "60")
+LONG_TIMEOUT = ("--timeout", "60")
 """z3's timeout uses wall-clock time, so even a short query needs a generous one on a loaded machine."""
 
 
@@ -43,7 +43,7 @@ def test_all_theorems_are_listed(everyway):
 
 @pytest.mark.slow
 def test_a_proof_says_exactly_what_was_proved(everyway):
-    result = everyway("prove", "paxos", *PATIENTLY)
+    result = everyway("prove", "paxos", *LONG_TIMEOUT)
     assert result.exit_code == 0
     description = squeezed(result.stdout)
     assert " ✓ agreement  proved for any number of acceptors, ballots and values\n" in result.stdout
@@ -63,7 +63,7 @@ def test_a_proof_says_exactly_what_was_proved(everyway):
 
 @pytest.mark.slow
 def test_a_counterexample_to_induction_is_printed_as_two_states_and_a_step(everyway):
-    result = everyway("prove", "paxos", *PATIENTLY, "--variant", "ignore-highest")
+    result = everyway("prove", "paxos", *LONG_TIMEOUT, "--variant", "ignore-highest")
     assert result.exit_code == 1
     lines = result.stdout.splitlines()
     assert " ✗ agreement  not proved: 1 of 31 obligations fails" in lines
@@ -97,7 +97,7 @@ def test_a_counterexample_to_induction_is_printed_as_two_states_and_a_step(every
 
 @pytest.mark.slow
 def test_removed_and_added_tuples_are_marked(everyway):
-    description = everyway("prove", "2pc", *PATIENTLY, "--variant", "abort-after-yes", "--ascii").stdout
+    description = everyway("prove", "2pc", *LONG_TIMEOUT, "--variant", "abort-after-yes", "--ascii").stdout
     assert description.isascii()
     assert "before  all lemmas hold; - marks what the step removes" in description
     assert "r1                -yes      .        yes" in description
@@ -106,14 +106,14 @@ def test_removed_and_added_tuples_are_marked(everyway):
 
 @pytest.mark.slow
 def test_a_state_alone_can_be_the_counterexample(everyway):
-    description = squeezed(everyway("prove", "raft", *PATIENTLY, "--variant", "half-quorum").stdout)
+    description = squeezed(everyway("prove", "raft", *LONG_TIMEOUT, "--variant", "half-quorum").stdout)
     assert "✗ safety of election-safety" in description
     assert "majorities q1 = {s2}, q2 = {s1}" in description
     assert "False in this state: leader(s1, t1) ∧ leader(s2, t1) ⇒ s1 = s2" in description
 
 
 def test_the_theory_can_be_read_as_formulas(everyway):
-    description = squeezed(everyway("prove", "fencing", *PATIENTLY, "--verbose").stdout)
+    description = squeezed(everyway("prove", "fencing", *LONG_TIMEOUT, "--verbose").stdout)
     assert "∀ token j, k: accepted_after(k, j) ⇒ j ≤ k" in description
     assert (
         "action write(c, k) if granted(c, k) ∧ ¬refuses(k) adds accepted_after(i, j) where i = k ∧ accepted(j); "
@@ -135,7 +135,7 @@ def test_an_initiation_counterexample_is_reported_as_reachable(everyway, tmp_pat
 
 
 def test_json_contains_the_counterexample_states(everyway):
-    result = everyway("prove", "2pc", *PATIENTLY, "--variant", "abort-after-yes", "--json")
+    result = everyway("prove", "2pc", *LONG_TIMEOUT, "--variant", "abort-after-yes", "--json")
     assert result.exit_code == 1
     values = json.loads(result.stdout)
     assert (values["schema"], values["outcome"], values["exit_code"]) == ("everyway-prove/1", "refuted", 1)
@@ -171,7 +171,7 @@ def test_a_theory_in_a_file_can_be_named(everyway, endless):
 
 def test_queries_are_saved_for_other_solvers(everyway, tmp_path):
     folder = tmp_path / "queries"
-    assert everyway("prove", "fencing", *PATIENTLY, "--save-queries", folder).exit_code == 0
+    assert everyway("prove", "fencing", *LONG_TIMEOUT, "--save-queries", folder).exit_code == 0
     names = sorted(path.name for path in folder.iterdir())
     assert len(names) == 11 + 2 + 1  # the obligations, one query per action, and the initial state
     assert "consecution-of-writes-never-go-back-under-write.smt2" in names
@@ -184,7 +184,7 @@ def test_queries_are_saved_for_other_solvers(everyway, tmp_path):
 def test_a_picture_is_saved(everyway, tmp_path):
     for name in ("broken.svg", "broken.png"):
         result = everyway(
-            "prove", "raft", *PATIENTLY, "--variant", "half-quorum", "--diagram", tmp_path / name
+            "prove", "raft", *LONG_TIMEOUT, "--variant", "half-quorum", "--diagram", tmp_path / name
         )
         assert result.exit_code == 1
         assert squeezed(result.stdout).endswith(f"{name}: safety of election-safety")
@@ -194,7 +194,7 @@ def test_a_picture_is_saved(everyway, tmp_path):
 
 
 def test_a_successful_proof_has_no_picture(everyway, tmp_path):
-    result = everyway("prove", "fencing", *PATIENTLY, "--diagram", tmp_path / "none.svg")
+    result = everyway("prove", "fencing", *LONG_TIMEOUT, "--diagram", tmp_path / "none.svg")
     assert result.exit_code == 0
     assert "nothing to draw" in result.stderr
     assert not (tmp_path / "none.svg").exists()

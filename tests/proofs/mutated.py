@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from everyway.proofs.language import Conjunct, Formula
 from everyway.proofs.language.formula import And, ForAll, Implies, Not, all_of
-from everyway.proofs.language.substitution import substituted
+from everyway.proofs.language.substitution import substitute
 
 
 def mutated(conjunct: Conjunct) -> Iterator[Conjunct]:
@@ -31,5 +31,5 @@ def _changed(conjunct: Conjunct) -> Iterator[Formula]:
             if type(one) is type(other):
                 swapped = {one: other, other: one}
                 if isinstance(body, Implies):
-                    yield body.premise.implies(substituted(body.conclusion, swapped))
-                yield substituted(body, {other: one})
+                    yield body.premise.implies(substitute(body.conclusion, swapped))
+                yield substitute(body, {other: one})

@@ -33,9 +33,9 @@ LIKES, HAS, HAS_NOT, NOT_DONE = "likes(x, y)", "has(x, 3)", "no has(x, 5)", "no 
         (n == m, set()),
     ],
 )
-def test_the_tuples_that_determine_the_truth_value_are_blamed(formula, guilty):
+def test_the_tuples_that_determine_the_truth_value_are_blamed(formula, blamed):
     found = set()
     for one in blame(formula, WORLD, VALUES):
         arguments = f"({', '.join(map(str, one.arguments))})" if one.arguments else ""
         found.add(f"{'' if one.is_there else 'no '}{one.relation}{arguments}")
-    assert found == guilty
+    assert found == blamed

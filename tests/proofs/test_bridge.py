@@ -15,7 +15,7 @@ from everyway.models.paxos import Paxos
 from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.proofs.bridge.refinement import NAME
-from everyway.proofs.bridge.refinement_check import Crossing, cross
+from everyway.proofs.bridge.refinement_check import RefinementResult, check_refinement
 from everyway.proofs.bridges import BRIDGES, bridge_from, bridges_to, protocol_of
 from everyway.proofs.bridges.gray_lamport import GrayLamportBridge
 from everyway.proofs.bridges.paxos import PaxosBridge
@@ -32,12 +32,12 @@ def short(value: object) -> str:
 
 
 @cache
-def crossed(bridge: str, protocol, **faults: int) -> Crossing:
-    return cross(BOTH[bridge](protocol), faults=Faults(**faults))
+def compare(bridge: str, protocol, **faults: int) -> RefinementResult:
+    return check_refinement(BOTH[bridge](protocol), faults=Faults(**faults))
 
 
-def broken(crossing: Crossing) -> list[str]:
-    return [one.property.name for one in crossing.verdicts if one.outcome is Outcome.VIOLATED]
+def broken(comparison: RefinementResult) -> list[str]:
+    return [one.property.name for one in comparison.verdicts if one.outcome is Outcome.VIOLATED]
 
 
 @pytest.mark.parametrize(
@@ -68,16 +68,16 @@ def broken(crossing: Crossing) -> list[str]:
 def test_the_correct_protocol_refines_its_theory(
     bridge, protocol, faults, states, transitions, structures, pairs, steps
 ):
-    crossing = crossed(bridge, protocol, **faults)
-    assert crossing.outcome is Outcome.HOLDS
-    statistics = crossing.search.statistics
+    comparison = compare(bridge, protocol, **faults)
+    assert comparison.outcome is Outcome.HOLDS
+    statistics = comparison.search.statistics
     assert (statistics.states, statistics.transitions) == (states, transitions)
-    assert (crossing.structures, crossing.pairs, crossing.steps) == (structures, pairs, steps)
-    assert sum(crossing.taken.values()) >= crossing.pairs
+    assert (comparison.structures, comparison.pairs, comparison.steps) == (structures, pairs, steps)
+    assert sum(comparison.taken.values()) >= comparison.pairs
 
 
 def test_most_actions_of_the_theory_are_taken():
-    paxos = crossed("paxos", Paxos(acceptors=3, proposers=2, learners=0))
+    paxos = compare("paxos", Paxos(acceptors=3, proposers=2, learners=0))
     assert dict(paxos.taken) == {
         ("prepare",): 82,
         ("promise",): 1200,
@@ -87,11 +87,11 @@ def test_most_actions_of_the_theory_are_taken():
         ("vote", "learn"): 1272,
     }
     assert paxos.never_taken == ()
-    raft = crossed("raft", Raft(servers=3, terms=2, entries=0))
+    raft = compare("raft", Raft(servers=3, terms=2, entries=0))
     assert raft.never_taken == ("refuse-vote", "restart")  # the theory sees neither refusals nor restarts
 
 
-MISTAKES = [
+FAULTY_VARIANTS = [
     ("paxos", Paxos, "as-noted", {}, {}, 11),
     ("paxos", Paxos, "notes-ge", {}, {}, 11),
     ("paxos", Paxos, "ignore-highest", {}, {}, 11),
@@ -117,19 +117,19 @@ MISTAKES = [
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("bridge", "model", "variant", "parameters", "faults", "length"),
-    MISTAKES,
+    FAULTY_VARIANTS,
     ids=short,
 )
 def test_a_faulty_variant_violates_refinement(bridge, model, variant, parameters, faults, length):
-    crossing = crossed(bridge, model.variants()[variant](**parameters), **faults)
-    refinement = crossing.refinement
+    comparison = compare(bridge, model.variants()[variant](**parameters), **faults)
+    refinement = comparison.refinement
     assert (refinement.outcome, refinement.length) == (Outcome.VIOLATED, length)
     assert refinement.property.name == NAME
     assert "no action of the theory does that" in refinement.broken.reason
 
 
 def test_half_quorums_violate_the_intersection_axiom():
-    refinement = crossed("paxos", Paxos.variants()["half-quorum"](proposers=1)).refinement
+    refinement = compare("paxos", Paxos.variants()["half-quorum"](proposers=1)).refinement
     assert refinement.length == 0
     assert refinement.broken.reason == (
         "the theory's axiom any-two-majorities-meet does not hold: p = A1+A2, q = A3+A4"
@@ -157,12 +157,12 @@ def test_half_quorums_violate_the_intersection_axiom():
 )
 def test_the_nearest_action_is_reported(bridge, variant, faults, reason):
     model = {"paxos": Paxos}[bridge]
-    assert crossed(bridge, model.variants()[variant](), **faults).refinement.broken.reason == reason
+    assert compare(bridge, model.variants()[variant](), **faults).refinement.broken.reason == reason
 
 
 def test_an_illegal_step_is_replayed_with_the_theorys_labels():
-    crossing = crossed("paxos", Paxos.variants()["accept-unchecked"]())
-    trace = as_report(crossing).trace(crossing.refinement)
+    comparison = compare("paxos", Paxos.variants()["accept-unchecked"]())
+    trace = as_report(comparison).trace(comparison.refinement)
     assert trace.headline == "Refines theory violated"
     assert trace.shadow[0] == "start"
     assert trace.shadow[3] == "promise(A1, 1)"
@@ -171,11 +171,13 @@ def test_an_illegal_step_is_replayed_with_the_theorys_labels():
 
 
 def test_an_incomplete_search_proves_nothing():
-    crossing = cross(PaxosBridge(Paxos()), limits=Limits(None, 500, None))
-    assert crossing.outcome is Outcome.UNKNOWN
-    assert {one.outcome for one in crossing.verdicts} == {Outcome.UNKNOWN}
-    assert "500" in crossing.refinement.why
-    wrong = cross(PaxosBridge(Paxos.variants()["promise-not-stored"]()), limits=Limits(None, 500, None))
+    comparison = check_refinement(PaxosBridge(Paxos()), limits=Limits(None, 500, None))
+    assert comparison.outcome is Outcome.UNKNOWN
+    assert {one.outcome for one in comparison.verdicts} == {Outcome.UNKNOWN}
+    assert "500" in comparison.refinement.why
+    wrong = check_refinement(
+        PaxosBridge(Paxos.variants()["promise-not-stored"]()), limits=Limits(None, 500, None)
+    )
     assert wrong.refinement.outcome is Outcome.VIOLATED
 
 

@@ -9,7 +9,7 @@ from proved import proof, refuted
 
 from everyway.proofs.catalogue import THEOREMS, theory_variant
 from everyway.proofs.induction import Outcome, Part, prove
-from everyway.proofs.induction.counterexample import Disagreement, confirmed
+from everyway.proofs.induction.counterexample import Disagreement, confirm_counterexample
 from everyway.proofs.language import Specification, Structure, after, steps
 from everyway.proofs.solver import SolverLimits
 from everyway.proofs.theories.outbox import Message
@@ -60,7 +60,7 @@ def test_goals_that_fail_come_first():
     ("name", "variant"), [("paxos", "adopt-any"), ("register", "half-quorum"), ("outbox", "delete-first")]
 )
 def test_no_tuple_can_be_removed_from_a_counterexample(name, variant):
-    made = theory_variant(THEOREMS[name].load(), variant, name).specification()
+    specification = theory_variant(THEOREMS[name].load(), variant, name).specification()
     found = refuted(name, variant).counterexample
     values = {v: e for v, (_, e) in zip(found.action.parameters, found.values, strict=True)}
     for relation, tuples in found.before.relations.items():
@@ -71,37 +71,41 @@ def test_no_tuple_can_be_removed_from_a_counterexample(name, variant):
                 found.before.functions,
             )
             with pytest.raises(Disagreement):
-                confirmed(made, found.conjunct, fewer, found.action, values, made.lemmas)
+                confirm_counterexample(
+                    specification, found.conjunct, fewer, found.action, values, specification.lemmas
+                )
 
 
 @pytest.mark.slow
 def test_counterexamples_are_deterministic():
-    made = theory_variant(THEOREMS["paxos"].load(), "adopt-any", "paxos").specification()
-    again = prove(made, SolverLimits(60.0)).refuted[0].counterexample
+    specification = theory_variant(THEOREMS["paxos"].load(), "adopt-any", "paxos").specification()
+    again = prove(specification, SolverLimits(60.0)).refuted[0].counterexample
     first = refuted("paxos", "adopt-any").counterexample
     assert (again.before, again.step, again.after) == (first.before, first.step, first.after)
 
 
-def states(made: Specification, elements: dict) -> list[Structure]:
+def states(specification: Specification, elements: dict) -> list[Structure]:
     """Return every state over the given elements. This is feasible only for relations of arity 0 or 1."""
     rows = []
-    for relation in made.relations:
+    for relation in specification.relations:
         tuples = list(itertools.product(*(elements[kind] for kind in relation.sorts)))
         rows.append([frozenset(c) for n in range(len(tuples) + 1) for c in itertools.combinations(tuples, n)])
-    names = [relation.name for relation in made.relations]
+    names = [relation.name for relation in specification.relations]
     return [Structure(elements, dict(zip(names, row, strict=True))) for row in itertools.product(*rows)]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", ["", *THEOREMS["outbox"].load().variants()])
 def test_brute_force_finds_the_same_failures_for_one_message(variant):
-    made = theory_variant(THEOREMS["outbox"].load(), variant, "outbox").specification()
+    specification = theory_variant(THEOREMS["outbox"].load(), variant, "outbox").specification()
     found = set()
-    for state in states(made, {Message: ("m1",)}):
-        if all(state.holds(lemma.formula) for lemma in made.lemmas):
-            for action, _, following in steps(made, state):
+    for state in states(specification, {Message: ("m1",)}):
+        if all(state.holds(lemma.formula) for lemma in specification.lemmas):
+            for action, _, following in steps(specification, state):
                 found |= {
-                    (action.name, lemma.name) for lemma in made.lemmas if not following.holds(lemma.formula)
+                    (action.name, lemma.name)
+                    for lemma in specification.lemmas
+                    if not following.holds(lemma.formula)
                 }
     failed = {
         (one.action.name, one.conjunct.name)
@@ -113,11 +117,13 @@ def test_brute_force_finds_the_same_failures_for_one_message(variant):
 
 
 def test_brute_force_finds_the_same_failures_for_one_resource_manager():
-    made = theory_variant(THEOREMS["2pc"].load(), "abort-after-yes", "2pc").specification()
+    specification = theory_variant(THEOREMS["2pc"].load(), "abort-after-yes", "2pc").specification()
     found = set()
-    for state in states(made, {Manager: ("r1",)}):
-        if all(state.holds(lemma.formula) for lemma in made.lemmas):
-            for action, chosen, following in steps(made, state):
+    for state in states(specification, {Manager: ("r1",)}):
+        if all(state.holds(lemma.formula) for lemma in specification.lemmas):
+            for action, chosen, following in steps(specification, state):
                 assert following == after(state, action, chosen)
-                found |= {(action.name, c.name) for c in made.lemmas if not following.holds(c.formula)}
+                found |= {
+                    (action.name, c.name) for c in specification.lemmas if not following.holds(c.formula)
+                }
     assert found == {("choose-to-abort", "prepared-is-binding")}

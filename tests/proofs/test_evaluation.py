@@ -10,9 +10,9 @@ from random_cases import tried
 from sample_theory import ELEMENTS, SPECIFICATION, THEORY, Level, Node, formulas, structures
 
 from everyway.language import UsageError
-from everyway.proofs.bridge.evaluation import compiled
+from everyway.proofs.bridge.evaluation import compile_formula
 from everyway.proofs.bridge.grounding import Grounding
-from everyway.proofs.bridge.refinement import side_by_side
+from everyway.proofs.bridge.refinement import to_columns
 from everyway.proofs.induction.translation import Translation
 from everyway.proofs.language import exists, for_all, steps
 from everyway.proofs.language.formula import ForAll
@@ -22,7 +22,7 @@ TRANSLATION = Translation(SPECIFICATION)
 
 @tried(12, 50, formula=formulas(), several=st.lists(structures(), min_size=1, max_size=5))
 def test_a_column_agrees_with_direct_evaluation_of_each_structure(formula, several):
-    column = compiled(formula, ELEMENTS)(side_by_side(several))
+    column = compile_formula(formula, ELEMENTS)(to_columns(several))
     assert [bool(column >> k & 1) for k in range(len(several))] == [one.holds(formula) for one in several]
     assert column >> len(several) == 0
 
@@ -32,10 +32,10 @@ ONE, OTHER, HEIGHT = Node("one"), Node("other"), Level("height")
 
 @tried(5, 20, formula=formulas((ONE, OTHER), (HEIGHT,), depth=3), structure=structures())
 def test_parameters_are_bound_at_each_call(formula, structure):
-    asked = compiled(formula, ELEMENTS, [ONE, OTHER, HEIGHT])
+    asked = compile_formula(formula, ELEMENTS, [ONE, OTHER, HEIGHT])
     for a, b, t in itertools.product(ELEMENTS[Node], ELEMENTS[Node], ELEMENTS[Level]):
         expected = structure.holds(formula, {ONE: a, OTHER: b, HEIGHT: t})
-        assert asked(side_by_side([structure]), a, b, t) == int(expected)
+        assert asked(to_columns([structure]), a, b, t) == int(expected)
 
 
 @tried(5, 20, formula=formulas(depth=3), structure=structures())
@@ -62,7 +62,7 @@ def test_a_column_agrees_with_z3(formula, structure):
             terms = [constants[kind, element] for kind, element in zip(function.sorts, chosen, strict=True)]
             solver.add(TRANSLATION.symbols[function.name](*terms) == constants[function.to, value])
     solver.add(TRANSLATION.formula(formula))
-    column = compiled(formula, ELEMENTS)(side_by_side([structure]))
+    column = compile_formula(formula, ELEMENTS)(to_columns([structure]))
     assert str(solver.check()) == ("sat" if column else "unsat")
 
 
@@ -81,7 +81,7 @@ def test_ground_actions_agree_with_the_reference_semantics(structure, data):
     ]
     if not goals:
         return
-    before, after = side_by_side([structure] * len(goals)), side_by_side(goals)
+    before, after = to_columns([structure] * len(goals)), to_columns(goals)
     for name in ("mark", "rise", "clear"):
         found = set()
         for moves, column in grounding.taken(before, after, (name,)):
@@ -105,7 +105,7 @@ def test_a_sequence_of_two_actions_is_recognised(structure):
             if (first.name, second.name) == ("rise", "mark"):
                 reached.setdefault((tuple(values.values()), tuple(more.values())), beyond)
     for (one, other), beyond in list(reached.items())[:6]:
-        before, after = side_by_side([structure]), side_by_side([beyond])
+        before, after = to_columns([structure]), to_columns([beyond])
         found = {
             (moves[0].values, moves[1].values)
             for moves, column in grounding.taken(before, after, ("rise", "mark"))
@@ -120,9 +120,9 @@ def test_a_variable_may_be_bound_again_inside():
     inner = ForAll((n,), THEORY.marked(n))
     formula = exists(Node, lambda m: inner & ~THEORY.neighbour(m, m)) & inner
     nested = ForAll((n,), inner | THEORY.marked(n))
-    structure = side_by_side([_with(marked={("a",)}), _with(marked={("a",), ("b",), ("c",)})])
-    assert compiled(formula, ELEMENTS)(structure) == 0b10
-    assert compiled(nested, ELEMENTS)(structure) == 0b10
+    structure = to_columns([_with(marked={("a",)}), _with(marked={("a",), ("b",), ("c",)})])
+    assert compile_formula(formula, ELEMENTS)(structure) == 0b10
+    assert compile_formula(nested, ELEMENTS)(structure) == 0b10
 
 
 def _with(**relations):
@@ -138,8 +138,8 @@ def test_invalid_formulas_and_arguments_are_rejected():
     with pytest.raises(
         UsageError, match="no elements are given for the sort node; sorts with elements: level"
     ):
-        compiled(for_all(Node, lambda n: THEORY.marked(n)), {Level: (1,)})
+        compile_formula(for_all(Node, lambda n: THEORY.marked(n)), {Level: (1,)})
     with pytest.raises(UsageError, match=r"the variable n \(node\) is neither bound nor given"):
-        compiled(THEORY.marked(Node("n")), ELEMENTS)
+        compile_formula(THEORY.marked(Node("n")), ELEMENTS)
     with pytest.raises(UsageError, match="wrong number of elements for the formula: expected 0, got 1"):
-        compiled(THEORY.flag(), ELEMENTS)(side_by_side([_with()]), "a")
+        compile_formula(THEORY.flag(), ELEMENTS)(to_columns([_with()]), "a")

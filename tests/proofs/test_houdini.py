@@ -11,13 +11,13 @@ from mutated import mutated
 
 from everyway.language import UsageError
 from everyway.models.paxos import Paxos
-from everyway.proofs.bridge.seen_states import SeenStates
+from everyway.proofs.bridge.explored_structures import ExploredStructures
 from everyway.proofs.bridges.gray_lamport import GrayLamportBridge
 from everyway.proofs.bridges.paxos import PaxosBridge
 from everyway.proofs.bridges.raft import RaftBridge
 from everyway.proofs.houdini import find_invariant
 from everyway.proofs.houdini.invariant import Stage
-from everyway.proofs.houdini.template import Language, Template
+from everyway.proofs.houdini.template import ClauseSpace, Template
 from everyway.proofs.induction import Outcome, Part, prove
 from everyway.proofs.language import (
     Conjunct,
@@ -41,7 +41,7 @@ from everyway.proofs.solver import SolverLimits
 
 @cache
 def explored(bridge):
-    seen = [SeenStates(bridge(protocol)) for protocol in bridge.samples()]
+    seen = [ExploredStructures(bridge(protocol)) for protocol in bridge.samples()]
     return tuple((one.structures, one.abstraction.elements) for one in seen)
 
 
@@ -51,8 +51,8 @@ def stages(found) -> dict[str, int]:
 
 @pytest.mark.slow
 def test_two_phase_commit_is_proved_by_clauses_of_three_literals():
-    made = GrayLamportBridge.theory.specification()
-    found = find_invariant(made, (), Template(3), explored=explored(GrayLamportBridge))
+    specification = GrayLamportBridge.theory.specification()
+    found = find_invariant(specification, (), Template(3), explored=explored(GrayLamportBridge))
     assert found.goals == {"consistency": Outcome.PROVED}
     assert found.candidates == len(found.kept) == 41
     assert found.dropped == ()
@@ -64,8 +64,8 @@ def test_two_phase_commit_is_proved_by_clauses_of_three_literals():
 
 @pytest.mark.slow
 def test_clauses_of_two_literals_are_not_enough():
-    made = GrayLamportBridge.theory.specification()
-    found = find_invariant(made, (), Template(2), explored=explored(GrayLamportBridge))
+    specification = GrayLamportBridge.theory.specification()
+    found = find_invariant(specification, (), Template(2), explored=explored(GrayLamportBridge))
     assert found.goals == {"consistency": Outcome.REFUTED}
     assert found.outcome is Outcome.REFUTED
     assert found.needed == ()
@@ -84,21 +84,21 @@ def test_election_safety_is_proved_by_clauses_about_some_majority():
 
 
 def test_the_lemmas_of_paxos_are_found_among_many_wrong_ones():
-    made = PaxosBridge.theory.specification()
-    pool = [one for right in made.lemmas for one in (right, *mutated(right))]
+    specification = PaxosBridge.theory.specification()
+    pool = [one for right in specification.lemmas for one in (right, *mutated(right))]
     assert len(pool) == 37
-    found = find_invariant(made, pool, explored=explored(PaxosBridge))
+    found = find_invariant(specification, pool, explored=explored(PaxosBridge))
     assert found.goals == {"agreement": Outcome.PROVED}
-    assert {one.name for one in found.needed} == {one.name for one in made.lemmas}
+    assert {one.name for one in found.needed} == {one.name for one in specification.lemmas}
     assert stages(found) == {"explored": 26, "consecution": 1}
     assert found.trivial == 4
 
 
 def test_a_dropped_candidate_comes_with_a_state_that_falsifies_it():
-    made = PaxosBridge.theory.specification()
-    pool = [one for right in made.lemmas for one in mutated(right)]
+    specification = PaxosBridge.theory.specification()
+    pool = [one for right in specification.lemmas for one in mutated(right)]
     seen = explored(PaxosBridge)
-    found = find_invariant(made, pool, explored=seen)
+    found = find_invariant(specification, pool, explored=seen)
     for one in found.dropped:
         if one.stage is Stage.EXPLORED:
             some, number = one.where
@@ -109,9 +109,9 @@ def test_a_dropped_candidate_comes_with_a_state_that_falsifies_it():
 
 
 def _holds(conjunct, structures, elements):
-    from everyway.proofs.bridge.evaluation import compiled
+    from everyway.proofs.bridge.evaluation import compile_formula
 
-    return compiled(conjunct.formula, elements)(structures)
+    return compile_formula(conjunct.formula, elements)(structures)
 
 
 class Moment(Ordered):
@@ -168,8 +168,8 @@ def brute(specification, candidates: list[Conjunct]) -> set[str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("literals", [1, 2])
 def test_the_result_is_the_strongest_inductive_part(literals):
-    made = Steps.specification()
-    language = Language(made, Template(literals))
+    specification = Steps.specification()
+    language = ClauseSpace(specification, Template(literals))
     clauses = [
         clause
         for size in range(1, literals + 1)
@@ -177,14 +177,14 @@ def test_the_result_is_the_strongest_inductive_part(literals):
         if language.canonical(clause) == clause
     ]
     everything = [language.conjunct(clause) for clause in clauses]
-    strongest = brute(made, everything)
-    found = find_invariant(made, (), Template(literals))
+    strongest = brute(specification, everything)
+    found = find_invariant(specification, (), Template(literals))
     # Subsumed clauses are omitted, but the kept clauses must imply them.
     by_name = {one.name: one for one in everything}
     kept = {one.name for one in found.kept} - {"done-was-begun"}
     assert kept <= strongest
     rest = tuple(by_name[name] for name in sorted(strongest - kept))
-    follows = prove(evolve(made, lemmas=found.kept, goals=rest), minimises=False)
+    follows = prove(evolve(specification, lemmas=found.kept, goals=rest), minimises=False)
     safety = [one for one in follows.obligations if one.part is Part.SAFETY]
     assert {one.outcome for one in safety} <= {Outcome.PROVED}
     assert len(safety) == len(rest)
@@ -231,16 +231,16 @@ def test_an_undecided_candidate_is_dropped_with_a_reason():
 
 
 def test_oversized_templates_and_unknown_relations_are_rejected():
-    made = RaftBridge.theory.specification()
+    specification = RaftBridge.theory.specification()
     with pytest.raises(UsageError, match=r"make [\d,]+ clauses of at most 6 literals, more than 3,000,000"):
-        find_invariant(made, (), Template(6))
+        find_invariant(specification, (), Template(6))
     with pytest.raises(UsageError, match="no relation is called vooted"):
-        find_invariant(made, (), Template(2, relations=("vooted",)))
+        find_invariant(specification, (), Template(2, relations=("vooted",)))
 
 
 def test_a_template_can_be_restricted_to_some_relations():
-    made = PaxosBridge.theory.specification()
-    language = Language(made, Template(2, relations=("started", "promised")))
+    specification = PaxosBridge.theory.specification()
+    language = ClauseSpace(specification, Template(2, relations=("started", "promised")))
     assert [format_formula(atom) for atom in language.atoms] == [
         "started(b1)",
         "started(b2)",

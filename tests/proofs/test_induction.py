@@ -136,8 +136,13 @@ def test_every_theory_action_and_conjunct_has_a_description(name):
     for kind in (theory, *theory.variants().values()):
         assert kind.about().endswith(".")
         assert "about" not in vars(kind)
-        made = kind.specification()
-        for text in (*made.actions, *made.lemmas, *made.goals, *made.axioms):
+        specification = kind.specification()
+        for text in (
+            *specification.actions,
+            *specification.lemmas,
+            *specification.goals,
+            *specification.axioms,
+        ):
             assert text.about.endswith("."), text.name
 
 

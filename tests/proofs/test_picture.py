@@ -11,7 +11,7 @@ from proved import proof, refuted
 from everyway.counterexamples.theme import DARK, LIGHT
 from everyway.proofs.catalogue import THEOREMS
 from everyway.proofs.reports.picture import save, to_svg
-from everyway.proofs.reports.state_table import Mark, portrait
+from everyway.proofs.reports.state_table import Mark, state_tables
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -88,7 +88,7 @@ def test_a_png_can_be_saved_with_the_auto_theme(tmp_path):
 
 def test_the_tables_mark_added_removed_and_blamed_tuples():
     obligation = refuted("2pc", "commit-on-some")
-    found = portrait(proof("2pc", "commit-on-some").specification, obligation.counterexample)
+    found = state_tables(proof("2pc", "commit-on-some").specification, obligation.counterexample)
     assert found.elements == ("resource managers r1, r2",)
     flags_before, managers_before = found.before
     flags_after, managers_after = found.after

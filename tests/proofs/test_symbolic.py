@@ -33,7 +33,7 @@ from everyway.cli.program import app
 from everyway.invariants.quantified import every, every_pair
 from everyway.models.gray_lamport import RM, ResourceManager, TwoPhase
 from everyway.models.two_phase_commit import TwoPhaseCommit
-from everyway.proofs.symbolic import Automata, Bounded, Claim, Induction, decide, search
+from everyway.proofs.symbolic import Automata, BoundedChecker, Claim, Induction, decide, search
 
 
 @frozen
@@ -75,25 +75,25 @@ class Game(Protocol):
         return {f"N{number}": Player(own) for number, own in enumerate(self.rules)}
 
 
-def game(chance: random.Random) -> Game:
+def game(rng: random.Random) -> Game:
     """Return a random game. Every send moves the sender to a higher state."""
-    players, states, balls = chance.choice([2, 3]), 4, 2
+    players, states, balls = rng.choice([2, 3]), 4, 2
     rules = []
     for _ in range(players):
         own = []
-        for _ in range(chance.randint(4, 9)):
-            at, occasion = chance.randrange(states - 1), chance.choice([-1, -1, 0, 1])
-            if chance.random() < 0.6:
-                after, to = chance.randrange(at + 1, states), f"N{chance.randrange(players)}"
+        for _ in range(rng.randint(4, 9)):
+            at, occasion = rng.randrange(states - 1), rng.choice([-1, -1, 0, 1])
+            if rng.random() < 0.6:
+                after, to = rng.randrange(at + 1, states), f"N{rng.randrange(players)}"
             else:
-                after, to = chance.randrange(states), ""
-            own.append((at, occasion, after, to, chance.randrange(balls)))
+                after, to = rng.randrange(states), ""
+            own.append((at, occasion, after, to, rng.randrange(balls)))
         rules.append(tuple(own))
     return Game(tuple(rules))
 
 
-def promises(chance: random.Random) -> list[Property]:
-    a, b, ball = chance.randrange(4), chance.randrange(4), chance.randrange(2)
+def promises(rng: random.Random) -> list[Property]:
+    a, b, ball = rng.randrange(4), rng.randrange(4), rng.randrange(2)
 
     @never
     def two_states(world: World) -> bool:
@@ -116,16 +116,16 @@ def promises(chance: random.Random) -> list[Property]:
 
 @pytest.mark.parametrize("network", ["bag", "set"])
 def test_verdicts_and_shortest_lengths_are_those_of_the_reference(network: str) -> None:
-    chance = random.Random(3)
+    rng = random.Random(3)
     outcomes = []
     for _ in range(5):
-        system = System(game(chance), network=network)
-        asked = promises(chance)
+        system = System(game(rng), network=network)
+        asked = promises(rng)
         report = check(system.again(), asked, engine="reference", limits=Limits(max_states=3_000))
         for prop, found in zip(asked, report.verdicts, strict=True):
             if found.outcome is Outcome.UNKNOWN:
                 continue
-            bounded = Bounded(automata := Automata(system), Claim(prop, automata))
+            bounded = BoundedChecker(automata := Automata(system), Claim(prop, automata))
             answer = search(bounded, 4)
             length = None if answer.path is None else len(answer.path) - 1
             is_near = found.length is not None and found.length <= 4
@@ -136,11 +136,11 @@ def test_verdicts_and_shortest_lengths_are_those_of_the_reference(network: str) 
 
 @pytest.mark.slow
 def test_what_is_proved_holds_in_every_state() -> None:
-    chance = random.Random(5)
+    rng = random.Random(5)
     found = []
-    system = System(game(chance), network="bag")
-    for prop in (promises(chance)[0], promises(chance)[3]):
-        verdict = decide(system, prop, depth=2, most_k=1)
+    system = System(game(rng), network="bag")
+    for prop in (promises(rng)[0], promises(rng)[3]):
+        verdict = decide(system, prop, depth=2, max_k=1)
         report = check(system.again(), prop, engine="reference", limits=Limits(max_states=3_000))
         known = report.verdicts[0]
         if verdict.outcome is not Outcome.UNKNOWN and known.outcome is not Outcome.UNKNOWN:
@@ -171,7 +171,7 @@ def test_a_saturated_message_counter_does_not_prove_a_property() -> None:
         return len(world.in_flight(Ball)) >= 3
 
     system = System(Game(rules))
-    verdict = decide(system, thrice_in_flight, depth=4, most_k=1)
+    verdict = decide(system, thrice_in_flight, depth=4, max_k=1)
     assert (verdict.outcome, verdict.depth) == (Outcome.UNKNOWN, 4)
 
 

@@ -28,12 +28,12 @@ from everyway.proofs.synthesis import (
     ask,
     induction,
     protocol_of,
-    rechecked,
-    searched,
+    recheck_model,
+    solve_question,
     synthesise,
     violations,
 )
-from everyway.proofs.synthesis.strategy import NOTHING, Move, Part, part_of
+from everyway.proofs.synthesis.strategy import NOTHING, Choice, TableEntry, choice_value
 
 BY_NAME = {question.name: question for question in QUESTIONS}
 SMALL = Family(2, 1, ticks=False)
@@ -70,7 +70,7 @@ def all_strategies(family: Family) -> Iterator[Strategy]:
     for cell in cells:
         values = [values for _, values in family.parts(cell)]
         choices.append(
-            [Move(after, tuple(sends), reply) for after, *sends, reply in itertools.product(*values)]
+            [TableEntry(after, tuple(sends), reply) for after, *sends, reply in itertools.product(*values)]
         )
     for moves in itertools.product(*choices):
         yield Strategy(family, dict(zip(cells, moves, strict=True)))
@@ -90,7 +90,7 @@ def test_the_search_finds_a_strategy_exactly_if_there_is_one() -> None:
 
 @pytest.mark.slow
 def test_no_table_of_two_states_has_all_three_properties() -> None:
-    assert searched(BY_NAME["CAP"], Family(2, 2)).result is Result.NONE
+    assert solve_question(BY_NAME["CAP"], Family(2, 2)).result is Result.NONE
 
 
 @pytest.mark.slow
@@ -105,14 +105,14 @@ def test_no_table_of_two_states_has_all_three_properties() -> None:
 def test_synthesised_strategies_are_confirmed_by_the_explorer(
     name: str, whole: tuple[str, str], cut: tuple[str, str], tmp_path: Path
 ) -> None:
-    found = searched(BY_NAME[name], Family(2, 2))
+    found = solve_question(BY_NAME[name], Family(2, 2))
     assert found.strategy is not None
     model = protocol_of(found.strategy, "A register.")
     for partitions, expected in ((False, whole), (True, cut)):
-        recheck = rechecked(model, partitions)
+        recheck = recheck_model(model, partitions)
         assert (recheck.outcome("linearizable"), recheck.outcome("available")) == expected
         assert recheck.outcome("one message on a link") == recheck.outcome("a read sees the write") == "holds"
-    assert rechecked(model, False).outcome("convergent") == "holds"
+    assert recheck_model(model, False).outcome("convergent") == "holds"
 
     path = tmp_path / "found.py"
     path.write_text(as_python(found.strategy, "Found", "A register."))
@@ -124,35 +124,37 @@ def test_synthesised_strategies_are_confirmed_by_the_explorer(
     assert printed.statistics.states == made.statistics.states
 
 
-def replaced(strategy: Strategy, changes: dict[Part, int]) -> Strategy:
+def replaced(strategy: Strategy, changes: dict[Choice, int]) -> Strategy:
     """Return a strategy with other values in some choices."""
     moves = {}
     for cell, move in strategy.moves.items():
-        values = {part: changes.get(part, part_of(move, part)) for part, _ in strategy.family.parts(cell)}
-        sends = tuple(values[Part(cell, "send", other)] for other in strategy.family.others(cell.replica))
-        moves[cell] = Move(values[Part(cell, "next")], sends, values[Part(cell, "reply")])
+        values = {
+            part: changes.get(part, choice_value(move, part)) for part, _ in strategy.family.parts(cell)
+        }
+        sends = tuple(values[Choice(cell, "send", other)] for other in strategy.family.others(cell.replica))
+        moves[cell] = TableEntry(values[Choice(cell, "next")], sends, values[Choice(cell, "reply")])
     return Strategy(strategy.family, moves)
 
 
-def drawn(family: Family, chance: random.Random) -> Strategy:
+def drawn(family: Family, rng: random.Random) -> Strategy:
     """Return a random strategy, biased towards doing nothing so that few overflow a link."""
     idle = {"next": None, "send": 0, "reply": NOTHING}
     changes = {}
     for cell in family.cells():
         for part, values in family.parts(cell):
             plain = cell.state if part.what == "next" else idle[part.what]
-            changes[part] = chance.choice([*values, plain, plain])
-    moves = {cell: Move(cell.state, (0,) * (family.replicas - 1), NOTHING) for cell in family.cells()}
+            changes[part] = rng.choice([*values, plain, plain])
+    moves = {cell: TableEntry(cell.state, (0,) * (family.replicas - 1), NOTHING) for cell in family.cells()}
     return replaced(Strategy(family, moves), changes)
 
 
 @pytest.mark.slow
 def test_a_strategy_and_its_protocol_get_the_same_verdicts() -> None:
-    chance = random.Random(1)
+    rng = random.Random(1)
     family = Family(2, 2)
     compared = 0
     while compared < 6:
-        strategy = drawn(family, chance)
+        strategy = drawn(family, rng)
         found = {
             cut: violations(strategy, (Demand(Promise.CONSISTENT, cut), Demand(Promise.AVAILABLE, cut)))[0]
             for cut in (False, True)
@@ -162,7 +164,7 @@ def test_a_strategy_and_its_protocol_get_the_same_verdicts() -> None:
         compared += 1
         model = protocol_of(strategy, "Drawn.")
         for cut, broken in found.items():
-            recheck = rechecked(model, cut)
+            recheck = recheck_model(model, cut)
             for promise in (Promise.CONSISTENT, Promise.AVAILABLE):
                 is_broken = any(violation.demand.promise is promise for violation in broken)
                 assert recheck.outcome(promise.value) == ("violated" if is_broken else "holds")
@@ -170,9 +172,9 @@ def test_a_strategy_and_its_protocol_get_the_same_verdicts() -> None:
 
 def test_replicas_that_are_busy_for_ever_and_never_answer_are_not_available() -> None:
     family = Family(2, 2, reads_everywhere=False)
-    idle = {cell: Move(cell.state, (0,), NOTHING) for cell in family.cells()}
+    idle = {cell: TableEntry(cell.state, (0,), NOTHING) for cell in family.cells()}
     ping_pong = {
-        cell: Move(cell.state, (1,), NOTHING) if cell.occasion.kind in ("write", "receive") else move
+        cell: TableEntry(cell.state, (1,), NOTHING) if cell.trigger.kind in ("write", "receive") else move
         for cell, move in idle.items()
     }
     found, _ = violations(Strategy(family, ping_pong), (Demand(Promise.AVAILABLE, False),))

@@ -26,7 +26,7 @@ from everyway.proofs.language import (
     given,
     never,
 )
-from everyway.proofs.language.substitution import named, substituted
+from everyway.proofs.language.substitution import named, substitute
 from everyway.proofs.solver import Answer, SolverLimits, ask, check, new_solver
 
 
@@ -92,7 +92,7 @@ def test_a_formula_can_be_printed_in_ascii():
 
 def test_elements_can_be_substituted_into_a_formula():
     formula = given(has(n, a), has(m, b)).then(exists(Node, lambda x: likes(x, n)), (n == m) | (a < b))
-    shown = substituted(formula, named({n: "n1", m: "n2", a: "r1", b: "r2"}))
+    shown = substitute(formula, named({n: "n1", m: "n2", a: "r1", b: "r2"}))
     assert str(shown) == "has(n1, r1) ∧ has(n2, r2) ⇒ (∃ node x: likes(x, n1)) ∧ (n1 = n2 ∨ r1 < r2)"
 
 
@@ -136,23 +136,25 @@ def test_the_first_elements_that_break_a_formula_are_named():
     assert WORLD.broken(for_all(Node, lambda u: u == u)) is None
 
 
-def random_state(made, source, size=2):
+def random_state(specification, source, size=2):
     """Return a state with ``size`` elements of each sort and random relations."""
-    elements = {kind: tuple(f"{kind.initial()}{number}" for number in range(size)) for kind in made.sorts}
+    elements = {
+        kind: tuple(f"{kind.initial()}{number}" for number in range(size)) for kind in specification.sorts
+    }
     relations = {
         relation.name: frozenset(
             chosen
             for chosen in itertools.product(*(elements[kind] for kind in relation.sorts))
             if source.random() < 0.5
         )
-        for relation in made.relations
+        for relation in specification.relations
     }
     functions = {
         function.name: {
             chosen: source.choice(elements[function.to])
             for chosen in itertools.product(*(elements[kind] for kind in function.sorts))
         }
-        for function in made.functions
+        for function in specification.functions
     }
     return Structure(elements, relations, functions)
 
@@ -185,25 +187,25 @@ def as_facts(translation, state):
 @pytest.mark.parametrize("name", ["paxos", "raft", "split-brain", "register", "fencing"])
 def test_z3_and_direct_evaluation_agree_before_and_after_a_step(name):
     """Compare every conjunct in a random state, and in its successor under each action."""
-    made = THEOREMS[name].load().specification()
+    specification = THEOREMS[name].load().specification()
     source = random.Random(f"{name} 7")
-    translation = Translation(made)
-    orders = translation.background[: 3 * sum(kind.is_ordered for kind in made.sorts)]
-    state = random_state(made, source)
+    translation = Translation(specification)
+    orders = translation.background[: 3 * sum(kind.is_ordered for kind in specification.sorts)]
+    state = random_state(specification, source)
     facts, constants = as_facts(translation, state)
     assert ask(translation.context, [*orders, *facts], SolverLimits()).answer is Answer.SAT
-    conjuncts = (*made.lemmas, *made.goals, *made.axioms)
+    conjuncts = (*specification.lemmas, *specification.goals, *specification.axioms)
     claims = []
     for conjunct in conjuncts:
         claims.append((translation.formula(conjunct.formula), state.holds(conjunct.formula)))
-    for action in made.actions:
+    for action in specification.actions:
         chosen = {v: source.choice(state.elements[type(v)]) for v in action.parameters}
         terms = {v: constants[type(v), element] for v, element in chosen.items()}
         following = after(state, action, chosen)
         claims.append((translation.formula(action.step.guard, terms), state.holds(action.step.guard, chosen)))
         for conjunct in conjuncts:
-            told_z3 = translation.formula(conjunct.formula, terms, action.step)
-            claims.append((told_z3, following.holds(conjunct.formula)))
+            translated = translation.formula(conjunct.formula, terms, action.step)
+            claims.append((translated, following.holds(conjunct.formula)))
     assert {holds for _, holds in claims} == {True, False}
     solver = new_solver(translation.context, SolverLimits())
     solver.add(*orders, *facts)

@@ -25,13 +25,13 @@ from everyway.cli.options import (
 from everyway.cli.pictures import save_pictures, validate_picture_paths
 from everyway.cli.preparation import ThreadsOption, environment_of, subject_with_words, warn_of_threads
 from everyway.cli.progress import progress
-from everyway.cli.proofs.refinement_report import as_report, print_crossing
+from everyway.cli.proofs.refinement_report import as_report, print_refinement
 from everyway.cli.target import variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.language import UsageError
 from everyway.language.spelling import is_python_file, match_case
 from everyway.proofs.bridge.mapping import Bridge
-from everyway.proofs.bridge.refinement_check import cross
+from everyway.proofs.bridge.refinement_check import check_refinement
 from everyway.proofs.bridges import bridge_from, protocol_of
 from everyway.reports.check_json import exit_code
 
@@ -72,7 +72,7 @@ def bridge(
     """
     pictures = PictureOptions(diagram=diagram, theme=theme)
     validate_picture_paths(pictures)
-    kind = found_bridge(model)
+    kind = find_bridge(model)
     if variant or context.args:
         chosen = variant_of(protocol_of(kind), variant, model)
         protocol: Any = subject_with_words(context, chosen, context.args, [])
@@ -81,20 +81,20 @@ def bridge(
         protocol = kind.instance()
     limits = Limits(None, DEFAULT_MAX_STATES if max_states is None else max_states, max_seconds)
     with interruptible() as stop_on_signal:
-        with progress(is_wanted=not quiet) as shower:
-            crossing = cross(
+        with progress(is_wanted=not quiet) as show:
+            comparison = check_refinement(
                 kind(protocol),
                 limits=limits,
-                on_progress=stop_on_signal(shower),
+                on_progress=stop_on_signal(show),
                 **environment_of(environment),
             )
-        report = as_report(crossing, limits)
-        print_crossing(crossing, report, output, quiet=quiet)
+        report = as_report(comparison, limits)
+        print_refinement(comparison, report, output, quiet=quiet)
         save_pictures(report, pictures, silent=output.json or quiet)
     return exit_code(report)
 
 
-def found_bridge(word: str) -> Any:
+def find_bridge(word: str) -> Any:
     """Return the bridge class that the argument names: a model of the library, a file or a module.
 
     Raises ``UsageError`` if there is none.

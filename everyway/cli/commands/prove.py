@@ -20,7 +20,7 @@ from everyway.language import UsageError, did_you_mean
 from everyway.language.spelling import is_python_file, match_case
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.language import Theory
-from everyway.proofs.reports.picture import checked_suffix
+from everyway.proofs.reports.picture import validate_suffix
 from everyway.reports.exit_codes import INTERRUPTED
 
 
@@ -38,13 +38,13 @@ class ProveCommand(TyperCommand):
         return super().parse_args(ctx, args)
 
 
-def _known(incomplete: str) -> list[str]:
+def _complete_theorem(incomplete: str) -> list[str]:
     return [name for name in THEOREMS if name.startswith(incomplete)]
 
 
-def _variants(context: typer.Context, incomplete: str) -> list[str]:
+def _complete_variant(context: typer.Context, incomplete: str) -> list[str]:
     try:
-        kind = _found(str(context.params.get("name")))[0]
+        kind = _find_theory(str(context.params.get("name")))[0]
         return [name for name in kind.variants() if name.startswith(incomplete)]
     except Exception:  # shell completion must never print an error
         return []
@@ -73,7 +73,7 @@ def prove(
         str | None,
         typer.Argument(
             help="A theorem, or path/to/file.py:Class for your own theory. Omit it to list all theorems.",
-            autocompletion=_known,
+            autocompletion=_complete_theorem,
             show_default=False,
             metavar="[THEOREM]",
         ),
@@ -83,7 +83,7 @@ def prove(
         typer.Option(
             "--variant",
             help="A named variant of the theory. Most contain a deliberate bug, so their proof fails.",
-            autocompletion=_variants,
+            autocompletion=_complete_variant,
         ),
     ] = "",
     options: ProofOptions,
@@ -100,10 +100,10 @@ def prove(
         word = context.args[0]
         known = options_of(context.command)
         raise UsageError(f"there is no option '{word}' for {name}.{did_you_mean(word, known)}")
-    _refuse_nonsense(options)
+    _validate_options(options)
     name = match_case(name, THEOREMS)
     try:
-        found, model = _found(name)
+        found, model = _find_theory(name)
         theory = theory_variant(found, variant, name)
         if options.find_invariant:
             return find_lemmas(theory, name, options)
@@ -113,11 +113,11 @@ def prove(
         return INTERRUPTED
 
 
-def _refuse_nonsense(options: ProofOptions) -> None:
+def _validate_options(options: ProofOptions) -> None:
     if not options.timeout > 0:
         raise UsageError(f"--timeout must be more than 0 seconds, not {options.timeout:g}.")
     if options.diagram is not None:
-        checked_suffix(options.diagram)
+        validate_suffix(options.diagram)
     folder = options.save_queries
     if folder is not None and folder.exists() and not folder.is_dir():
         raise UsageError(f"--save-queries needs a folder, and {folder} is a file.")
@@ -125,7 +125,7 @@ def _refuse_nonsense(options: ProofOptions) -> None:
         raise UsageError("--literals and --with-lemmas are for --find-invariant.")
 
 
-def _found(name: str) -> tuple[Any, str]:
+def _find_theory(name: str) -> tuple[Any, str]:
     """Return the theory that the argument names, and the name of the library's model of the same protocol.
 
     Raises ``UsageError`` if there is none.

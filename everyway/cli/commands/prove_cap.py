@@ -16,7 +16,7 @@ from everyway.language.naming import counted
 from everyway.proofs.synthesis import CapReport, TableAnswer, as_python
 from everyway.proofs.synthesis import prove_cap as decide_cap
 from everyway.proofs.synthesis.model import does_something, rows_of
-from everyway.proofs.synthesis.strategy import describe_occasion, describe_reply, format_sends, name_of
+from everyway.proofs.synthesis.strategy import describe_reply, describe_trigger, format_sends, name_of
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -58,7 +58,7 @@ def prove_cap(
     if save is not None and not save.is_dir():
         raise UsageError(f"there is no folder {save} to save the strategies in.")
     report = decide_cap(nodes, states, messages=messages, max_rounds=max_rounds, max_seconds=max_seconds)
-    saved = _saved(report, save) if save is not None else []
+    saved = _save_strategies(report, save) if save is not None else []
     if output.json:
         print_json(cap_as_json(report), ascii_only=output.ascii)
     else:
@@ -69,7 +69,7 @@ def prove_cap(
     return report.exit_code
 
 
-def _saved(report: CapReport, folder: Path) -> list[Path]:
+def _save_strategies(report: CapReport, folder: Path) -> list[Path]:
     saved = []
     for answer in report.tables:
         if answer.synthesis.strategy is not None:
@@ -161,7 +161,7 @@ def _print_strategy(answer: TableAnswer, out: Console, ascii_only: bool) -> None
             table.add_row(
                 name_of(cell.replica),
                 f"s{cell.state}",
-                Text(describe_occasion(strategy.family, cell.occasion)),
+                Text(describe_trigger(strategy.family, cell.trigger)),
                 f"s{move.next}",
                 Text(format_sends(strategy.family, cell, move)),
                 Text(describe_reply(strategy.family, cell, move)),

@@ -32,7 +32,7 @@ from everyway.proofs.timing.parameters import parameters_of
 from everyway.proofs.timing.region import Region, region
 
 UNKNOWN = 3
-_SIMPLE = 4
+_MAX_PRINTED_INEQUALITIES = 4
 """In an incomplete result, cells with more inequalities than this are counted instead of printed."""
 SCHEMA = "everyway-timing/1"
 
@@ -105,10 +105,16 @@ def timing(
 
 def _format_cells(found: Region, cells: tuple[Cell, ...]) -> list[str]:
     """Return the cells as lines of text. An incomplete region is not simplified, so only its small cells are shown."""
-    shown = cells if found.is_complete else sorted((c for c in cells if len(c) <= _SIMPLE), key=len)
+    shown = (
+        cells
+        if found.is_complete
+        else sorted((c for c in cells if len(c) <= _MAX_PRINTED_INEQUALITIES), key=len)
+    )
     words = [format_cell(found, cell) for cell in shown]
     if len(shown) < len(cells):
-        words.append(f"{counted(len(cells) - len(shown), 'piece')} of more than {_SIMPLE} inequalities")
+        words.append(
+            f"{counted(len(cells) - len(shown), 'piece')} of more than {_MAX_PRINTED_INEQUALITIES} inequalities"
+        )
     return [f"{'or ' if number else ''}{one}" for number, one in enumerate(words)]
 
 

@@ -11,12 +11,12 @@ from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import say, supports_unicode
 from everyway.explorer import Outcome
 from everyway.explorer.stop_reason import StopReason
-from everyway.proofs.bridge.refinement_check import Crossing, cross
+from everyway.proofs.bridge.refinement_check import RefinementResult, check_refinement
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory
 from everyway.reports.exit_codes import exit_code_of
 
-from .refinement_report import as_report, crossing_values, draw_first
+from .refinement_report import as_report, draw_first, refinement_as_json
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -26,42 +26,42 @@ _ASCII_MARKS = {Outcome.HOLDS: "+", Outcome.VIOLATED: "x", Outcome.UNKNOWN: "?"}
 _STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN: "yellow"}
 
 
-def crossings(theory: type[Theory]) -> tuple[Crossing, ...]:
+def check_bridges(theory: type[Theory]) -> tuple[RefinementResult, ...]:
     """Run the refinement check of every bridge to a theory, on the bridge's default instance."""
     found = []
     for bridge in bridges_to(theory):
-        with interruptible() as stop_on_signal, progress() as shower:
-            found.append(cross(bridge(bridge.instance()), on_progress=stop_on_signal(shower)))
+        with interruptible() as stop_on_signal, progress() as show:
+            found.append(check_refinement(bridge(bridge.instance()), on_progress=stop_on_signal(show)))
             if found[-1].search.stopped_by == StopReason.INTERRUPT:
                 raise KeyboardInterrupt
     return tuple(found)
 
 
-def print_crossings(found: Sequence[Crossing], console: Console, *, ascii_only: bool) -> None:
+def print_bridge_results(found: Sequence[RefinementResult], console: Console, *, ascii_only: bool) -> None:
     """Print a line or two about each model."""
     ascii_only = ascii_only or not supports_unicode(console)
     marks = _ASCII_MARKS if ascii_only else _MARKS
-    for number, crossing in enumerate(found):
+    for number, comparison in enumerate(found):
         lead = "" if number else "explored"
-        words = f"{marks[crossing.outcome]} {describe_crossing(crossing)}"
+        words = f"{marks[comparison.outcome]} {describe_refinement(comparison)}"
         say(
             console,
             words,
-            _STYLES[crossing.outcome] if crossing.outcome is not Outcome.HOLDS else "",
+            _STYLES[comparison.outcome] if comparison.outcome is not Outcome.HOLDS else "",
             lead=lead,
             lead_style="dim",
             column=COLUMN,
             ascii_only=ascii_only,
         )
-    for crossing in found:
-        if crossing.outcome is Outcome.VIOLATED:
-            draw_first(as_report(crossing), console, ascii_only=ascii_only)
+    for comparison in found:
+        if comparison.outcome is Outcome.VIOLATED:
+            draw_first(as_report(comparison), console, ascii_only=ascii_only)
 
 
-def describe_crossing(crossing: Crossing) -> str:
+def describe_refinement(comparison: RefinementResult) -> str:
     """Return a sentence that says whether the proof applies to the model."""
-    model, statistics = crossing.bridge.protocol, crossing.search.statistics
-    match crossing.outcome:
+    model, statistics = comparison.bridge.protocol, comparison.search.statistics
+    match comparison.outcome:
         case Outcome.HOLDS:
             return (
                 f"{model}: each of the {statistics.transitions:,} transitions of the explored model is a step of the "
@@ -69,17 +69,17 @@ def describe_crossing(crossing: Crossing) -> str:
             )
         case Outcome.UNKNOWN:
             return (
-                f"{model}: unknown, because the search stopped early ({crossing.search.limit_description})."
+                f"{model}: unknown, because the search stopped early ({comparison.search.limit_description})."
             )
-    broken = [verdict.property.name for verdict in crossing.verdicts if verdict.outcome is Outcome.VIOLATED]
+    broken = [verdict.property.name for verdict in comparison.verdicts if verdict.outcome is Outcome.VIOLATED]
     return f"{model}: the explored model does not match the theory: {', '.join(broken)} violated."
 
 
-def values(found: Sequence[Crossing]) -> list[dict[str, Any]]:
+def values(found: Sequence[RefinementResult]) -> list[dict[str, Any]]:
     """Return the results of the refinement checks as JSON values."""
-    return [crossing_values(crossing) for crossing in found]
+    return [refinement_as_json(comparison) for comparison in found]
 
 
-def exit_code(proof: int, found: Sequence[Crossing]) -> int:
+def exit_code(proof: int, found: Sequence[RefinementResult]) -> int:
     """Return the proof's exit code, or that of the refinement checks if the proof succeeded."""
-    return proof or exit_code_of(Outcome.worst(crossing.outcome for crossing in found))
+    return proof or exit_code_of(Outcome.worst(comparison.outcome for comparison in found))

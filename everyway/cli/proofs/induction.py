@@ -12,14 +12,14 @@ import typer
 from everyway.cli.terminal import console, print_json, results, supports_unicode
 from everyway.counterexamples.theme import ThemeName
 from everyway.models.catalogue import model as find_model
-from everyway.proofs.bridge.refinement_check import Crossing
+from everyway.proofs.bridge.refinement_check import RefinementResult
 from everyway.proofs.induction.prover import Outcome, Proof, prove
 from everyway.proofs.language import Theory
 from everyway.proofs.solver import SolverLimits
 from everyway.reports.exit_codes import exit_code_of
 from everyway.reports.proof_json import as_json
 
-from .explored_models import crossings, exit_code, print_crossings, values
+from .explored_models import check_bridges, exit_code, print_bridge_results, values
 from .options import ProofOptions
 from .proof_report import ProofPrinter
 
@@ -33,15 +33,15 @@ def prove_by_induction(theory: type[Theory], name: str, model: str, options: Pro
         model: the explored model of the same protocol, by name; empty if there is none.
         options: the options of the command.
     """
-    with shown_progress() as watch:
+    with show_progress() as watch:
         proof = prove(
             theory.specification(), SolverLimits(options.timeout), queries=options.save_queries, watch=watch
         )
     out = console()
     ascii_only = options.ascii or not supports_unicode(out)
-    explored: tuple[Crossing, ...] = ()
+    explored: tuple[RefinementResult, ...] = ()
     if options.bridge and proof.outcome is Outcome.PROVED:
-        explored = crossings(theory)
+        explored = check_bridges(theory)
     if options.json:
         description = as_json(name, theory, proof)
         description |= {
@@ -52,7 +52,7 @@ def prove_by_induction(theory: type[Theory], name: str, model: str, options: Pro
     else:
         explore = _how_to_explore(model, theory.variant)
         ProofPrinter(out, ascii_only=ascii_only).print(theory, proof, explore, verbose=options.verbose)
-        print_crossings(explored, out, ascii_only=ascii_only)
+        print_bridge_results(explored, out, ascii_only=ascii_only)
     if options.diagram is not None:
         _draw(theory, proof, options)
     return exit_code(exit_code_of(proof.outcome), explored)
@@ -82,7 +82,7 @@ def _how_to_explore(model: str, variant: str) -> str:
 
 
 @contextmanager
-def shown_progress() -> Iterator[Callable[[str], None] | None]:
+def show_progress() -> Iterator[Callable[[str], None] | None]:
     """Yield a callback that shows progress on stderr, or None if stderr is not a terminal."""
     if not sys.stderr.isatty():
         yield None

@@ -11,7 +11,7 @@ from attrs import evolve
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.language.naming import counted
-from everyway.proofs.bridge.seen_states import SeenStates
+from everyway.proofs.bridge.explored_structures import ExploredStructures
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.houdini.invariant import Dropped, Invariant, Stage
 from everyway.proofs.houdini.search import find_invariant
@@ -21,7 +21,7 @@ from everyway.proofs.language import Conjunct, Theory, format_formula
 from everyway.proofs.reports.wording import title
 from everyway.reports.exit_codes import exit_code_of
 
-from .induction import shown_progress
+from .induction import show_progress
 from .options import ProofOptions
 
 if TYPE_CHECKING:
@@ -38,9 +38,9 @@ def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
 
     Raises ``UsageError`` for a template with too many clauses.
     """
-    with shown_progress() as watch:
-        found, seen = _found(theory, options, watch or (lambda name: None))
-        found = proved_again(found)
+    with show_progress() as watch:
+        found, seen = _infer(theory, options, watch or (lambda name: None))
+        found = confirm_goals(found)
     outcome = found.outcome
     out = console()
     ascii_only = options.ascii or not supports_unicode(out)
@@ -51,15 +51,15 @@ def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
     return exit_code_of(outcome)
 
 
-def _found(
+def _infer(
     theory: type[Theory], options: ProofOptions, watch: Callable[[str], None]
-) -> tuple[Invariant, list[SeenStates]]:
+) -> tuple[Invariant, list[ExploredStructures]]:
     literals = 3 if options.literals is None else options.literals
     seen = []
     for bridge in bridges_to(theory):
         for protocol in bridge.samples():
             watch(f"exploring {protocol}")
-            seen.append(SeenStates(bridge(protocol)))
+            seen.append(ExploredStructures(bridge(protocol)))
     specification = theory.specification()
     template = Template(literals) if literals else None
     own = specification.lemmas if options.with_lemmas or template is None else ()
@@ -67,7 +67,7 @@ def _found(
     return find_invariant(specification, own, template, explored=explored, watch=watch), seen
 
 
-def proved_again(found: Invariant) -> Invariant:
+def confirm_goals(found: Invariant) -> Invariant:
     """Confirm the proved goals with an independent proof, and mark them unknown if that fails."""
     goals = tuple(goal for goal in found.specification.goals if found.goals[goal.name] is Outcome.PROVED)
     if not goals or prove(evolve(found.proves, goals=goals), minimises=False).outcome is Outcome.PROVED:
@@ -85,7 +85,7 @@ class _Printer:
         self,
         theory: type[Theory],
         found: Invariant,
-        seen: list[SeenStates],
+        seen: list[ExploredStructures],
         *,
         verbose: bool,
     ) -> None:
@@ -134,7 +134,7 @@ def _headline(found: Invariant, outcome: Outcome) -> str:
     return "unknown: z3 could not decide it"
 
 
-def _origins(found: Invariant, seen: list[SeenStates]) -> Iterator[tuple[str, str]]:
+def _origins(found: Invariant, seen: list[ExploredStructures]) -> Iterator[tuple[str, str]]:
     """Yield report lines on where the candidates came from and how many were kept or dropped."""
     models = "; ".join(str(one.bridge.protocol) for one in seen)
     if seen:
@@ -157,7 +157,7 @@ def _origins(found: Invariant, seen: list[SeenStates]) -> Iterator[tuple[str, st
     yield "dropped", ", ".join(parts) or "nothing"
 
 
-def _reason(dropped: Dropped, seen: list[SeenStates]) -> str:
+def _reason(dropped: Dropped, seen: list[ExploredStructures]) -> str:
     action = f" {dropped.action.name}" if dropped.action else ""
     match dropped.stage:
         case Stage.EXPLORED:

@@ -16,13 +16,20 @@ from everyway.proofs.reports.state_table import (
     NOTHING,
     YES,
     Mark,
-    Portrait,
     Row,
+    StateTables,
     Table,
     has_changes,
-    portrait,
+    state_tables,
 )
-from everyway.proofs.reports.wording import covers, headline, may_be_reached, says_broken, says_changes, title
+from everyway.proofs.reports.wording import (
+    covers,
+    describe_updates,
+    describe_violation,
+    headline,
+    reachability_note,
+    title,
+)
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -30,7 +37,7 @@ if TYPE_CHECKING:
 _MARKS = {Outcome.PROVED: "✓", Outcome.REFUTED: "✗", Outcome.UNKNOWN: "?"}
 _ASCII_MARKS = {Outcome.PROVED: "+", Outcome.REFUTED: "x", Outcome.UNKNOWN: "?"}
 _STYLES = {Outcome.PROVED: "green", Outcome.REFUTED: "bold red", Outcome.UNKNOWN: "yellow"}
-_WIDEST_NAME = 34
+_MAX_NAME_WIDTH = 34
 _GAP = 2
 
 
@@ -59,12 +66,12 @@ class ProofPrinter:
         self.console.print()
         self._obligations(proof)
         if verbose:
-            self._everything(proof)
+            self._print_theory(proof)
         self.console.print()
         if proof.outcome is Outcome.PROVED:
-            self._what_was_proved(theory, proof)
+            self._print_proved(theory, proof)
         if proof.outcome is Outcome.UNKNOWN:
-            self._what_is_unknown(proof)
+            self._print_unknown(proof)
         if proof.outcome is not Outcome.REFUTED:  # vacuity warnings are irrelevant once the proof is refuted
             for vacuity in proof.vacuities:
                 self._say(vacuity, "yellow", lead="notice")
@@ -72,7 +79,7 @@ class ProofPrinter:
             self._refuted(proof, obligation)
         later = [one for one in proof.refuted if one.part is not Part.INITIATION]
         if later:
-            self._say(may_be_reached(later[0]))
+            self._say(reachability_note(later[0]))
             self._say("To find out which, check a model of the protocol" + (":" if explore else "."))
             if explore:
                 self._raw([(f"  {explore}", "bold")])
@@ -86,7 +93,7 @@ class ProofPrinter:
     def _verdict(self, name: str, words: str, outcome: Outcome) -> None:
         """Print a mark and a name, followed by the outcome on the same or the next line."""
         lead = f" {self.marks[outcome]} {name}"
-        column = len(lead) + 2 if len(lead) <= _WIDEST_NAME else 3
+        column = len(lead) + 2 if len(lead) <= _MAX_NAME_WIDTH else 3
         style = _STYLES[outcome]
         say(
             self.console, words, style, lead=lead, lead_style=style, column=column, ascii_only=self.ascii_only
@@ -126,14 +133,14 @@ class ProofPrinter:
             self._raw([(_counts(part.value, [one for one in proof.obligations if one.part is part]), "")])
         self._raw([(_counts("all", proof.obligations), "")])
 
-    def _everything(self, proof: Proof) -> None:
+    def _print_theory(self, proof: Proof) -> None:
         """Print the theory as formulas, and then every obligation."""
-        made = proof.specification
+        specification = proof.specification
         groups = [
-            ("axiom", made.axioms),
-            ("initial", made.initial),
-            ("lemma", made.lemmas),
-            ("goal", made.goals),
+            ("axiom", specification.axioms),
+            ("initial", specification.initial),
+            ("lemma", specification.lemmas),
+            ("goal", specification.goals),
         ]
         for word, conjuncts in groups:
             if conjuncts:
@@ -141,20 +148,20 @@ class ProofPrinter:
             for conjunct in conjuncts:
                 self._say(conjunct.name, lead=word)
                 self._say(self._formula(conjunct), "dim", column=COLUMN)
-        if made.derived:
+        if specification.derived:
             self.console.print()
-        for one in made.derived:
+        for one in specification.derived:
             self._say(f"{one.name}({', '.join(variable.name for variable in one.variables)})", lead="means")
             self._say(format_formula(one.formula, ascii_only=self.ascii_only), "dim", column=COLUMN)
         self.console.print()
-        for action in made.actions:
+        for action in specification.actions:
             parameters = ", ".join(variable.name for variable in action.parameters)
             self._say(f"{action.name}({parameters})" if parameters else action.name, lead="action")
             guard = format_formula(action.step.guard, ascii_only=self.ascii_only)
             self._say("at any time" if action.step.guard is TRUE else f"if {guard}", "dim", column=COLUMN)
-            self._say(says_changes(action.step, ascii_only=self.ascii_only), "dim", column=COLUMN)
+            self._say(describe_updates(action.step, ascii_only=self.ascii_only), "dim", column=COLUMN)
         self.console.print()
-        cycle = leaves_fragment(made)
+        cycle = leaves_fragment(specification)
         decidable = (
             "yes: z3 can decide every query of this theory, given time" if cycle is None else f"no: {cycle}"
         )
@@ -165,23 +172,23 @@ class ProofPrinter:
             line = f" {mark} {obligation.seconds:>7.3f} s  {obligation.name}"
             self._raw([(line, "" if obligation.outcome is Outcome.PROVED else _STYLES[obligation.outcome])])
 
-    def _what_was_proved(self, theory: type[Theory], proof: Proof) -> None:
-        made = proof.specification
-        goals = enumerated([goal.name for goal in made.goals])
+    def _print_proved(self, theory: type[Theory], proof: Proof) -> None:
+        specification = proof.specification
+        goals = enumerated([goal.name for goal in specification.goals])
         self._say(f"In every reachable state, {covers(proof)}: {goals}.", lead="proved")
-        count = len(made.actions)
+        count = len(specification.actions)
         self._say(
-            f"{counted(len(made.lemmas), 'lemma')}, true initially and preserved by "
+            f"{counted(len(specification.lemmas), 'lemma')}, true initially and preserved by "
             f"{'each of the ' if count > 1 else ''}{counted(count, 'action')}; together they imply "
-            f"{'the goals' if len(made.goals) > 1 else 'the goal'}.",
+            f"{'the goals' if len(specification.goals) > 1 else 'the goal'}.",
             lead="by",
         )
-        for number, axiom in enumerate(made.axioms):
+        for number, axiom in enumerate(specification.axioms):
             self._say(axiom.about or self._formula(axiom), lead="" if number else "assumed", column=COLUMN)
         if theory.note:
             self._say(theory.note, lead="note")
 
-    def _what_is_unknown(self, proof: Proof) -> None:
+    def _print_unknown(self, proof: Proof) -> None:
         for obligation in proof.obligations:
             if obligation.outcome is Outcome.UNKNOWN:
                 self._say(f"{obligation.name}: {obligation.why}", "yellow", lead="unknown")
@@ -204,32 +211,32 @@ class ProofPrinter:
             self._say("z3 found a counterexample, but could not minimise it within the limits.", column=2)
             self.console.print()
             return
-        picture = portrait(proof.specification, counterexample)
+        tables = state_tables(proof.specification, counterexample)
         self.console.print()
-        self._states(picture, counterexample, obligation.part)
+        self._states(tables, counterexample, obligation.part)
         self.console.print()
-        broken = says_broken(counterexample, ascii_only=self.ascii_only)
+        broken = describe_violation(counterexample, ascii_only=self.ascii_only)
         self._say(broken.sentence, "red", lead="  broken", column=COLUMN)
         self._say(broken.formula, column=COLUMN)
         if obligation.part is Part.INITIATION:
-            self._say(may_be_reached(obligation), column=COLUMN)
+            self._say(reachability_note(obligation), column=COLUMN)
         self.console.print()
 
-    def _states(self, picture: Portrait, counterexample: CounterexampleToInduction, part: Part) -> None:
-        self._say("; ".join(picture.elements), lead="  with", column=COLUMN)
+    def _states(self, tables: StateTables, counterexample: CounterexampleToInduction, part: Part) -> None:
+        self._say("; ".join(tables.elements), lead="  with", column=COLUMN)
         is_step = counterexample.action is not None
-        goes = "; - marks what the step removes" if any(map(has_changes, picture.before)) else ""
+        goes = "; - marks what the step removes" if any(map(has_changes, tables.before)) else ""
         known = "an initial state" if part is Part.INITIATION else "all lemmas hold"
         self._say(f"{known}{goes}", lead="  before" if is_step else "  state", column=COLUMN)
-        self._tables(picture.before)
-        if picture.empty:
-            self._say(f"empty: {', '.join(picture.empty)}", "dim", column=COLUMN)
+        self._tables(tables.before)
+        if tables.empty:
+            self._say(f"empty: {', '.join(tables.empty)}", "dim", column=COLUMN)
         if is_step:
             self._say(counterexample.step, "bold", lead="  step", column=COLUMN)
-            pairs = zip(picture.before, picture.after, strict=True)
+            pairs = zip(tables.before, tables.after, strict=True)
             shown = [after for before, after in pairs if has_changes(before) or has_changes(after)]
             new = "+ marks what the step adds" if any(map(has_changes, shown)) else ""
-            same = "the rest is unchanged" if len(shown) < len(picture.after) else ""
+            same = "the rest is unchanged" if len(shown) < len(tables.after) else ""
             words = "; ".join(filter(None, [new, same])) if shown else "nothing changes"
             self._say(words, lead="  after", column=COLUMN)
             self._tables(shown)

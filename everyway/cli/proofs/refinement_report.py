@@ -11,26 +11,28 @@ from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer import Check, Finding, Limits, Outcome
 from everyway.explorer.stop_reason import StopReason
-from everyway.proofs.bridge.refinement_check import Crossing
+from everyway.proofs.bridge.refinement_check import RefinementResult
 from everyway.reports.check_json import as_json
 
 if TYPE_CHECKING:
     from rich.console import Console
 
 
-def as_report(crossing: Crossing, limits: Limits | None = None) -> Report:
+def as_report(comparison: RefinementResult, limits: Limits | None = None) -> Report:
     """Convert a refinement check to an ordinary report, which can be printed, drawn and replayed."""
-    search = crossing.search
+    search = comparison.search
     findings = [
         Finding(
             "action-never-taken", f"{name}: no step of the model corresponds to this action of the theory"
         )
-        for name in crossing.never_taken
-        if crossing.taken
+        for name in comparison.never_taken
+        if comparison.taken
     ]
     return Report(
-        Check(search.system, [verdict.property for verdict in crossing.verdicts], limits=limits or Limits()),
-        crossing.verdicts,
+        Check(
+            search.system, [verdict.property for verdict in comparison.verdicts], limits=limits or Limits()
+        ),
+        comparison.verdicts,
         search.statistics,
         search.is_complete,
         search.limit_description,
@@ -39,15 +41,17 @@ def as_report(crossing: Crossing, limits: Limits | None = None) -> Report:
     )
 
 
-def print_crossing(crossing: Crossing, report: Report, output: FormatOptions, *, quiet: bool) -> None:
+def print_refinement(
+    comparison: RefinementResult, report: Report, output: FormatOptions, *, quiet: bool
+) -> None:
     """Print the result of a refinement check, as text or as JSON."""
     if output.json:
-        print_json({**as_json(report), "bridge": crossing_values(crossing)}, ascii_only=output.ascii)
+        print_json({**as_json(report), "bridge": refinement_as_json(comparison)}, ascii_only=output.ascii)
         return
     out = console()
     ascii_only = output.ascii or not supports_unicode(out)
     print_report(report, ReportOptions(ascii=ascii_only, quiet=True))
-    for number, line in enumerate(describe_size(crossing)):
+    for number, line in enumerate(describe_size(comparison)):
         lead = "" if number else "theory"
         say(out, line, lead=lead, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
     if not quiet:
@@ -64,36 +68,37 @@ def draw_first(report: Report, console: Console, *, ascii_only: bool) -> None:
             return
 
 
-def describe_size(crossing: Crossing) -> list[str]:
+def describe_size(comparison: RefinementResult) -> list[str]:
     """Return lines that say how many of the theory's states, steps and actions the model covers."""
-    counts = {" and ".join(names): count for names, count in crossing.taken.items() if count}
+    counts = {" and ".join(names): count for names, count in comparison.taken.items() if count}
     listed = ", ".join(f"{name} {count:,}" for name, count in counts.items())
-    stutters = crossing.search.statistics.transitions - crossing.steps
+    stutters = comparison.search.statistics.transitions - comparison.steps
     lines = [
-        f"{crossing.structures:,} distinct states of the theory, {crossing.pairs:,} distinct steps",
-        f"{crossing.steps:,} transitions of the model are such steps, {stutters:,} leave the theory's state unchanged",
+        f"{comparison.structures:,} distinct states of the theory, {comparison.pairs:,} distinct steps",
+        f"{comparison.steps:,} transitions of the model are such steps, {stutters:,} leave the "
+        "theory's state unchanged",
     ]
     return [*lines, listed] if listed else lines
 
 
-def crossing_values(crossing: Crossing) -> dict[str, Any]:
+def refinement_as_json(comparison: RefinementResult) -> dict[str, Any]:
     """Return the result of a refinement check as JSON values."""
-    statistics = crossing.search.statistics
+    statistics = comparison.search.statistics
     return {
-        "theory": crossing.bridge.theory.__name__,
-        "model": str(crossing.bridge.protocol),
-        "bounds": crossing.search.system.bounds,
-        "outcome": crossing.outcome.value,
+        "theory": comparison.bridge.theory.__name__,
+        "model": str(comparison.bridge.protocol),
+        "bounds": comparison.search.system.bounds,
+        "outcome": comparison.outcome.value,
         "states": statistics.states,
         "transitions": statistics.transitions,
-        "steps": crossing.steps,
-        "theory_states": crossing.structures,
-        "theory_steps": crossing.pairs,
-        "taken": [{"actions": list(names), "steps": count} for names, count in crossing.taken.items()],
+        "steps": comparison.steps,
+        "theory_states": comparison.structures,
+        "theory_steps": comparison.pairs,
+        "taken": [{"actions": list(names), "steps": count} for names, count in comparison.taken.items()],
         "broken": [
             {"property": verdict.property.name, "reason": verdict.broken.reason if verdict.broken else ""}
-            for verdict in crossing.verdicts
+            for verdict in comparison.verdicts
             if verdict.outcome is Outcome.VIOLATED
         ],
-        "seconds": round(crossing.seconds, 3),
+        "seconds": round(comparison.seconds, 3),
     }

@@ -13,18 +13,22 @@ from everyway.explorer import Exploration, Limits
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.system import System
 
-MOST = 50_000
+MAX_STATES = 50_000
 """State limit of the untimed search. If it is reached, all states count as relevant."""
 
 
-def dangerous(system: System, prop: Property, max_seconds: float | None = None) -> Callable[[Any], bool]:
+def relevant_states(
+    system: System, prop: Property, max_seconds: float | None = None
+) -> Callable[[Any], bool]:
     """Return a predicate: whether a violation, or a witness for ``possible``, is reachable from a state.
 
     If the untimed search reaches a limit, the predicate is true for all states.
     """
     if prop.kind not in (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.POSSIBLE):
         return lambda world: True
-    explored = Exploration(system.again(), [], limits=Limits(max_states=MOST, max_seconds=max_seconds)).run()
+    explored = Exploration(
+        system.again(), [], limits=Limits(max_states=MAX_STATES, max_seconds=max_seconds)
+    ).run()
     if not explored.is_complete:
         return lambda world: True
     before: dict[Any, list[Any]] = {}

@@ -17,7 +17,7 @@ from .evaluation import Column, Structures
 from .mapping import Abstraction, Bridge
 
 
-class SeenStates:
+class ExploredStructures:
     """The structures of a model's reachable states, stored as columns.
 
     The arguments are those of ``check_refinement``.
@@ -39,11 +39,11 @@ class SeenStates:
             limits=limits,
             on_progress=on_progress,
         ).run()
-        self.shown, self.first, self.stands_for = self._distinct(self._facts())
+        self.shown, self.first, self.structure_of_state = self._distinct(self._facts())
         """The atoms of each structure, the first state of each structure, and the structure of each state."""
-        self.structures = self.side_by_side(np.arange(len(self.shown)))
+        self.structures = self.to_columns(np.arange(len(self.shown)))
 
-    def side_by_side(self, numbers: Any) -> Structures:
+    def to_columns(self, numbers: Any) -> Structures:
         """Return the structures with the given numbers as columns.
 
         Raises ``ModelError`` if a function has no value, or two values, in one of them.
@@ -66,7 +66,7 @@ class SeenStates:
             elif column:
                 *arguments, value = elements
                 functions[name].setdefault(tuple(arguments), {})[value] = column
-        self._see_that_functions_are_total(functions, everywhere, numbers)
+        self._require_total_functions(functions, everywhere, numbers)
         return Structures(len(numbers), relations, functions)
 
     def bits(self, structure: int) -> int:
@@ -84,7 +84,7 @@ class SeenStates:
         held = (self.shown[numbers, word] >> np.uint64(shift)) & np.uint64(1)
         return int.from_bytes(np.packbits(held.astype(np.uint8), bitorder="little").tobytes(), "little")
 
-    def _see_that_functions_are_total(
+    def _require_total_functions(
         self,
         functions: Mapping[str, Mapping[tuple[Any, ...], Mapping[Any, Column]]],
         everywhere: Column,
