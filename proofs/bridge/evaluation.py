@@ -15,7 +15,7 @@ from typing import Any
 from attrs import field, frozen
 
 from everyway.language.errors import UsageError
-from everyway.proofs.language.formula import (
+from everyway.proofs.language.syntax import (
     And,
     Atom,
     Defined,
@@ -28,9 +28,9 @@ from everyway.proofs.language.formula import (
     Less,
     Not,
     Or,
+    Sort,
     Truth,
 )
-from everyway.proofs.language.sort import Sort
 
 Element = Hashable
 """An element of a finite sort: any hashable value, such as a node's id or a number."""
@@ -110,8 +110,8 @@ def compile_formula(formula: Formula, elements: Elements, parameters: Sequence[S
     Raises:
         UsageError: if a sort has no elements, or a variable is neither bound nor a parameter.
 
-    >>> from everyway.proofs.language.formula import exists
-    >>> from everyway.proofs.language.symbol import Relation
+    >>> from everyway.proofs.language.builders import exists
+    >>> from everyway.proofs.language.syntax import Relation
     >>> class Server(Sort): ...
     >>> votes, s = Relation(Server, Server), Server("s")
     >>> votes.name = "votes"

@@ -11,9 +11,9 @@ from itertools import product
 
 from attrs import field, frozen
 
-from everyway.proofs.language.formula import all_of
-from everyway.proofs.language.sort import Sort
+from everyway.proofs.language.builders import all_of
 from everyway.proofs.language.specification import Action, Specification
+from everyway.proofs.language.syntax import Sort
 
 from .action_instance import ActionInstance
 from .evaluation import Column, CompiledFormula, Element, Elements, Structures, TermValues, compile_formula

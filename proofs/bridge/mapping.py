@@ -16,10 +16,9 @@ from attrs import field, frozen
 
 from everyway.language import Envelope, Node, NodeId, Observer, Protocol, World
 from everyway.language.errors import ModelError
-from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Specification
 from everyway.proofs.language.structure import Structure
-from everyway.proofs.language.symbol import Function, Relation
+from everyway.proofs.language.syntax import Function, Relation, Sort
 from everyway.proofs.language.theory import Theory
 
 from .action_instance import format_element

@@ -7,10 +7,10 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.proofs.language.formula import And, format_formula
 from everyway.proofs.language.specification import Specification
 from everyway.proofs.language.structure import Structure, after
 from everyway.proofs.language.substitution import substitute
+from everyway.proofs.language.syntax import And, format_formula
 
 from .action_instance import ActionInstance, format_element
 

@@ -19,7 +19,7 @@ from everyway.models.gray_lamport import (
 )
 from everyway.proofs.bridge.evaluation import Element
 from everyway.proofs.bridge.mapping import Bridge, Fact
-from everyway.proofs.language.sort import Sort
+from everyway.proofs.language.syntax import Sort
 from everyway.proofs.theories.two_phase_commit import Manager, TwoPhaseCommit
 
 STATES = {

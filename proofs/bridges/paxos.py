@@ -12,7 +12,7 @@ from everyway.language import Envelope, Event, Node, NodeId, Observer
 from everyway.models.paxos import Accept, Acceptor, Learner, Paxos, Prepare, Proposal
 from everyway.proofs.bridge.evaluation import Element
 from everyway.proofs.bridge.mapping import Bridge, Fact, majorities, memberships
-from everyway.proofs.language.sort import Sort
+from everyway.proofs.language.syntax import Sort
 from everyway.proofs.theories import paxos as theory
 
 Theory = theory.Paxos

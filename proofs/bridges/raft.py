@@ -13,7 +13,7 @@ from everyway.models.raft import Raft
 from everyway.models.raft_server import RequestVote, Server, Vote
 from everyway.proofs.bridge.evaluation import Element
 from everyway.proofs.bridge.mapping import Bridge, Fact, majorities, memberships
-from everyway.proofs.language.sort import Sort
+from everyway.proofs.language.syntax import Sort
 from everyway.proofs.theories import raft_election as theory
 
 Theory = theory.RaftElection

@@ -13,7 +13,7 @@ from everyway.language import Event, Node, NodeId, Observer
 from everyway.models.two_phase_commit import Coordinator, Participant, Phase, TwoPhaseCommit, Yes
 from everyway.proofs.bridge.evaluation import Element
 from everyway.proofs.bridge.mapping import Bridge, Fact
-from everyway.proofs.language.sort import Sort
+from everyway.proofs.language.syntax import Sort
 from everyway.proofs.theories import two_phase_commit as theory
 
 Theory = theory.TwoPhaseCommit

@@ -23,9 +23,9 @@ from everyway.proofs.induction.counterexample import Disagreement
 from everyway.proofs.induction.prover import Outcome
 from everyway.proofs.induction.smallest import structure_of
 from everyway.proofs.induction.translation import Translation
-from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Action, Conjunct, Specification
 from everyway.proofs.language.structure import Structure, after
+from everyway.proofs.language.syntax import Sort
 from everyway.proofs.language.theory import symbols
 from everyway.proofs.solver import Answer, SolverLimits, check, new_solver
 

@@ -19,21 +19,10 @@ from attrs import field, frozen
 
 from everyway.language.errors import UsageError
 from everyway.proofs.bridge.evaluation import Column, CompiledFormula, Elements, Structures, compile_formula
-from everyway.proofs.language.formula import (
-    Atom,
-    Defined,
-    Equal,
-    Exists,
-    ForAll,
-    Formula,
-    Less,
-    Not,
-    all_of,
-    any_of,
-)
-from everyway.proofs.language.sort import Sort
+from everyway.proofs.language.builders import all_of, any_of
 from everyway.proofs.language.specification import Conjunct, Specification
 from everyway.proofs.language.substitution import substitute
+from everyway.proofs.language.syntax import Atom, Defined, Equal, Exists, ForAll, Formula, Less, Not, Sort
 
 Clause = tuple[int, ...]
 """Literals in ascending order. A literal is twice the atom's index, plus one if it is negated."""

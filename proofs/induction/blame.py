@@ -7,7 +7,8 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.proofs.language.formula import (
+from everyway.proofs.language.structure import Structure
+from everyway.proofs.language.syntax import (
     And,
     Atom,
     Defined,
@@ -18,9 +19,8 @@ from everyway.proofs.language.formula import (
     Implies,
     Not,
     Or,
+    Sort,
 )
-from everyway.proofs.language.sort import Sort
-from everyway.proofs.language.structure import Structure
 
 
 @frozen

@@ -8,9 +8,9 @@ from __future__ import annotations
 from attrs import frozen
 
 from everyway.language.errors import EverywayError
-from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Action, Conjunct, Specification
 from everyway.proofs.language.structure import Structure, Values, after
+from everyway.proofs.language.syntax import Sort
 
 
 class Disagreement(EverywayError):

@@ -15,7 +15,9 @@ from graphlib import CycleError, TopologicalSorter
 
 from attrs import frozen
 
-from everyway.proofs.language.formula import (
+from everyway.proofs.language.specification import Specification
+from everyway.proofs.language.step import Step
+from everyway.proofs.language.syntax import (
     And,
     Atom,
     Defined,
@@ -28,10 +30,8 @@ from everyway.proofs.language.formula import (
     Less,
     Not,
     Or,
+    Sort,
 )
-from everyway.proofs.language.sort import Sort
-from everyway.proofs.language.specification import Specification
-from everyway.proofs.language.step import Step
 
 Edge = tuple[type[Sort], type[Sort]]
 

@@ -15,8 +15,8 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Action, Conjunct, Specification
+from everyway.proofs.language.syntax import Sort
 from everyway.proofs.solver import Answer, SolverLimits, ask
 
 from .counterexample import CounterexampleToInduction, confirm_counterexample

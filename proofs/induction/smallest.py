@@ -5,8 +5,8 @@ from __future__ import annotations
 import itertools
 from typing import Any
 
-from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.structure import Structure
+from everyway.proofs.language.syntax import Sort
 from everyway.proofs.solver import Answer, SolverLimits, check, new_solver
 
 from .translation import Translation

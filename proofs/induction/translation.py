@@ -11,7 +11,9 @@ import itertools
 from collections.abc import Mapping
 from typing import Any
 
-from everyway.proofs.language.formula import (
+from everyway.proofs.language.specification import Specification
+from everyway.proofs.language.step import Step
+from everyway.proofs.language.syntax import (
     And,
     Atom,
     Defined,
@@ -24,12 +26,10 @@ from everyway.proofs.language.formula import (
     Less,
     Not,
     Or,
+    Relation,
+    Sort,
     Truth,
 )
-from everyway.proofs.language.sort import Sort
-from everyway.proofs.language.specification import Specification
-from everyway.proofs.language.step import Step
-from everyway.proofs.language.symbol import Relation
 
 Terms = Mapping[Sort, Any]
 """Maps variables to z3 terms."""

@@ -5,24 +5,11 @@ These are plain values. A theory can be printed and evaluated on finite structur
 
 from everyway.language.deprecation import deprecated
 
-from .formula import (
-    FALSE,
-    TRUE,
-    Formula,
-    all_of,
-    any_of,
-    empty,
-    exists,
-    for_all,
-    format_formula,
-    given,
-    never,
-)
-from .sort import Ordered, Quorum, Sort
+from .builders import all_of, any_of, empty, exists, for_all, given, never
 from .specification import Action, Conjunct, Derived, Specification
 from .step import Step, when
 from .structure import Structure, after, steps
-from .symbol import Function, Relation, constant
+from .syntax import FALSE, TRUE, Formula, Function, Ordered, Quorum, Relation, Sort, constant, format_formula
 from .theory import Theory, action, axiom, derived, goal, initially, lemma
 
 __all__ = [

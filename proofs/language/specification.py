@@ -6,10 +6,8 @@ from typing import Any
 
 from attrs import frozen
 
-from .formula import ForAll, Formula
-from .sort import Sort
 from .step import Step
-from .symbol import Function, Relation
+from .syntax import ForAll, Formula, Function, Relation, Sort
 
 
 @frozen(eq=False)

@@ -9,9 +9,8 @@ from attrs import evolve, frozen
 
 from everyway.language.errors import ModelError
 
-from .formula import TRUE, Atom, Equal, Formula, all_of, bound, variables_for
-from .sort import Sort
-from .symbol import Function, Relation
+from .builders import all_of, bound, variables_for
+from .syntax import TRUE, Atom, Equal, Formula, Function, Relation, Sort
 
 
 @frozen(eq=False)

@@ -10,7 +10,9 @@ from attrs import field, frozen
 
 from everyway.language.errors import ModelError
 
-from .formula import (
+from .specification import Action, Specification
+from .step import Edit
+from .syntax import (
     And,
     Atom,
     Defined,
@@ -23,11 +25,9 @@ from .formula import (
     Less,
     Not,
     Or,
+    Sort,
     Truth,
 )
-from .sort import Sort
-from .specification import Action, Specification
-from .step import Edit
 
 Values = Mapping[Sort, Any]
 """An assignment of elements to variables."""

@@ -4,8 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from .formula import And, Atom, Defined, Equal, Exists, ForAll, Formula, Iff, Implies, Less, Not, Or, Truth
-from .sort import Sort
+from .syntax import (
+    And,
+    Atom,
+    Defined,
+    Equal,
+    Exists,
+    ForAll,
+    Formula,
+    Iff,
+    Implies,
+    Less,
+    Not,
+    Or,
+    Sort,
+    Truth,
+)
 
 
 def substitute(formula: Formula, terms: Mapping[Sort, Sort]) -> Formula:

@@ -29,11 +29,25 @@ from typing import Any, ClassVar, TypeVar, get_type_hints
 from everyway.language.errors import ModelError
 from everyway.language.naming import spaced
 
-from .formula import And, Atom, Defined, Equal, Exists, ForAll, Formula, Iff, Implies, Less, Not, Or
-from .sort import Sort
 from .specification import Action, Conjunct, Derived, Specification
 from .step import Step
-from .symbol import Function, Relation
+from .syntax import (
+    And,
+    Atom,
+    Defined,
+    Equal,
+    Exists,
+    ForAll,
+    Formula,
+    Function,
+    Iff,
+    Implies,
+    Less,
+    Not,
+    Or,
+    Relation,
+    Sort,
+)
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 

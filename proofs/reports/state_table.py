@@ -12,9 +12,9 @@ from attrs import frozen
 
 from everyway.proofs.induction.blame import BlamedTuple, blame
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
-from everyway.proofs.language.sort import Sort
 from everyway.proofs.language.specification import Specification
 from everyway.proofs.language.structure import Structure
+from everyway.proofs.language.syntax import Sort
 
 Change = Literal["", "added", "removed"]
 

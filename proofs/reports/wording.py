@@ -8,8 +8,8 @@ from everyway.language.naming import enumerated
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.prover import Obligation, Outcome, Part, Proof
 from everyway.proofs.language import TRUE, Step, Theory, format_formula
-from everyway.proofs.language.formula import And, Equal
 from everyway.proofs.language.substitution import named, substitute
+from everyway.proofs.language.syntax import And, Equal
 
 from .state_table import instance_values
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from everyway.proofs.language import Conjunct, Formula
-from everyway.proofs.language.formula import And, ForAll, Implies, Not, all_of
+from everyway.proofs.language.builders import all_of
 from everyway.proofs.language.substitution import substitute
+from everyway.proofs.language.syntax import And, ForAll, Implies, Not
 
 
 def mutated(conjunct: Conjunct) -> Iterator[Conjunct]:

@@ -24,7 +24,7 @@ from everyway.proofs.language import (
     initially,
     when,
 )
-from everyway.proofs.language.formula import And, Exists, ForAll, Iff, Implies, Not, Or
+from everyway.proofs.language.syntax import And, Exists, ForAll, Iff, Implies, Not, Or
 
 
 class Node(Sort):

@@ -15,7 +15,7 @@ from everyway.proofs.bridge.grounding import Grounding
 from everyway.proofs.bridge.refinement import to_columns
 from everyway.proofs.induction.translation import Translation
 from everyway.proofs.language import exists, for_all, steps
-from everyway.proofs.language.formula import ForAll
+from everyway.proofs.language.syntax import ForAll
 
 TRANSLATION = Translation(SPECIFICATION)
 
