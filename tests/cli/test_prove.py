@@ -6,6 +6,8 @@ import json
 import os
 import re
 import signal
+import subprocess
+import sys
 import threading
 from pathlib import Path
 
@@ -241,3 +243,13 @@ def test_a_theorem_of_another_kind_is_delegated_to_its_command(everyway, monkeyp
     assert everyway("prove", "other").stdout == everyway("list").stdout
     assert "Usage: everyway prove other [OPTIONS]" in everyway("prove", "other", "--help").stdout
     assert everyway("prove", "other", "--timeout", "3").exit_code == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["prove", "list"])
+def test_listing_does_not_import_z3(command):
+    words = [sys.executable, "-P", "-X", "importtime", "-m", "everyway", command]
+    done = subprocess.run(words, capture_output=True, text=True, check=True)
+    imported = {line.rpartition("|")[2].strip() for line in done.stderr.splitlines()}
+    assert "everyway" in imported
+    assert "z3" not in imported

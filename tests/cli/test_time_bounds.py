@@ -109,12 +109,13 @@ def test_a_region_is_reported_with_both_sides_of_its_border(everyway) -> None:
     assert result.exit_code == 0
     text = " ".join(result.stdout.split())
     assert (
-        "agreement holds iff participant > 3·dmax - dmin and is violated iff participant ≤ 3·dmax - dmin"
-        in text
+        "agreement holds if and only if participant > 3·dmax - dmin "
+        "and is violated if and only if participant ≤ 3·dmax - dmin" in text
     )
+    assert "dmin = shortest message delay dmax = longest message delay" in text
     assert "violated delay 1..2 ms, participant 5 ms, coordinator any time" in text
     assert "holds delay 1..2 ms, participant 6 ms, coordinator any time" in text
-    assert "together the regions are everything (z3)" in text
+    assert "the answer covers all timings" in text
     report = json.loads(everyway(*words, "--delay", "1..10ms", "--json").stdout)
     assert report["is_complete"]
     assert report["violated"] == [
@@ -136,7 +137,7 @@ def test_a_region_is_reported_with_both_sides_of_its_border(everyway) -> None:
                 "1ms",
                 *(f"--timeout-of={r}=1s" for r in ("C", "participant")),
             ],
-            "nothing is unknown",
+            "there is nothing to solve for",
         ),
         (["--property", "agreement", "--network", "set"], "time bounds are for bag and fifo networks"),
     ],

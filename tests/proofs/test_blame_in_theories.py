@@ -13,7 +13,7 @@ LIKES, HAS, HAS_NOT, NOT_DONE = "likes(x, y)", "has(x, 3)", "no has(x, 5)", "no 
 
 
 @pytest.mark.parametrize(
-    ("formula", "guilty"),
+    ("formula", "blamed"),
     [
         (likes(n, m), {LIKES}),
         (~likes(n, m), {LIKES}),
