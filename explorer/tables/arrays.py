@@ -62,6 +62,14 @@ class GrowingArray:
         """Allocated memory, in bytes."""
         return self._room.nbytes
 
+    def item(self, at: int) -> int:
+        """Return one item of an array of integers; faster than indexing ``items``."""
+        return self._room.item(at)  # type: ignore[no-any-return]
+
+    def set_item(self, at: int, value: int) -> None:
+        """Replace one item of an array of integers."""
+        self._room[at] = value
+
     def read(self, at: Numbers | slice) -> Array:
         """Return a copy of some items."""
         return self.items[at].copy() if isinstance(at, slice) else self.items.take(at, 0)

@@ -1,12 +1,14 @@
 """Canonical rows: one representative for all states that differ only in the names of interchangeable nodes.
 
-Nodes are sorted by a signature. The few rows in which sorting leaves ties are resolved by individualisation and
-refinement, as in graph canonisation (McKay & Piperno, "Practical graph isomorphism, II", Journal of Symbolic
-Computation 60 (2014), section 2).
+Nodes are sorted by a signature. Where sorting leaves ties between nodes that differ, all orders of the tied nodes are
+tried in the kernel. If there are too many, the ties are resolved by individualisation and refinement, as in graph
+canonisation (McKay & Piperno, "Practical graph isomorphism, II", Journal of Symbolic Computation 60 (2014), section 2).
 """
 
 from __future__ import annotations
 
+import itertools
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
@@ -20,13 +22,15 @@ from everyway.explorer.renaming import (
 )
 
 from . import loops
-from .arrays import NONE, GrowingArray, distinct
+from .arrays import NONE, SLICE_SIZE, GrowingArray, distinct, slices
 from .kernel import Numbers, Rows
 from .permutations import Permutations
 
 OWN_SHIFT, OWN_MASK, OTHERS_MASK = 40, (1 << 22) - 1, (1 << 31) - 1
 """A signature is a sum of hashes. The node's own state fills the upper bits, so it decides the order first; all other
 parts add to the lower bits."""
+MAX_TIED_ORDERS = 720
+"""Ties with up to this many orders (6!) are broken by trying them all, which is faster than refinement in Python."""
 
 
 class Canonicalizer:
@@ -43,6 +47,9 @@ class Canonicalizer:
         others = {names[i]: f"other {self._group_of[k]}" for k, i in enumerate(self._columns)}
         self._hidden = [CachingSerializer(others | {names[i]: "self"}) for i in self._columns]
         """For each node, a serialiser that hides the names of the other nodes."""
+        self._serialize = CachingSerializer({})
+        self._hashes: list[GrowingArray] = []
+        """For each part, a hash of each value."""
         self._exact: dict[tuple[int, ...], tuple[int, ...]] = {}
 
     def canonical(self, rows: Rows) -> Rows:
@@ -59,8 +66,7 @@ class Canonicalizer:
         rows = rows.take(first, 0)
         rows, is_tied = loops.sort(model, rows, self._signatures(rows), self._swaps)
         if is_tied.any():
-            tied = model.layout.unpacked(rows[is_tied])
-            rows[is_tied] = model.layout.packed([self._resolved(tuple(values)) for values in tied])
+            rows[is_tied] = self._break_ties(rows[is_tied])
         return rows.take(which, 0)
 
     def fingerprints(self, rows: Rows) -> Rows:
@@ -166,6 +172,45 @@ class Canonicalizer:
             variable, key = self._tables.layout.cells[self._tables.cells.index(part)]
             return serialize(("variable", variable), {}) + serialize(key, hidden)
         return serialize(("part", part), {})
+
+    def _break_ties(self, rows: Rows) -> Rows:
+        """Return the canonical form of sorted rows in which tied nodes differ."""
+        signatures, layout = self._signatures(rows), self._model.layout
+        is_boundary = (np.diff(signatures) != 0) | (np.diff(self._group_of) != 0)
+        pattern_of, firsts = distinct(is_boundary.astype(np.int64))
+        for pattern, first in enumerate(firsts.tolist()):
+            ties = np.split(np.arange(len(self._columns)), 1 + np.flatnonzero(is_boundary[first]))
+            at = np.flatnonzero(pattern_of == pattern)
+            if math.prod(math.factorial(len(tie)) for tie in ties) > MAX_TIED_ORDERS:
+                rows[at] = layout.packed([self._resolved(tuple(row)) for row in layout.unpacked(rows[at])])
+                continue
+            choices = itertools.product(*(itertools.permutations(tie.tolist()) for tie in ties))
+            orders = np.array([list(itertools.chain(*choice)) for choice in choices], np.int64)
+            for some in slices(len(at), SLICE_SIZE // len(orders)):
+                rows[at[some]] = self._least_permutation(rows[at[some]], orders)
+        return rows
+
+    def _least_permutation(self, rows: Rows, orders: Numbers) -> Rows:
+        """Permute each row in all of some orders; return the result with the least hash."""
+        keys = np.tile(orders, (len(rows), 1))
+        permuted, _ = loops.sort(self._model, rows.repeat(len(orders), 0), keys, self._swaps)
+        least = self._row_hashes(permuted).reshape(len(rows), -1).argmin(1)
+        return permuted.take(np.arange(len(rows)) * len(orders) + least, 0)
+
+    def _row_hashes(self, rows: Rows) -> Numbers:
+        """Return a hash of each row that depends neither on value numbers nor on which empty channels exist."""
+        hashes, channels = np.zeros(len(rows), np.int64), set(self._tables.channels.values())
+        for index, part in enumerate(self._model.parts):
+            if index == len(self._hashes):
+                self._hashes.append(GrowingArray(np.int64))
+            known, numbers = self._hashes[index], self._model.layout.column(rows, index)
+            known.add(np.full(len(part.values) - known.count, NONE))
+            if index in channels:
+                known.items[0] = 0
+            for number in set(numbers[known.read(numbers) == NONE].tolist()):
+                known.items[number] = digest(part.name.encode(), self._serialize(part.values[number]))
+            hashes += known.read(numbers)
+        return hashes
 
     def _resolved(self, values: tuple[int, ...]) -> tuple[int, ...]:
         """Return the canonical form of a sorted row in which tied nodes differ."""

@@ -322,7 +322,7 @@ class Checkpoints:
         try:
             if not self._replay(stored, search):
                 raise OutdatedError("the model answers differently")
-            _restore_search(search, stored)
+            _restore_search(search, stored, is_upgraded=True)
             now = self._provenance_of(search)
             # Format 6 does not say what the model read, and is older than the corrected premises and symmetry.
             doubtful = {PropertyKind.EVERY_STEP, *([PropertyKind.NO_DEADLOCK] if search.symmetry else [])}
@@ -394,16 +394,18 @@ def _write_array(file: BinaryIO, count: int, read: Callable[[slice], Array]) -> 
         file.write(read(some).tobytes())
 
 
-def _restore_search(search: TableSearch, stored: StoredCheckpoint) -> None:
+def _restore_search(search: TableSearch, stored: StoredCheckpoint, *, is_upgraded: bool = False) -> None:
     """Restore the states and counts of a search whose tables are those of the checkpoint."""
     model, values = search.model, stored.contents["values"]
     search.change_layout(model.wider())
-    rewritten = LayoutChange(stored.layout, model.layout)
-    starts = search.store.read("rows", slice(0, min(search.store.count, values["states"])))
-    if not np.array_equal(starts, rewritten(np.array(stored.array("rows")[: len(starts)]))):
+    count = min(search.store.count, values["states"])
+    starts = _stored_rows(search, stored, slice(0, count), is_upgraded)
+    if not np.array_equal(starts, search.store.read("rows", slice(0, count))):
         raise OutdatedError("the initial states differ")
-    _restore_states(search, stored, rewritten)
-    search.worker.expander.livelocks.learn_again(rewritten(stored.array("rounds")))
+    _restore_states(search, stored, is_upgraded)
+    search.worker.expander.livelocks.learn_again(
+        LayoutChange(stored.layout, model.layout)(stored.array("rounds"))
+    )
     search.order.restore({name: stored.array(name) for name in search.order.arrays()})
     found = {position: (number, is_step) for position, (number, is_step) in values["found"]}
     search.tally = Tally(ends=values["ends"], premises=Counter(dict(values["premises"])), found=found)
@@ -413,14 +415,23 @@ def _restore_search(search: TableSearch, stored: StoredCheckpoint) -> None:
     search.started -= values["seconds"]
 
 
-def _restore_states(search: TableSearch, stored: StoredCheckpoint, rewritten: LayoutChange) -> None:
+def _stored_rows(search: TableSearch, stored: StoredCheckpoint, some: slice, is_upgraded: bool) -> Array:
+    """Return stored rows in the search's layout. Another version may have chosen other canonical representatives."""
+
+    def convert() -> Array:
+        rows = LayoutChange(stored.layout, search.model.layout)(np.array(stored.array("rows")[some]))
+        return search.worker.canonical(rows) if is_upgraded else rows
+
+    return search._retry_with_wider_rows(convert)
+
+
+def _restore_states(search: TableSearch, stored: StoredCheckpoint, is_upgraded: bool) -> None:
     """Fill the store, which already holds the initial states. It may be of another kind than the one saved."""
     store, count = search.store, stored.contents["values"]["states"]
     for some in slices(count, first=store.count):
-        rows, parents, found_by = (np.array(stored.array(name)[some]) for name in COLUMNS[:3])
-        store.add(
-            Successors(rewritten(rows), parents.astype(np.int64), found_by, np.zeros(len(rows), np.bool_))
-        )
+        rows = _stored_rows(search, stored, some, is_upgraded)
+        parents, found_by = (np.array(stored.array(name)[some]) for name in ("parents", "found_by"))
+        store.add(Successors(rows, parents.astype(np.int64), found_by, np.zeros(len(rows), np.bool_)))
         store.flush(are_new=True)
     for some in slices(count) if search.tables.late else ():
         store.note_onward(np.arange(some.start, some.stop), np.array(stored.array("onward")[some]))

@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 import numpy as np
 
 from everyway.explorer.memory import MemoryBudget
+from everyway.explorer.reads import Parts
 from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.verdict import Path, Verdict, Visit
@@ -135,13 +136,16 @@ class ExploredStates(BoundedSearch):
 
     def path_to(self, number: int, prop: Property | None = None) -> Path:
         """Return the path on which a state was first reached. With ``prop``, append a step that violates it."""
-        worlds = []
+        numbers = []
         while number >= len(self.starts):
-            worlds.append(self.world(number))
+            numbers.append(number)
             number = self.store.read("parents", np.array([number])).item()
         path = [Visit(None, self.starts[number])]
-        while worlds:
-            path.append(self._step_to(path[-1].state, worlds.pop()))
+        for some in slices(len(numbers), MAX_READ_BLOCK):
+            for world in self.tables.worlds_of(self.store.read("rows", np.array(numbers[::-1][some]))):
+                path.append(
+                    self._step_to(path[-1].state, world.world() if isinstance(world, Parts) else world)
+                )
         if prop is not None:
             path.append(self._breaking(prop, path[-1].state))
         return tuple(path)

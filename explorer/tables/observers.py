@@ -61,6 +61,12 @@ class ObserverTable:
         word, shift, _ = self._model.layout.place(self.part)
         rows[:, word] += after.take(which) - memory << shift
 
+    def next_value(self, value: int, move: int) -> int:
+        """Return the observer's value number after one move."""
+        while (after := self._after(value << 32 | self._kind(self._event(move)))) == UNKNOWN:
+            self._learn(value << 32 | move)
+        return after
+
     def _after(self, key: int) -> int:
         """Return the observer's next value for a key of ``_known``, or ``UNKNOWN``."""
         if key not in self._known:

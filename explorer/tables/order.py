@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Mapping
 
 import numpy as np
@@ -61,6 +62,17 @@ class BreadthFirst:
             self._left_out.add(gaps[gaps[:, 0] < gaps[:, 1]])
         self.passed = end
         return left_out
+
+    def pass_levels(self, count: int, parents: Numbers) -> None:
+        """Mark the next ``count`` states as expanded, although they span several levels.
+
+        ``parents`` holds the parent of each state that this has added. A level must have been finished before.
+        """
+        first, ascending = self._count, parents.tolist()
+        self.passed += count
+        self.level, self._end = self.level + 1, first
+        while self._end < self.passed:
+            self.level, self._end = self.level + 1, first + bisect_left(ascending, self._end)
 
     def is_expanded(self) -> Mask:
         """Return which states were expanded."""

@@ -128,7 +128,10 @@ class ProtocolParts:
 
     def worlds_of(self, rows: Rows) -> list[Parts]:
         """Decode rows for the evaluation of properties."""
-        numbers = self.model.layout.unpacked(rows)
+        return self.worlds_from(self.model.layout.unpacked(rows))
+
+    def worlds_from(self, numbers: Sequence[Sequence[int]]) -> list[Parts]:
+        """Decode states that are given by their value numbers."""
         columns = list(zip(*numbers, strict=True))
 
         def values(part: int) -> list[Any]:

@@ -25,14 +25,16 @@ from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.errors import ModelError
 from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 from everyway.language.system import System
 
-from .arrays import NONE, distinct, slices
+from .arrays import NONE, distinct, equal, slices
 from .expansion import Expander
 from .explored import ExploredStates
 from .kernel import Numbers
 from .order import Beam, BreadthFirst, DepthFirst
+from .scout import MAX_QUEUE, Scout
 from .states import MemoryStore, Store, Successors
 from .symmetry import NotSymmetricError
 from .verdicts import verdicts, violated_so_far
@@ -46,6 +48,8 @@ FIRST_LASSO_SEARCH, LASSO_SEARCH_FACTOR = 1_000, 8
 """Lassos are first searched for at this number of states, and again each time it has grown by this factor."""
 MAX_STATES_BEYOND_DEPTH = 5_000
 """Number of states at and beyond the depth limit that are searched for livelocks."""
+NARROW_LEVEL, FIRST_SCOUTED_LEVEL = 16, 50
+"""Levels of at most this many states are expanded together, from this depth on; see ``scout.py``."""
 
 
 class CheckpointWriter(Protocol):
@@ -119,6 +123,7 @@ class TableSearch(ExploredStates):
             Beam(self._width) if self._width else BreadthFirst() if self.is_shortest else DepthFirst()
         )
         self.starts = []
+        self._next_scouted_level = FIRST_SCOUTED_LEVEL
         self.judged = 0
         """The number of states on which the properties were evaluated; fewer than all only if time ran out."""
         self.tally = Tally()
@@ -134,7 +139,11 @@ class TableSearch(ExploredStates):
                 if not self.starts:
                     self.begin(self.limits.max_states)
                 self._commit_new_states()
-                while not self._must_stop() and len(numbers := self.order.next(self._block_size)):
+                while not self._must_stop():
+                    if self._expand_narrow_levels():
+                        continue
+                    if not len(numbers := self.order.next(self._block_size)):
+                        break
                     self._expand_batch(numbers)
                 if self.stopped_by or not self._finds_new_livelocks():
                     return
@@ -206,6 +215,65 @@ class TableSearch(ExploredStates):
         if self.order.is_waiting or self.store.gathered >= self.store.flush_size:
             self._commit_new_states()
             self._search_for_lassos()
+
+    def _expand_narrow_levels(self) -> bool:
+        """Expand many levels in one batch if they are narrow; return whether any state was expanded."""
+        order, store = self.order, self.store
+        if (
+            not isinstance(order, BreadthFirst)
+            or order.level < self._next_scouted_level
+            or not order.is_waiting
+            or not 0 < store.count - order.passed <= NARROW_LEVEL
+            or (self._width or MAX_BLOCK) < 2 * MAX_QUEUE
+            or self._block
+            or self.symmetry is not None
+            or not isinstance(store, MemoryStore)
+        ):
+            return False
+        room = (self.limits.max_states or math.inf) - store.count
+        self._retry_with_wider_rows(self._sync_sources)
+        states = Scout(self.tables, store).predict(
+            order.passed, int(min(store.count, MAX_BLOCK, room / 2)), self._max_depth - order.level - 1
+        )
+        first, level = store.count, order.level
+        if count := self._retry_with_wider_rows(partial(self._expand_predicted, states, room)):
+            order.pass_levels(count, store.read("parents", slice(first, store.count)))
+            self._commit_new_states()
+            self._search_for_lassos()
+        # Back off where predictions fail, so that they take a small share of the time.
+        self._next_scouted_level = (
+            order.level + max(0, NARROW_LEVEL - (order.level - level)) + (len(states) - count)
+        )
+        return count > 0
+
+    def _sync_sources(self) -> None:
+        if not self.tables.is_arranged:
+            self.tables.arrange(0)
+        self.model.sync()
+
+    def _expand_predicted(self, states: Sequence[Sequence[int]], room: float) -> int:
+        """Expand the longest prefix of some states that breadth-first search would expand next; return its length."""
+        self.model.sync()
+        first, waiting = self.order.passed, self.store.count - self.order.passed
+        rows = self.model.layout.packed(states)
+        while len(rows):
+            numbers = np.arange(first, first + len(rows))
+            try:
+                tally, successors = self.worker.expand(numbers, rows, None, self.tally.found)
+            except ModelError:
+                return 0  # ordinary batches raise it with its schedule
+            new = successors.only(np.flatnonzero(self.store.find(successors.rows) == NONE))
+            new = new.only(distinct(new.rows)[1])
+            count = min(len(new.rows), max(0, len(rows) - waiting))
+            is_right = equal(new.rows[:count], rows[waiting:][:count])
+            is_right &= new.parents[:count] < numbers[waiting:][:count]
+            correct = waiting + int(np.append(is_right, False).argmin())
+            if correct >= len(rows) and len(new.rows) <= room:
+                self.store.add(successors)
+                self.tally.add(tally)
+                break
+            rows = rows[: correct if correct < len(rows) else len(rows) // 2]
+        return len(rows)
 
     def _try_expand(self, numbers: Numbers, room: float = math.inf) -> bool:
         """Expand some states, unless they have more than ``room`` successors; return whether they were expanded."""

@@ -9,7 +9,8 @@ of *moves*. A move changes some parts, and then either completes a step or conti
 from __future__ import annotations
 
 import weakref
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -17,7 +18,7 @@ import numpy as np
 from everyway.explorer.memory import MemoryBudget
 from everyway.language.equality import refuse_difference
 
-from .arrays import GrowingArray, RowSet, slices
+from .arrays import NONE, GrowingArray, RowSet, slices
 from .layout import LayoutChange, RowLayout, RowOverflowError
 
 MAX_DENSE_ENTRIES = 1 << 18
@@ -137,6 +138,7 @@ class TransitionTables:
         self._journaled: list[Callable[[int], object]] = []
         self._sets: weakref.WeakSet[RowSet] = weakref.WeakSet()
         self._is_settled = False
+        self._syncs = True
 
         # The arrays that the kernel reads; ``sync`` updates them.
         self.lookups, self.moves, self.puts = GrowingArray(LOOKUP), GrowingArray(MOVE), GrowingArray(np.int32)
@@ -233,7 +235,41 @@ class TransitionTables:
             for some in slices(len(queries), QUERIES_PER_MEMORY_CHECK):
                 self.replay([(*query, self.visited) for query in queries[some]])
                 self.memory.claim((some.stop - some.start) * BYTES_PER_ENTRY)
-        self.sync()
+        if self._syncs:
+            self.sync()
+
+    @contextmanager
+    def unsynced(self) -> Iterator[None]:
+        """Within the context, queries do not update the kernel's arrays, and so cannot overflow the row layout."""
+        self._syncs = False
+        try:
+            yield
+        finally:
+            self._syncs = True
+
+    def entry(self, lookup: int, value: int, *, is_new: bool) -> int:
+        """Return one entry, evaluating it if necessary. ``is_new`` says that the value is newer than the last ``sync``."""
+        if not (stored := self._stored_entry(lookup, value, is_new)):
+            self.replay([(lookup, value, self.visited)])
+            stored = self._stored_entry(lookup, value, is_new)
+        return stored ^ KNOWN_BIT
+
+    def _stored_entry(self, lookup: int, value: int, is_new: bool) -> int:
+        if (first := self._firsts[lookup]) != SPARSE:
+            return self.entries.item(first + value)
+        key = lookup << 32 | value
+        if is_new or key in self._new_sparse_entries:
+            return self._new_sparse_entries.get(key, 0)
+        [at] = self.sparse_keys.find(np.array([[key]])).tolist()
+        return 0 if at == NONE else self.sparse_entries.item(at)
+
+    def part_of(self, lookup: int) -> int:
+        """Return the part that a lookup reads."""
+        return self._part_of[lookup]
+
+    def moves_of(self, entry: int) -> range:
+        """Return the numbers of the moves that an entry lists."""
+        return range(entry, entry + self._runs[entry])
 
     def journaled(self, do: Callable[[int], object]) -> Callable[..., None]:
         """Wrap a function that extends the tables without being a lookup, so that its calls are recorded in the
@@ -260,7 +296,7 @@ class TransitionTables:
                 if self._firsts[what] == SPARSE:
                     self._new_sparse_entries[what << 32 | about] = entry
                 else:
-                    self.entries.items[self._firsts[what] + about] = entry
+                    self.entries.set_item(self._firsts[what] + about, entry)
             self.journal.append((what, about, self.visited))
 
     # Rows.

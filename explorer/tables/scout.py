@@ -1,0 +1,145 @@
+"""Lookahead for deep, narrow state spaces.
+
+A batch has a fixed cost of several hundred microseconds, which dominates if every level has only a few states. The
+scout follows the tables in plain Python instead, and predicts the states that breadth-first search will expand next,
+across many levels. The search expands them as one batch and keeps the prefix that was predicted correctly. So a wrong
+prediction costs time, but cannot change a result.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+
+import numpy as np
+
+from everyway.explorer.reads import Parts
+from everyway.language.boundary import boundary_of
+from everyway.language.errors import ModelError
+
+from .arrays import NONE
+from .encoding import Source
+from .protocol import ProtocolTables
+from .states import Store
+
+MAX_QUEUE = 64
+"""The scout stops when this many states are waiting; from there on, ordinary batches are faster."""
+
+Values = tuple[int, ...]
+"""A state, as the value numbers of its parts."""
+
+
+class _NewPartError(Exception):
+    """The state has gained a part, so the scout's states are too short."""
+
+
+class Scout:
+    """Predicts the next states of a breadth-first search without symmetry.
+
+    Args:
+        tables: the encoded system.
+        store: the visited states.
+    """
+
+    def __init__(self, tables: ProtocolTables, store: Store) -> None:
+        self._tables, self._model, self._store = tables, tables.model, store
+        self._boundary = boundary_of(tables.system)
+        self._sizes = [len(part.values) for part in self._model.parts]
+        """The number of values of each part so far. No stored state has a newer value."""
+
+    def predict(self, first: int, max_states: int, max_levels: float) -> list[Values]:
+        """Return the states to expand next, in order, beginning with the stored states from number ``first`` on."""
+        model = self._model
+        stored = self._store.read("rows", slice(first, self._store.count))
+        queue: list[Values] = list(map(tuple, model.layout.unpacked(stored)))
+        seen, done, level, level_end = set(queue), 0, 0, len(queue)
+        # An error of the model is raised again, with its schedule, if the search gets that far.
+        with model.unsynced(), suppress(ModelError, _NewPartError):
+            while done < min(len(queue), max_states) and len(queue) - done <= MAX_QUEUE:
+                if done == level_end:
+                    level, level_end = level + 1, len(queue)
+                if level >= max_levels or (successors := self._successors(queue[done])) is None:
+                    break
+                for state in successors:
+                    if state not in seen:
+                        seen.add(state)
+                        if not self._is_stored(state):
+                            queue.append(state)
+                done += 1
+                model.visited = first + len(queue)
+        return queue[:done]
+
+    def _is_stored(self, state: Values) -> bool:
+        if any(map(int.__ge__, state, self._sizes)):
+            return False
+        layout = self._model.layout
+        row = [0] * layout.words
+        for word, shift, number in zip(layout.word.tolist(), layout.shift.tolist(), state, strict=True):
+            row[word] |= number << shift
+        return bool(self._store.find(np.array([row], np.int64))[0] != NONE)
+
+    def _successors(self, state: Values) -> list[Values] | None:
+        """Return the targets of all steps out of a state, in order; None if that is left to the search."""
+        tables = self._tables
+        if self._boundary is not None and not self._is_within(state):
+            return []
+        steps = self._steps(state, tables.ordinary)
+        if tables.late:
+            if any(self._is_progress(state, *step) for step in steps):
+                steps += self._steps(state, tables.premature)
+            else:
+                late = self._steps(state, tables.late)
+                if sum(not self._model.move_list[move].is_cut for move, _ in late) > 1:
+                    return None  # they may wait for each other
+                steps += late
+        if tables.others:
+            steps += self._steps(state, tables.others)
+        for observer in tables.observer_tables:
+            for move, after in steps:
+                after[observer.part] = observer.next_value(after[observer.part], move)
+        return [tuple(after) for _, after in steps]
+
+    def _is_within(self, state: Values) -> bool:
+        assert self._boundary is not None
+        [world] = self._tables.worlds_from([state])
+        with self._tables.time_limit:
+            return bool(self._boundary(world.world() if isinstance(world, Parts) else world))
+
+    def _is_progress(self, before: Values, move: int, after: Sequence[int]) -> bool:
+        """Return whether a step delays late timeouts."""
+        made = self._model.move_list[move]
+        changes = (
+            part.matters and old != new
+            for part, old, new in zip(self._model.parts, before, after, strict=False)
+        )
+        return not made.is_cut and (bool(made.action.writes) or any(changes))
+
+    def _steps(self, state: Values, sources: Iterable[Source]) -> list[tuple[int, list[int]]]:
+        steps: list[tuple[int, list[int]]] = []
+        for source in sources:
+            self._follow(source.lookup, state, steps)
+        return steps
+
+    def _follow(self, lookup: int, state: Sequence[int], steps: list[tuple[int, list[int]]]) -> None:
+        """Append the move and the target of each step that a lookup leads to, like ``follow`` in the kernel."""
+        entry = -lookup
+        while entry < 0:
+            entry = self._entry(-entry, state)
+        for number in self._model.moves_of(entry):
+            move, after = self._model.move_list[number], list(state)
+            for part, old, new in move.changes:
+                after[part] += new - old
+            for put in move.puts:
+                after[self._model.part_of(put)] = self._entry(put, after)
+            if move.then:
+                self._follow(move.then, after, steps)
+            else:
+                steps.append((number, after))
+
+    def _entry(self, lookup: int, state: Sequence[int]) -> int:
+        model = self._model
+        part = model.part_of(lookup)
+        entry = model.entry(lookup, state[part], is_new=state[part] >= self._sizes[part])
+        if len(model.parts) > len(state):
+            raise _NewPartError
+        return entry
