@@ -198,14 +198,14 @@ class Canonicalizer:
         return permuted.take(np.arange(len(rows)) * len(orders) + least, 0)
 
     def _row_hashes(self, rows: Rows) -> Numbers:
-        """Return a hash of each row that depends neither on value numbers nor on which empty channels exist."""
-        hashes, channels = np.zeros(len(rows), np.int64), set(self._tables.channels.values())
+        """Return a hash of each row that depends neither on value numbers nor on which optional parts exist."""
+        hashes = np.zeros(len(rows), np.int64)
         for index, part in enumerate(self._model.parts):
             if index == len(self._hashes):
                 self._hashes.append(GrowingArray(np.int64))
             known, numbers = self._hashes[index], self._model.layout.column(rows, index)
             known.add(np.full(len(part.values) - known.count, NONE))
-            if index in channels:
+            if part.is_optional:
                 known.items[0] = 0
             for number in set(numbers[known.read(numbers) == NONE].tolist()):
                 known.items[number] = digest(part.name.encode(), self._serialize(part.values[number]))
@@ -265,7 +265,7 @@ class Canonicalizer:
                     self._role(k, ends.get(k), hidden)
                     + self._written(k, part.values[value], CachingSerializer(hidden))
                     for k, (part, value) in enumerate(zip(self._model.parts, values, strict=True))
-                    if value or k not in ends  # channels added later must not change the order of colours
+                    if value or not part.is_optional  # parts added later must not change the order of colours
                 )
                 seen[column] = (colours[column], digest(*views))
             ranks = {key: rank for rank, key in enumerate(sorted(set(seen.values())))}

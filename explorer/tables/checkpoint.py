@@ -314,6 +314,9 @@ class Checkpoints:
             model.replay(stored.array("journal")[len(model.journal) :].tolist())
         except LookupError:  # a query refers to a value that did not occur this time
             return False
+        if search.tables.encodings:
+            search._reset()
+            search.begin()
         if [len(part.values) for part in model.parts] != stored.contents["values"]["sizes"]:
             return False
         return "answers" not in stored.contents or stored.contents["answers"] == self._digest_tables(search)

@@ -10,7 +10,6 @@ from typing import Any, TypeVar
 import numpy as np
 
 from everyway.explorer.memory import MemoryBudget
-from everyway.explorer.reads import Parts
 from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.verdict import Path, Verdict, Visit
@@ -143,9 +142,7 @@ class ExploredStates(BoundedSearch):
         path = [Visit(None, self.starts[number])]
         for some in slices(len(numbers), MAX_READ_BLOCK):
             for world in self.tables.worlds_of(self.store.read("rows", np.array(numbers[::-1][some]))):
-                path.append(
-                    self._step_to(path[-1].state, world.world() if isinstance(world, Parts) else world)
-                )
+                path.append(self._step_to(path[-1].state, self.tables.decode(world)))
         if prop is not None:
             path.append(self._breaking(prop, path[-1].state))
         return tuple(path)

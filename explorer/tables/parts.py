@@ -96,7 +96,9 @@ class ProtocolParts:
         if (sender, to) not in self.channels:
             ends = self.names[sender], self.names[to]
             empty = self.system.network_between(*ends).empty_link
-            self.channels[sender, to] = self.model.part("messages from {} to {}".format(*ends), empty)
+            self.channels[sender, to] = self.model.part(
+                "messages from {} to {}".format(*ends), empty, is_optional=True
+            )
         return self.channels[sender, to]
 
     def numbers_of(self, world: World) -> list[int]:
@@ -155,6 +157,10 @@ class ProtocolParts:
             repeat(None) if self.clock is None else values(self.clock),
         )
         return list(made)
+
+    def decode(self, parts: Parts) -> World:
+        """Return the world for a result of ``worlds_of``."""
+        return parts.world()
 
     def _in_flight(self, numbers: Sequence[int]) -> tuple[Mailbox, ...]:
         boxes: list[list[tuple[int, int, int]]] = [[] for _ in self.names]
@@ -229,6 +235,14 @@ class ProtocolParts:
                 yield self.observers[position], field
             case "variable":
                 yield self.cells[position], field
+
+    def grows(self, read: Read) -> bool:
+        """Return whether a new part can change the result of a read."""
+        return read.part == "messages"
+
+    def value_counts(self) -> dict[str, int]:
+        """Return the number of values of each part."""
+        return {part.name: len(part.values) for part in self.model.parts}
 
     def pieces(self, part: int, number: int) -> Iterator[tuple[str, Any]]:
         """Yield the named components of a part's value, for reports of growth."""

@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.reads import Parts, Read
+from everyway.explorer.reads import Read
 from everyway.explorer.renaming import IDENTITY
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.state_constraint import boundary_atom
@@ -106,7 +106,8 @@ class _PropertyCache:
         self.shown: KeyFields = []
         self.renamed_fields: dict[tuple[int, bool], KeyFields] = {}
         """The key fields under each permutation; see ``PropertyTables._renamed_fields``."""
-        self.channels = 0
+        self.revision = (0, 0)
+        """The encoding and the number of parts for which the cache is valid."""
         self.symmetric: set[Hashable] = set()
         """Under a large symmetry group: the views whose whole orbit is known to have one result."""
         self.views = 0
@@ -205,10 +206,11 @@ class PropertyTables:
         if prop not in self._caches:
             self._caches[prop] = _PropertyCache(prop, self._tables.recorder())
         cached = self._caches[prop]
-        if cached.channels != len(self._tables.channels):
-            cached.channels = len(self._tables.channels)
-            if any(read.part == "messages" for read in cached.reads):
+        if cached.revision != (revision := (self._tables.encodings, len(self._tables.model.parts))):
+            if cached.revision[0] != revision[0] or any(map(self._tables.grows, cached.reads)):
+                cached.symmetric = set()
                 self._rebuild_fields(cached)
+            cached.revision = revision
         return cached
 
     def _keys(self, cached: _PropertyCache, cases: Cases) -> Rows:
@@ -366,10 +368,9 @@ class PropertyTables:
                 try:
                     answers.append(recorder.ask(results, worlds, action))
                 except ModelError:
-                    if (
-                        not is_renamed
-                    ):  # repeat without recording, for a traceback through the user's own code
-                        plain = [world.world() if isinstance(world, Parts) else world for world in worlds]
+                    if not is_renamed:
+                        # Repeat without recording, for a traceback through the user's own code.
+                        plain = [self._tables.decode(world) for world in worlds]
                         results(*plain, *([] if action is None else [action]))
                         raise
                     answers.append(RAISED)

@@ -48,6 +48,7 @@ class ProtocolTables(ProtocolParts):
         super().__init__(system, time_limit)
         self.symmetry: Symmetry | None = None
         """The symmetry reduction in use, if any."""
+        self.encodings = 0
         self._memo: dict[Hashable, int] = {}
         self.awaited: list[tuple[frozenset[int], frozenset[int], frozenset[int]]] = [(frozenset(),) * 3]
         """What timeouts wait for, as triples: the reachable awaited nodes; the nodes whose messages and writes delay
@@ -123,6 +124,10 @@ class ProtocolTables(ProtocolParts):
     def is_arranged(self) -> bool:
         """Whether the sources cover all channels."""
         return self._arranged == len(self.channels)
+
+    def reencode(self) -> bool:
+        """Return False: unlike shared variables, a protocol keeps its encoding throughout a search."""
+        return False
 
     def _handles(self, i: int, occasion: Occasion) -> bool:
         return any(handlers_for(type(start[self.names[i]]), occasion) for start in self.system._starts)

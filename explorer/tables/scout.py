@@ -13,7 +13,6 @@ from contextlib import suppress
 
 import numpy as np
 
-from everyway.explorer.reads import Parts
 from everyway.language.boundary import boundary_of
 from everyway.language.errors import ModelError
 
@@ -103,7 +102,7 @@ class Scout:
         assert self._boundary is not None
         [world] = self._tables.worlds_from([state])
         with self._tables.time_limit:
-            return bool(self._boundary(world.world() if isinstance(world, Parts) else world))
+            return bool(self._boundary(self._tables.decode(world)))
 
     def _is_progress(self, before: Values, move: int, after: Sequence[int]) -> bool:
         """Return whether a step delays late timeouts."""

@@ -140,6 +140,8 @@ class TableSearch(ExploredStates):
                     self.begin(self.limits.max_states)
                 self._commit_new_states()
                 while not self._must_stop():
+                    if self.order.passed < self.store.count and self.tables.reencode():
+                        self.restart()
                     if self._expand_narrow_levels():
                         continue
                     if not len(numbers := self.order.next(self._block_size)):
@@ -152,6 +154,12 @@ class TableSearch(ExploredStates):
                 self._must_stop()
                 return
             self._reset()  # restart with the new timeouts, so that all paths are shortest again
+
+    def restart(self) -> None:
+        """Start again from the initial states, because the encoding has changed."""
+        self._reset()
+        self.begin(self.limits.max_states)
+        self._commit_new_states()
 
     def begin(self, max_states: int | None = None) -> None:
         """Store the initial states, at most ``max_states`` of them."""
@@ -457,7 +465,7 @@ class TableSearch(ExploredStates):
     def _finish(self) -> None:
         """Complete the statistics from the tally."""
         self._update_statistics()
-        self.tally.summarize(self.model, self.statistics)
+        self.tally.summarize(self.tables, self.statistics)
         for some in slices(self.store.count, first=self.judged):
             self.statistics.spent += self.tables.spent(self.store.read("rows", some))
         for position, count in (+self.tally.premises).items():

@@ -183,7 +183,11 @@ class Symmetry(Permutations):
         return None
 
     def check_act(
-        self, name: str, arguments: tuple[Any, ...], call: Callable[..., Sequence[Hashable] | NeedsCell]
+        self,
+        name: str,
+        arguments: tuple[Any, ...],
+        call: Callable[..., Sequence[Hashable] | NeedsCell],
+        rename_need: Callable[[Any, Mapping[str, str]], Any] | None = None,
     ) -> NeedsCell | None:
         """Check that an action on shared variables commutes with all permutations for one call.
 
@@ -191,6 +195,7 @@ class Symmetry(Permutations):
             name: the action's name.
             arguments: its arguments, and the variables that it read.
             call: takes these, and returns the writes for each outcome of ``pick``.
+            rename_need: renames what a call needs, if that is not the number of a cell.
 
         Returns a variable that must be looked up first because a permuted call reads it; otherwise None. Raises
         ``NotSymmetricError`` if the check fails.
@@ -204,6 +209,7 @@ class Symmetry(Permutations):
                     Counter(id(self.aliases.of(way, names)) for way in ways).items()
                 ),
                 lambda some: f"{spaced(name)} does something else when {some} swap names",
+                rename_need=rename_need,
             )
         except _MoreToReadError as error:
             return NeedsCell(error.place)
@@ -245,6 +251,7 @@ class Symmetry(Permutations):
         summary: Callable[[Any, Mapping[str, str]], Hashable],
         describe: Callable[[str], str],
         owner: str = "",
+        rename_need: Callable[[Any, Mapping[str, str]], Any] | None = None,
     ) -> bool:
         """Check that permuting the arguments of a call permutes its result.
 
@@ -268,7 +275,7 @@ class Symmetry(Permutations):
                     if there not in orders:
                         orders[there] = self._then(orders[before], names)
                 back = {new: old for old, new in orders[key].items()}
-                raise _MoreToReadError(self.renamed_cell(answer.place, back))
+                raise _MoreToReadError((rename_need or self.renamed_cell)(answer.place, back))
         summaries = {key: summary(answer, IDENTITY) for key, answer in results.items()}
         for key, names, there in swaps:
             if summaries[there] != summary(results[key], names):

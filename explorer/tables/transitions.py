@@ -91,7 +91,11 @@ def continue_with(lookup: int) -> int:
 class Part:
     """A part of the state: the values seen so far, and the location of its table entries."""
 
-    def __init__(self, name: str, *, matters: bool, is_checked: bool = False) -> None:
+    def __init__(
+        self, name: str, *, matters: bool, is_checked: bool = False, is_optional: bool = False
+    ) -> None:
+        self.is_optional = is_optional
+        """Whether the part is only added when it is first needed, so that having value 0 equals not existing."""
         self.name = name
         self.is_checked = is_checked
         """Whether to reject a value that equals an earlier one but is distinguishable, such as 5.0 after 5. For
@@ -153,9 +157,17 @@ class TransitionTables:
 
     # Parts.
 
-    def part(self, name: str, value: Hashable, *, matters: bool = True, is_checked: bool = False) -> int:
+    def part(
+        self,
+        name: str,
+        value: Hashable,
+        *,
+        matters: bool = True,
+        is_checked: bool = False,
+        is_optional: bool = False,
+    ) -> int:
         """Add a part and return its index. All existing states have ``value`` there, which gets number 0."""
-        self.parts.append(Part(name, matters=matters, is_checked=is_checked))
+        self.parts.append(Part(name, matters=matters, is_checked=is_checked, is_optional=is_optional))
         self.number(len(self.parts) - 1, value)
         return len(self.parts) - 1
 
@@ -248,7 +260,7 @@ class TransitionTables:
             self._syncs = True
 
     def entry(self, lookup: int, value: int, *, is_new: bool) -> int:
-        """Return one entry, evaluating it if necessary. ``is_new`` says that the value is newer than the last ``sync``."""
+        """Return one entry, evaluating it if necessary. ``is_new``: the value is newer than the last ``sync``."""
         if not (stored := self._stored_entry(lookup, value, is_new)):
             self.replay([(lookup, value, self.visited)])
             stored = self._stored_entry(lookup, value, is_new)

@@ -208,6 +208,6 @@ class TableWalks(Walks):
         """Complete the statistics from the tally."""
         if self._start_rows is not None:
             self._tally.spent = self._tables.spent(self._seen.rows)
-            self._tally.summarize(self._model, self.statistics)
+            self._tally.summarize(self._tables, self.statistics)
             self.statistics.memory = self._seen.nbytes
         super()._finish()

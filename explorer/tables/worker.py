@@ -80,13 +80,19 @@ class Tally:
         if len(self._made) > MAX_PENDING_COUNTS:
             self._made = [_sparse(self.moves)]
 
-    def summarize(self, model: TransitionTables, statistics: Statistics) -> None:
+    def summarize(self, tables: ProtocolTables, statistics: Statistics) -> None:
         """Copy the counts of actions, used-up budgets and values per part into ``statistics``."""
+        # Many moves share one action object, and counting an action is slow.
+        actions, counts = {}, Counter[int]()
         for move, times in zip(*(column.tolist() for column in _sparse(self.moves)), strict=True):
-            statistics.count(model.actions[move], times)
+            action = tables.model.actions[move]
+            actions[id(action)] = action
+            counts[id(action)] += times
+        for key, times in counts.items():
+            statistics.count(actions[key], times)
         in_order = sorted(statistics.action_counts.items(), key=lambda item: str(item[0]))
         statistics.action_counts, statistics.spent = Counter(dict(in_order)), self.spent.copy()
-        statistics.values = {part.name: len(part.values) for part in model.parts}
+        statistics.values = tables.value_counts()
 
     def note(self, position: int, results: Numbers, numbers: Numbers, *, is_step: bool = False) -> None:
         """Record the first of some states that violates a property or reaches a goal."""
@@ -160,6 +166,9 @@ class Worker:
         self.symmetry = symmetry_of(self.tables) if symmetry else None
         if self.symmetry is not None:
             self.tables.symmetry = self.symmetry
+        # After symmetry: journaled functions are numbered in order, and checkpoints store these numbers.
+        if isinstance(self.tables, SharedTables) and not known:
+            self.tables.allow_splitting(properties)
         self._skips = SKIPS and not self.tables.observers and not self._of_kinds(PropertyKind.EVERY_STEP)
 
     def _of_kinds(self, *kinds: PropertyKind) -> list[tuple[int, Property]]:

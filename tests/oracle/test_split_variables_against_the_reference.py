@@ -1,0 +1,392 @@
+"""Sets and maps that are tracked by element give the same states, steps and verdicts as the reference explorer."""
+
+import random
+from contextlib import suppress
+from itertools import pairwise, permutations
+from unittest import mock
+
+import pytest
+from attrs import evolve, frozen
+
+from everyway import Limits, Map, Shared, action, always, each, every_step, possible, recoverable
+from everyway.explorer import Check, Exploration, explore
+from everyway.explorer.renaming import rename_nodes
+from everyway.explorer.tables.elements import splitter
+from everyway.explorer.tables.search import TableSearch
+from everyway.language.errors import ModelError
+
+PEERS = ("A", "B")
+
+
+@frozen
+class Note:
+    sender: str
+    level: int
+
+
+def tuples(now, kind):
+    return [m for m in now.msgs if isinstance(m, tuple) and m[0] == kind]
+
+
+def is_from(message, who):
+    return isinstance(message, Note) and message.sender == who
+
+
+def ping(now, who):
+    now.msgs |= {("ping", who)}
+
+
+def note(now, who):
+    now.msgs = frozenset({Note(who, now.level[who])}) | now.msgs
+
+
+def climb(now, who):
+    if now.level[who] < 1:
+        now.level[who] += 1
+
+
+def pong(now, who):
+    if ("ping", who) in now.msgs:
+        now.msgs = now.msgs.difference([("ping", who)]).union([("pong", who)])
+
+
+def take_any(now, who):
+    message = now.pick(now.msgs)
+    if is_from(message, who):
+        now.msgs -= {message}
+        now.box[who] |= {message.level}
+
+
+def take_filtered(now, who):
+    message = now.pick(m for m in now.msgs if is_from(m, who) and m.level <= now.level[who])
+    now.level[who] = now.pick([0, message.level])
+
+
+def pick_twice(now, who):
+    level = now.pick([0, 1])
+    if now.pick(now.msgs) == ("ping", who):
+        now.level[who] = level
+
+
+def pick_added(now, who):
+    now.level[who] = now.pick(now.box[who] | {0})
+
+
+def quorum(now, who):
+    if len([m for m in now.msgs if isinstance(m, Note)]) >= 2:
+        now.msgs |= {("quorum",)}
+
+
+def count_ones(now, who):
+    now.level[who] = sum(1 for m in now.msgs if is_from(m, who)) % 2
+
+
+def count_truths(now, who):
+    now.level[who] = sum(m == ("pong", who) for m in now.msgs)
+
+
+def bounded(now, who):
+    if len(now.msgs) < 2 and not now.box[who]:
+        now.msgs |= {("few", who)}
+
+
+def any_and_all(now, who):
+    if any(is_from(m, who) for m in now.msgs) and all(m != ("pong", who) for m in now.msgs):
+        now.box[who] |= {1}
+
+
+def pairs(now, who):
+    if any(a.level < b.level for a in now.msgs for b in now.msgs if is_from(a, who) and is_from(b, who)):
+        now.msgs |= {("rose", who)}
+
+
+def loop(now, who):
+    for message in now.msgs:
+        if not is_from(message, who):
+            continue
+        now.box[who] |= {message.level}
+
+
+def through_a_helper(now, who):
+    if len(tuples(now, "ping")) == 2:
+        now.level[who] = 1
+
+
+def purge(now, who):
+    now.msgs = frozenset(m for m in now.msgs if not is_from(m, who))
+
+
+def subtract(now, who):
+    alias = now.msgs
+    now.msgs = alias - {m for m in alias if m == ("ping", who)}
+
+
+def intersect(now, who):
+    if {("ping", who), ("pong", who)} & now.msgs:
+        now.msgs &= {("ping", who), Note(who, 0)}
+
+
+def compare(now, who):
+    if {("ping", who)} <= now.msgs and now.box[who] != frozenset({0}) and {("pong", who)} - now.msgs:
+        now.box[who] = frozenset({0})
+
+
+def across_cells(now, who):
+    [other] = set(PEERS) - {who}
+    if not now.box[other].isdisjoint(now.box[who]) or now.box[who] <= now.box[other]:
+        now.box[who] = now.box[other] - {1}
+
+
+def clear(now, who):
+    now.msgs = frozenset()
+
+
+def put(now, who):
+    now.table = now.table.put(who, now.level[who] + 1)
+
+
+def get(now, who):
+    if who in now.table and now.table[who] > now.table.get("nobody", 1):
+        now.table = now.table.without(who)
+
+
+def scan(now, who):
+    if len(now.table) == 2 and [key for key, value in now.table.items() if value == 2] == [who]:
+        now.table = now.table.merged({who: 0})
+
+
+def top(now, who):
+    now.level[who] = max(now.table.values(), default=0) // 2 if 1 not in now.table.values() else 0
+
+
+# The following cannot be tracked by element, or only in part.
+
+
+def nest(now, who):
+    now.copy = (now.box[who], now.table == Map(default=0))
+
+
+def other_type(now, who):
+    now.spare = now.box[who] if now.spare is None else None
+
+
+def exact_type(now, who):
+    now.level[who] = int(type(now.msgs) is frozenset and isinstance(now.table, Map))
+
+
+def in_place(now, who):
+    seen = alias = set()
+    seen |= now.box[who]
+    now.level[who] = len(alias) % 2
+
+
+def filter_with_an_effect(now, who):
+    calls = []
+    [m for m in now.box[who] if calls.append(m)]
+    now.level[who] = len(calls) % 2
+
+
+def filter_with_a_counter(now, who):
+    count = 0
+
+    def bump(_):
+        nonlocal count
+        count += 1
+
+    [m for m in now.box[who] if bump(m)]
+    now.level[who] = count % 2
+
+
+def filter_that_writes(now, who):
+    def mark(level):
+        now.level[who] = 1
+
+    [m for m in now.box[who] if mark(m)]
+
+
+def filter_that_raises(now, who):
+    with suppress(AttributeError):
+        now.level[who] = len([m for m in now.msgs if m.level]) % 2
+
+
+def leaked_loop_variable(now, who):
+    level = None
+    for level in now.box[who] - {0}:
+        if level > 5:
+            return
+    now.level[who] = level or 0
+
+
+GROWING = (ping, note, climb, put, take_any)
+RULES = (
+    *(
+        pong,
+        take_filtered,
+        pick_twice,
+        pick_added,
+        quorum,
+        count_ones,
+        count_truths,
+        bounded,
+        any_and_all,
+        pairs,
+    ),
+    *(loop, through_a_helper, purge, subtract, intersect, compare, across_cells, clear, get, scan, top),
+    *(
+        nest,
+        other_type,
+        exact_type,
+        in_place,
+        filter_with_an_effect,
+        filter_with_a_counter,
+        filter_that_writes,
+    ),
+    *(filter_that_raises, leaked_loop_variable),
+)
+
+
+@frozen
+class Mixed(Shared):
+    rules: tuple
+
+    def variables(self):
+        sets = {"msgs": frozenset(), "box": each(PEERS, frozenset()), "spare": frozenset()}
+        return {"level": each(PEERS, 0), **sets, "table": Map(default=0), "copy": ()}
+
+    def interchangeable(self):
+        return [PEERS]
+
+    @action(rule="numbers", who=PEERS)
+    def follow(self, now, rule, who):
+        self.rules[rule](now, who)
+
+    @property
+    def numbers(self):
+        return range(len(self.rules))
+
+
+PROPERTIES = [
+    always(lambda s: len(s.msgs) < 5, name="few"),
+    always(lambda s: all(m.level <= s.level[m.sender] for m in s.msgs if isinstance(m, Note)), name="honest"),
+    possible(lambda s: ("quorum",) in s.msgs or sum(s.table.values()) == 4, name="far"),
+    possible(lambda s: len({s.box[peer] for peer in PEERS}) == 2, name="boxes differ"),
+    recoverable(lambda s: not s.msgs, name="empty again"),
+    every_step(lambda before, _, after: before.msgs <= after.msgs, name="only grows"),
+]
+
+
+@pytest.fixture(autouse=True)
+def _split_early():
+    with mock.patch.multiple(splitter, MIN_VALUES=2, MIN_VALUES_PER_ELEMENT=0.1):
+        yield
+
+
+def summary(search):
+    statistics = evolve(search.statistics, seconds=0)
+    return statistics, [(v.outcome, v.why, v.path, len(v.trapped)) for v in search.verdicts()]
+
+
+def assert_same_as_the_reference(model, properties=PROPERTIES, max_states=250):
+    limits = Limits(max_states=max_states)
+    reference = Exploration(model, properties, limits=limits).run()
+    tables = TableSearch(model, properties, limits=limits).run()
+    assert tables.tables.encodings
+    assert [tables.world(number) for number in range(tables.store.count)] == list(reference.states)
+    if reference.is_complete:
+        assert summary(tables) == summary(reference)
+    return tables
+
+
+@pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.__name__)
+def test_each_operation(rule):
+    assert_same_as_the_reference(Mixed((rule, *GROWING)), PROPERTIES[:3])
+
+
+def drawn(seed):
+    rng = random.Random(seed)
+    return Mixed((ping, *rng.sample(GROWING[1:], 2), *rng.sample(RULES, 3)))
+
+
+SEEDS = [*range(3), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 15))]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_random_combinations(seed):
+    assert_same_as_the_reference(drawn(seed), max_states=1000)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_with_symmetry_the_states_are_the_orbits(seed):
+    model, limits = drawn(seed), Limits(max_depth=6)
+    reference = Exploration(model, PROPERTIES, limits=limits).run()
+    tables = TableSearch(model, PROPERTIES, limits=limits, symmetry=True).run()
+
+    def orbit(state):
+        cells = [(cell, state._cells[at]) for at, cell in enumerate(state._layout.cells)]
+        orders = (dict(zip(PEERS, order, strict=True)) for order in permutations(PEERS))
+        return frozenset(rename_nodes(frozenset(cells), names) for names in orders)
+
+    assert tables.tables.encodings
+    assert tables.statistics.states == len(set(map(orbit, reference.states)))
+    for ours, theirs in zip(tables.verdicts(), reference.verdicts(), strict=True):
+        assert (ours.outcome, ours.length) == (theirs.outcome, theirs.length)
+        assert all((b.action, b.state) in model.steps(a.state) for a, b in pairwise(ours.path or ()))
+
+
+def test_an_action_that_favours_one_name_disables_symmetry():
+    def favour(now, who):
+        if len(now.msgs) == 4 and Note("A", 1) in now.msgs:
+            now.box[who] |= {1}
+
+    model = Mixed((ping, note, climb, favour))
+    found = explore(Check(model, PROPERTIES[:1]))
+    assert "does something else when" in found.statistics.asymmetry
+    assert found.statistics.states == Exploration(model, ()).run().statistics.states
+
+
+def test_equal_elements_that_differ_stay_apart():
+    def add(now, who):
+        now.msgs |= {("level", True), "bool"} if who == "A" else set()
+
+    def replace(now, who):
+        if "bool" not in now.msgs and len(tuples(now, "ping")) == 2:
+            now.spare = frozenset(type(m[1]).__name__ for m in tuples(now, "level"))
+
+    def add_number(now, who):
+        if len(tuples(now, "ping")) == 2:
+            now.msgs = now.msgs - {("level", 1), "bool"} | {("level", 1)}
+
+    def remove_first(now, who):
+        now.msgs -= {("level", 1)}
+        add(now, who)
+
+    tables = assert_same_as_the_reference(Mixed((ping, remove_first, add_number, replace)), PROPERTIES[:1])
+    assert frozenset({"int"}) in {tables.world(number).spare for number in range(tables.store.count)}
+
+
+def test_an_error_is_reported_as_by_the_reference():
+    def fail(now, who):
+        if len(now.msgs) > 3:
+            [m for m in now.msgs if m.level]
+
+    errors = []
+    for engine in (Exploration, TableSearch):
+        with pytest.raises(ModelError, match="AttributeError") as error:
+            engine(Mixed((ping, note, fail))).run()
+        errors.append(str(error.value))
+    assert errors[0] == errors[1]
+
+
+def test_variables_are_merged_again_if_splitting_does_not_pay():
+    with mock.patch.multiple(splitter, MIN_QUERIES=50, MAX_QUERY_GROWTH=0):
+        tables = assert_same_as_the_reference(Mixed((ping, note, climb, nest)), max_states=1000)
+    assert not tables.tables.variables.elements
+
+
+@pytest.mark.parametrize("symmetry", [False, True])
+def test_a_split_search_resumes_from_its_checkpoint(tmp_path, symmetry):
+    check = Check(Mixed((ping, note, climb, pong)), PROPERTIES, symmetry=symmetry)
+    stopped = explore(evolve(check, limits=Limits(max_states=60)), checkpoints=tmp_path)
+    resumed = explore(check, checkpoints=tmp_path, resumes=True)
+    assert stopped.tables.encodings and not resumed.statistics.checkpoint_error
+    assert summary(resumed) == summary(explore(check))
