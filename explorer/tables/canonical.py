@@ -195,7 +195,8 @@ class Canonicalizer:
         keys = np.tile(orders, (len(rows), 1))
         permuted, _ = loops.sort(self._model, rows.repeat(len(orders), 0), keys, self._swaps)
         least = self._row_hashes(permuted).reshape(len(rows), -1).argmin(1)
-        return permuted.take(np.arange(len(rows)) * len(orders) + least, 0)
+        chosen: Rows = permuted.take(np.arange(len(rows)) * len(orders) + least, 0)
+        return chosen
 
     def _row_hashes(self, rows: Rows) -> Numbers:
         """Return a hash of each row that depends neither on value numbers nor on which optional parts exist."""

@@ -388,5 +388,6 @@ def test_a_split_search_resumes_from_its_checkpoint(tmp_path, symmetry):
     check = Check(Mixed((ping, note, climb, pong)), PROPERTIES, symmetry=symmetry)
     stopped = explore(evolve(check, limits=Limits(max_states=60)), checkpoints=tmp_path)
     resumed = explore(check, checkpoints=tmp_path, resumes=True)
-    assert stopped.tables.encodings and not resumed.statistics.checkpoint_error
+    assert stopped.tables.encodings
+    assert not resumed.statistics.checkpoint_error
     assert summary(resumed) == summary(explore(check))

@@ -16,14 +16,14 @@ from functools import cache, partial
 from typing import Any, NamedTuple
 
 from everyway.explorer.renaming import rename_nodes
+from everyway.explorer.tables.symmetry import Symmetry
+from everyway.explorer.tables.transitions import TableMove, TransitionTables, continue_with
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.behaviour import NeedsCell
 from everyway.language.naming import order_key
 from everyway.language.shared import Act, Shared, acts, outcomes
 from everyway.language.variables import Now, run_with_each_pick
 
-from ..symmetry import Symmetry
-from ..transitions import TableMove, TransitionTables, continue_with
 from .hooks import Picker
 from .rewriting import Instrumentation
 from .variables import Elements, SplitVariables, elements_of, marker_of, view_of
@@ -352,7 +352,7 @@ class SplitActions:
         return [
             frozenset(
                 [(cells[cell], value) for cell, value in outcome.cells.items()]
-                + [(cells[cell], element, bit) for cell, element, bit in outcome.elements]  # type: ignore[misc]
+                + [(cells[cell], element, bit) for cell, element, bit in outcome.elements]
             )
             for outcome in result
         ]

@@ -34,7 +34,8 @@ def select(items: Any, accepts: Filter, makes_calls: bool) -> Any:
     """Return what a loop iterates over, without the elements of a view that its filter rejects."""
     if type(items) not in _VIEWS or not _is_free_of_effects(accepts, makes_calls):
         return items
-    return _selected(*items._items(), accepts)
+    reader, candidates = items._items()
+    return _selected(reader, candidates, accepts)
 
 
 def _selected(reader: Reader, items: list[tuple[Any, int]], accepts: Filter) -> Iterator[Any]:
@@ -137,7 +138,7 @@ def _captured(function: FunctionType) -> Iterable[Any]:
 
 
 def _is_safe(value: Any, makes_calls: bool, callers: tuple[Any, ...]) -> bool:
-    kind = type(value)
+    kind: Any = type(value)
     if kind in (str, int, bool, type(None), *_VIEWS) or issubclass(kind, (Now, Cells, State, Model, type)):
         return True
     if kind is FunctionType:

@@ -49,7 +49,7 @@ class _RecordingState(State):
     __slots__ = ("_read",)
 
     @property
-    def _cells(self) -> tuple[Any, ...]:  # type: ignore[override]
+    def _cells(self) -> tuple[Any, ...]:
         return tuple(map(self._read, range(len(self._layout.cells))))
 
     def __hash__(self) -> int:

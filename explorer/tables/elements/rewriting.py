@@ -38,19 +38,20 @@ class Instrumentation:
             code = function.__code__
             plain, instrumented = _compile(code.co_filename, "".join(linecache.getlines(code.co_filename)))
             # The file may have been edited since it was imported.
-            if plain.get(position := position_of(code)) == code:
+            position = position_of(code)
+            if plain.get(position) == code:
                 new = instrumented.get(position)
                 if new is not None and new != code and new.co_freevars == code.co_freevars:
                     function.__globals__[HOOKS] = hooks
                     self._swaps.append((function, code, new))
 
     def __enter__(self) -> None:
-        for function, _, instrumented in self._swaps:
-            function.__code__ = instrumented
+        for function, _, code in self._swaps:
+            function.__code__ = code
 
     def __exit__(self, *_: object) -> None:
-        for function, plain, _ in self._swaps:
-            function.__code__ = plain
+        for function, code, _ in self._swaps:
+            function.__code__ = code
 
 
 @cache

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from types import CodeType, FunctionType
 
+from everyway.explorer.tables.transitions import TransitionTables
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language.model_code import ModelCode
 from everyway.language.shared import Shared, action_names
 
-from ..transitions import TransitionTables
 from .variables import SplitVariables, elements_of
 
 MIN_VALUES = 128

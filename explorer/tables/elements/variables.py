@@ -13,13 +13,13 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any
 
 from everyway.explorer.renaming import rename_nodes
+from everyway.explorer.tables.transitions import TransitionTables
 from everyway.language.equality import difference_of
 from everyway.language.map import Map
 from everyway.language.naming import order_key, shown
 from everyway.language.shared import State
 from everyway.language.variables import VariableLayout
 
-from ..transitions import TransitionTables
 from .views import EVERY_ELEMENT, MapView, Reader, SetView
 
 Elements = Mapping[int, Mapping[Hashable, int]]

@@ -101,7 +101,7 @@ class SetView(View):
         self._reader, self._base, self._cell, self._added, self._removed = reader, base, cell, added, removed
 
     @property  # type: ignore[misc]
-    def __class__(self) -> type:  # type: ignore[override]
+    def __class__(self) -> type:
         return frozenset
 
     def _items(self) -> tuple[Reader, list[tuple[Any, int]]]:
@@ -193,22 +193,22 @@ class SetView(View):
         """Return whether no element of an iterable is in the set."""
         return not self._within(other)
 
-    def __or__(self, other: Any) -> Any:  # type: ignore[override]
+    def __or__(self, other: Any) -> Any:
         return self._with(_as_set(other))
 
-    def __sub__(self, other: Any) -> Any:  # type: ignore[override]
+    def __sub__(self, other: Any) -> Any:
         return self._without(_as_set(other))
 
-    def __and__(self, other: Any) -> Any:  # type: ignore[override]
+    def __and__(self, other: Any) -> Any:
         return self._within(_as_set(other))
 
-    def __ror__(self, other: Any) -> Any:  # type: ignore[override]
+    def __ror__(self, other: Any) -> Any:
         return self._with(other) if type(other) is frozenset else self._left_operand(other) | frozenset(self)
 
-    def __rsub__(self, other: Any) -> Any:  # type: ignore[override]
+    def __rsub__(self, other: Any) -> Any:
         return self._left_operand(other) - frozenset(self._within(other))
 
-    def __rand__(self, other: Any) -> Any:  # type: ignore[override]
+    def __rand__(self, other: Any) -> Any:
         if type(other) is frozenset:
             return self._within(other)
         return self._left_operand(other) & frozenset(self._within(other))
@@ -217,13 +217,13 @@ class SetView(View):
         """Return the left operand of a reflected operator. A ``set`` is refused, as ``|=`` must change it in place."""
         return other if type(other) is frozenset else refuse()
 
-    def __ge__(self, other: Any) -> Any:  # type: ignore[override]
+    def __ge__(self, other: Any) -> Any:
         return self.issuperset(_as_set(other))
 
-    def __le__(self, other: Any) -> Any:  # type: ignore[override]
+    def __le__(self, other: Any) -> Any:
         return self.issubset(_as_set(other))
 
-    def __eq__(self, other: object) -> Any:  # type: ignore[override]
+    def __eq__(self, other: object) -> Any:
         return other is not None and self >= other and self <= other
 
     __hash__ = refuse
@@ -237,13 +237,13 @@ class RightOperand(View):
     def __init__(self, view: SetView) -> None:
         self._view = view
 
-    def __ror__(self, other: Any) -> Any:  # type: ignore[override]
+    def __ror__(self, other: Any) -> Any:
         return other | (frozenset(self._view) if type(other) is set else self._view)
 
-    def __rsub__(self, other: Any) -> Any:  # type: ignore[override]
+    def __rsub__(self, other: Any) -> Any:
         return other - (frozenset(self._view._within(other)) if type(other) is set else self._view)
 
-    def __rand__(self, other: Any) -> Any:  # type: ignore[override]
+    def __rand__(self, other: Any) -> Any:
         return other & (frozenset(self._view._within(other)) if type(other) is set else self._view)
 
     def _items(self) -> tuple[Reader, list[tuple[Any, int]]]:
@@ -297,7 +297,7 @@ class MapView(View):
         self.entries, self.default = entries, default
 
     @property  # type: ignore[misc]
-    def __class__(self) -> type:  # type: ignore[override]
+    def __class__(self) -> type:
         return Map
 
     def _items(self) -> tuple[Reader, list[tuple[Any, int]]]:
@@ -313,7 +313,7 @@ class MapView(View):
         """Return the value of an entry, or ``default``."""
         return next((entry[1] for entry in self._entries_of(key) if entry in self.entries), default)
 
-    def __getitem__(self, key: Any) -> Any:  # type: ignore[override]
+    def __getitem__(self, key: Any) -> Any:
         return self.get(key, self.default)
 
     def __contains__(self, key: object) -> bool:
