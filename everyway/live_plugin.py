@@ -59,8 +59,8 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
 
 def _uses_fixture(item: pytest.Item) -> bool:
     """Return whether a test uses this plugin's ``live``, and not another fixture of that name."""
-    definitions = getattr(getattr(item, "_fixtureinfo", None), "name2fixturedefs", {}).get("live")
-    return bool(definitions) and (
+    definitions = getattr(getattr(item, "_fixtureinfo", None), "name2fixturedefs", {}).get("live", ())
+    return len(definitions) > 0 and (
         definitions[-1].func.__module__ == __name__ or "live" in definitions[-1].argnames
     )
 

@@ -87,7 +87,8 @@ class Execution:
 
     def deliver(self, link: Link, data: bytes | None) -> None:
         """Send bytes to an actor, or with None close the connection."""
-        self._stimuli.append((link.actor, link.life, link.number, data))
+        actor = self.actors.get(link.actor.name, self._checker)
+        self._stimuli.append((actor, link.life, link.number, data))
 
     def end(self, actor: Actor, ending: Ending) -> None:
         """Note that an actor or the check has ended."""

@@ -43,7 +43,7 @@ def trace_page(trace: Trace) -> str:
         **dict.fromkeys(("loop", "mistake", "exit")),
         **{key: [] for key in ("folds", "specification", "causes", "needs", "spare", "ways")},
     }
-    actions = [
+    actions: list[list[Any]] = [
         [
             step.kind.value,
             step.node,

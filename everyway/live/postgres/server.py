@@ -38,8 +38,8 @@ def find_programs() -> Path:
     # Debian and Red Hat have a folder for each version, and none of them on PATH.
     folders = [*Path("/usr/lib/postgresql").glob("*/bin"), *Path("/usr").glob("pgsql-*/bin")]
     newest_first = sorted(folders, key=lambda one: (len(one.parent.name), one.parent.name), reverse=True)
-    places = [os.environ.get("PATH", os.defpath), *map(str, newest_first)]
-    initdb = shutil.which("initdb", path=os.pathsep.join(places))
+    candidates = ["initdb", *(str(folder / "initdb") for folder in newest_first)]
+    initdb = next(filter(None, map(shutil.which, candidates)), None)
     if initdb is None:
         raise UsageError(
             "PostgreSQL is not installed: initdb is not on PATH. Install it with 'apt install postgresql' or "

@@ -23,10 +23,10 @@ def _integer(data: bytes) -> int:
 def _numeric(data: bytes) -> Decimal:
     count, weight, sign, scale = struct.unpack_from("!hhHH", data)
     digits = struct.unpack_from(f"!{count}H", data, 8)
-    value = sum(
+    value: Decimal = sum(
         (Decimal(digit).scaleb(4 * (weight - index)) for index, digit in enumerate(digits)), Decimal(0)
     )
-    return round(-value if sign else value, scale)
+    return round(-value if sign else value, int(scale))
 
 
 def _interval(data: bytes) -> str:

@@ -44,7 +44,7 @@ class _Node:
         return self.asleep | done
 
     def cost_of(self, choice: Option) -> int:
-        return self.cost + 1 + is_preemption(self.edge and self.edge.choice, self.options, choice)
+        return self.cost + 1 + is_preemption(self.edge.choice if self.edge else None, self.options, choice)
 
 
 @define(eq=False)

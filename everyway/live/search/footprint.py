@@ -37,13 +37,10 @@ Footprint = frozenset[Access]
 EVERYTHING = Access(ANY, ANY, Mode.EXCLUSIVE)
 
 _COMMUTING = {
-    frozenset(modes)
-    for modes in (
-        [Mode.READ],
-        [Mode.READ, Mode.WRITE],
-        [Mode.COMMIT],
-        *([Mode.RELEASE, other] for other in Mode if other is not Mode.EXCLUSIVE),
-    )
+    frozenset({Mode.READ}),
+    frozenset({Mode.READ, Mode.WRITE}),
+    frozenset({Mode.COMMIT}),
+    *(frozenset({Mode.RELEASE, other}) for other in Mode if other is not Mode.EXCLUSIVE),
 }
 
 
