@@ -69,7 +69,8 @@ def _uses_fixture(item: pytest.Item) -> bool:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Under pytest-django, let the tests commit: actors cannot see a transaction that wraps the test."""
     settings = getattr(sys.modules.get("django.conf"), "settings", None)
-    if config.pluginmanager.hasplugin("django") and settings is not None and settings.configured:
+    plugin = sys.modules.get("pytest_django.plugin")
+    if plugin and config.pluginmanager.is_registered(plugin) and settings is not None and settings.configured:
         for item in filter(_uses_fixture, items):
             if item.get_closest_marker("django_db") is None:
                 item.add_marker(pytest.mark.django_db(transaction=True))

@@ -63,7 +63,7 @@ class ConnectionLog:
             if inode not in self._histories:
                 history = PostgresHistory() if route == routes.POSTGRES else RedisHistory(self.scripts)
                 self._histories[inode] = route, history
-            with suppress(ValueError, struct.error):  # the descriptor has been reused for something else
+            with suppress(ValueError, struct.error):  # malformed, which the server has rejected
                 self._histories[inode][1].add(data[position - size : position])
         still_open = set(open_sockets().values())
         self._histories = {inode: one for inode, one in self._histories.items() if inode in still_open}

@@ -39,7 +39,8 @@ class Session:
         self.folder.chmod(0o711)
         # Removes the folder even if this process is killed, which ends the pipe.
         self._janitor = subprocess.Popen(
-            ["sh", "-c", 'read -r _; rm -rf "$0" || { sleep 1; rm -rf "$0"; }', self.folder],
+            ["/bin/sh", "-c", 'read -r _; rm -rf "$0" || { sleep 1; rm -rf "$0"; }', self.folder],
+            env={"PATH": os.defpath},
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,

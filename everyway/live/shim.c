@@ -67,7 +67,7 @@ static enum role role;
 static uint64_t entropy, forks;
 static pid_t virtual_pid;
 static int log_descriptor = -1;
-static uint8_t route_of[MAX_DESCRIPTORS]; /* 1 + the route of the socket that last had this descriptor */
+static struct { int32_t route; int64_t inode; } routed[MAX_DESCRIPTORS]; /* the last routed socket of each descriptor */
 static void (*on_connect)(int route), (*on_send)(int descriptor);
 
 int64_t everyway_source(void) { return SOURCE; }
@@ -273,7 +273,14 @@ static int64_t inode(int fd) {
   return fstat(fd, &status) ? 0 : (int64_t)status.st_ino;
 }
 
-static int is_routed(int fd) { return fd >= 0 && fd < MAX_DESCRIPTORS && route_of[fd]; }
+/* The inode is compared because the descriptor may have been closed and reused. */
+static int is_routed(int fd) {
+  return fd >= 0 && fd < MAX_DESCRIPTORS && routed[fd].inode && routed[fd].inode == inode(fd);
+}
+
+static void note_route(int fd, int route) {
+  if (fd < MAX_DESCRIPTORS) routed[fd].route = route, routed[fd].inode = inode(fd);
+}
 
 /* Makes `fd` a connection to a unix socket, whatever kind of socket it was. */
 static int reconnect(int fd, const volatile char *path) {
@@ -291,7 +298,7 @@ static int reconnect(int fd, const volatile char *path) {
    test's connection that this one replaces, or 0. */
 int everyway_connect_to_proxy(int fd, int route, int64_t inherited) {
   if (reconnect(fd, page->proxy)) return -1;
-  if (fd < MAX_DESCRIPTORS) route_of[fd] = route + 1;
+  note_route(fd, route);
   int64_t header[] = {route, inherited, inode(fd)};
   return write(fd, header, sizeof header) == sizeof header ? 0 : -1;
 }
@@ -299,15 +306,14 @@ int everyway_connect_to_proxy(int fd, int route, int64_t inherited) {
 static int hook_connect(int fd, const struct sockaddr *to, socklen_t size) {
   char address[ADDRESS_BYTES + 1];
   if ((role != TEST && role != ACTOR) || !to) return REAL(connect)(fd, to, size);
-  if (is_routed(fd)) route_of[fd] = 0;
   format_address(to, size, address, sizeof address);
   for (int route = 0; route < page->route_count; route++) {
     if (strcmp(address, (char *)page->routes[route].address)) continue;
     if (role == ACTOR) return everyway_connect_to_proxy(fd, route, 0);
     if (!page->routes[route].path[0] && on_connect) on_connect(route); /* starts the server */
     if (!page->routes[route].path[0]) return errno = ECONNREFUSED, -1;
-    if (fd < MAX_DESCRIPTORS) route_of[fd] = route + 1;
-    return reconnect(fd, page->routes[route].path);
+    if (reconnect(fd, page->routes[route].path)) return -1;
+    return note_route(fd, route), 0;
   }
   return role == ACTOR ? refuse(address) : REAL(connect)(fd, to, size);
 }
@@ -335,7 +341,7 @@ static ssize_t note_sent(int fd, const struct iovec *parts, size_t count, ssize_
   ssize_t left = sent;
   for (size_t i = 0; role == TEST && i < count && left; i++) {
     int64_t size = (ssize_t)parts[i].iov_len < left ? (ssize_t)parts[i].iov_len : left;
-    int64_t header[] = {route_of[fd] - 1, inode(fd), size};
+    int64_t header[] = {routed[fd].route, inode(fd), size};
     if (writev(log_descriptor, (struct iovec[]){{header, sizeof header}, {parts[i].iov_base, size}}, 2) < 0) break;
     left -= size;
   }

@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
@@ -153,3 +154,14 @@ def test_node_postgres(live, tmp_path):
     for lock, balances in [("", [1, 2]), ("FOR UPDATE", [2])]:
         found = outcomes(live, dict.fromkeys("ab", ("node", script, lock)), state)
         assert found == [(cents, one_hour_later) for cents in balances]
+
+
+def test_a_socket_that_reuses_a_descriptor_is_not_taken_for_a_database_connection(live):
+    sql("SELECT 1")
+    with psycopg.connect() as db:
+        descriptor = db.fileno()
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        [reused] = [one for one in (ours, theirs) if one.fileno() == descriptor]
+        reused.send(bytes(16))
+        assert os.fstat(descriptor).st_ino not in live._session.log.inherited()

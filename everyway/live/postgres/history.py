@@ -26,7 +26,7 @@ class PostgresHistory:
     def add(self, data: bytes) -> None:
         """Follow bytes that the client sent."""
         self._input += data
-        while not self._startup and len(self._input) >= max(8, size := int.from_bytes(self._input[:4])):
+        while not self._startup and len(self._input) >= (size := max(8, int.from_bytes(self._input[:4]))):
             packet, self._input = self._input[:size], self._input[size:]
             self._startup = packet if packet[4:6] == b"\0\3" else b""  # otherwise it asks for encryption
         if self._startup:

@@ -68,7 +68,9 @@ class PostgresLink(Link):
         self._input += data
         if not self._is_connected and self._history:
             self._adopt()
-        while not self._is_connected and len(self._input) >= max(8, size := int.from_bytes(self._input[:4])):
+        while not self._is_connected and len(self._input) >= (
+            size := max(8, int.from_bytes(self._input[:4]))
+        ):
             packet, self._input = self._input[:size], self._input[size:]
             self.add(self._start(packet))
         if not self._is_connected:
