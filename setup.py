@@ -1,6 +1,7 @@
-"""Builds the package: maps the top-level folders to subpackages of ``everyway``, and compiles the C kernel."""
+"""Builds the package: maps the top-level folders to subpackages of ``everyway``, and compiles the C files."""
 
 import os
+import platform
 import shlex
 import shutil
 import subprocess
@@ -12,6 +13,7 @@ from pathlib import Path
 from setuptools import Extension, find_packages, setup
 from setuptools.command.bdist_wheel import bdist_wheel
 from setuptools.command.build_ext import build_ext
+from setuptools.errors import CompileError
 
 FOLDERS = ("language", "models", "explorer", "invariants", "counterexamples", "proofs", "docs")
 # Every Python version lists this suffix in EXTENSION_SUFFIXES, which kernel.py searches.
@@ -60,7 +62,7 @@ SYSTEM_COMPILER = find_compiler()
 
 
 class BuildKernel(build_ext):
-    """Compiles the engine's inner loops to a plain shared library, which uses no Python header or symbol."""
+    """Compiles a C file to a plain shared library, which uses no Python header or symbol."""
 
     def get_ext_filename(self, fullname: str) -> str:
         """Return the library's path, without the Python version in its name."""
@@ -74,7 +76,9 @@ class BuildKernel(build_ext):
         compiler = [*(SYSTEM_COMPILER or FALLBACK_COMPILER), f"-DSOURCE={zlib.crc32(source.read_bytes())}u"]
         with tempfile.TemporaryDirectory() as folder:  # on Windows the linker also writes .lib and .pdb files
             library = Path(folder, target.name)
-            subprocess.run(compile_command(compiler, source, library), check=True)
+            command = compile_command(compiler, source, library) + [f"-l{name}" for name in extension.libraries]
+            if subprocess.run(command, check=False).returncode:
+                raise CompileError(f"could not compile {source}")  # only a warning for an optional extension
             shutil.copy(library, target)
 
 
@@ -93,13 +97,22 @@ def find_all_packages() -> list[str]:
     return sorted({*roots, *nested})
 
 
+def find_extensions() -> list[Extension]:
+    """Return the C libraries: the engines' kernels, and the clock shim where ``everyway.live`` is supported."""
+    extensions = [
+        Extension(f"everyway.explorer.{engine}._kernel", [f"explorer/{engine}/kernel.c"])
+        for engine in ("tables", "diagrams")
+    ]
+    if sys.platform == "linux" and platform.libc_ver()[0] == "glibc":
+        shim = ["everyway/live/shim.c"]
+        extensions.append(Extension("everyway.live._shim", shim, libraries=["dl", "pthread"], optional=True))
+    return extensions
+
+
 setup(
     package_dir={f"everyway.{folder}": folder for folder in FOLDERS},
     packages=find_all_packages(),
-    ext_modules=[
-        Extension(f"everyway.explorer.{engine}._kernel", [f"explorer/{engine}/kernel.c"])
-        for engine in ("tables", "diagrams")
-    ],
+    ext_modules=find_extensions(),
     cmdclass={"build_ext": BuildKernel, "bdist_wheel": PlatformWheel},
     setup_requires=[] if SYSTEM_COMPILER else ["ziglang>=0.13,<0.18"],
 )
