@@ -71,8 +71,8 @@ def as_json(judged: Sequence[Judgement], *, is_whole: bool = True) -> dict[str, 
         "claims": [
             {
                 "id": judgement.claim.id,
-                "line": judgement.claim.line or None,
-                "words": judgement.claim.words or None,
+                "line": judgement.claim.line,
+                "words": judgement.claim.words or judgement.claim.sentence,
                 "sentence": judgement.claim.sentence,
                 "ruling": judgement.claim.ruling.value,
                 "why": judgement.claim.why,
