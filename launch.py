@@ -35,7 +35,13 @@ ENVIRONMENTS = (".venv", ".venv-everyway")
 MARKER = "everyway-launcher.lock"
 """Marks an environment as created here. It is locked during an installation."""
 STATE = "everyway-launcher.json"
-BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/tables/kernel.c", "explorer/diagrams/kernel.c", "everyway/live/shim.c")
+BUILD_INPUTS = (
+    "pyproject.toml",
+    "setup.py",
+    "explorer/tables/kernel.c",
+    "explorer/diagrams/kernel.c",
+    "everyway/live/shim.c",
+)
 MAX_TEST_PROCESSES = 8
 LONG_SUITES = (
     "tests/claims",

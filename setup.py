@@ -76,7 +76,9 @@ class BuildKernel(build_ext):
         compiler = [*(SYSTEM_COMPILER or FALLBACK_COMPILER), f"-DSOURCE={zlib.crc32(source.read_bytes())}u"]
         with tempfile.TemporaryDirectory() as folder:  # on Windows the linker also writes .lib and .pdb files
             library = Path(folder, target.name)
-            command = compile_command(compiler, source, library) + [f"-l{name}" for name in extension.libraries]
+            command = compile_command(compiler, source, library) + [
+                f"-l{name}" for name in extension.libraries
+            ]
             if subprocess.run(command, check=False).returncode:
                 raise CompileError(f"could not compile {source}")  # only a warning for an optional extension
             shutil.copy(library, target)

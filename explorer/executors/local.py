@@ -68,7 +68,9 @@ class ForkPool(ProcessPoolExecutor):
     def __init__(self, workers: int) -> None:
         context = get_context("fork")
         self._submitted = 0
-        self._cancelled = context.RawValue(ctypes.c_int64, 0)  # no lock, which a killed worker could leave held
+        self._cancelled = context.RawValue(
+            ctypes.c_int64, 0
+        )  # no lock, which a killed worker could leave held
         """The tasks up to this number are cancelled."""
         super().__init__(workers, context, _init_worker, (self._cancelled, os.getpid()))
 

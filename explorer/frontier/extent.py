@@ -44,7 +44,9 @@ class Extent:
             self._survivals[name, parameters] = Survival(
                 tuple(self._checked[one] for one in held if evidence.space.parameters_of(one) == parameters),
                 evidence.properties[name].kind in REPAIRABLE,
-                self._max_down(config) if parameters == evidence.space.parameters_of(evidence.space.default) else None,
+                self._max_down(config)
+                if parameters == evidence.space.parameters_of(evidence.space.default)
+                else None,
             )
         return self._survivals[name, parameters]
 
@@ -114,7 +116,8 @@ class Extent:
             self._counts(other).get(kind, 0)
             for other, coverage in evidence.complete.items()
             if coverage is not None and kind in coverage.exhausted
-            if is_below(other, config) and evidence.space.parameters_of(other) == evidence.space.parameters_of(config)
+            if is_below(other, config)
+            and evidence.space.parameters_of(other) == evidence.space.parameters_of(config)
         )
         return max([1, *used])
 
@@ -218,7 +221,11 @@ class Extent:
         """Return whether a configuration is above the default on some axis, below it on none, and not narrowed."""
         at = zip(self._evidence.axes, config, strict=True)
         is_narrowed = any(axis.kind == "narrows" and level != axis.usual for axis, level in at)
-        return config != self._evidence.space.default and not self._evidence.space.is_lowered(config) and not is_narrowed
+        return (
+            config != self._evidence.space.default
+            and not self._evidence.space.is_lowered(config)
+            and not is_narrowed
+        )
 
     def _raised(self, config: Configuration) -> tuple[str, ...]:
         return tuple(

@@ -38,6 +38,7 @@ class Clone:
             "setup.py",
             "explorer/tables/kernel.c",
             "explorer/diagrams/kernel.c",
+            "everyway/live/shim.c",
         ):
             shutil.copy(ROOT / name, self.root / name)
         self.tools.mkdir()
