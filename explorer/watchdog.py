@@ -112,7 +112,8 @@ _NEVER_INTERRUPTED = (threading.Thread.start.__code__, Watchdog.start.__code__, 
 
 def _stack(frame: FrameType | None) -> list[FrameType]:
     frames = []
-    while frame is not None:
+    # While the other thread runs, CPython 3.11 has been seen to return an object that is no frame as ``f_back``.
+    while isinstance(frame, FrameType):
         frames.append(frame)
         frame = frame.f_back
     return frames

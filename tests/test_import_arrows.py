@@ -37,7 +37,7 @@ MAY_IMPORT = {
     "testing": {*_REPORTS, "conforms"},
     "conforms": _REPORTS,
     "pytest_plugin": {*_REPORTS, "testing", "live"},
-    "live_plugin": {*_REPORTS, "live"},
+    "live_plugin": {"language", "live", "pytest_plugin"},
     "json_report": _REPORTS,
     "checking": _API,
     "": _API,

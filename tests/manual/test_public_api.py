@@ -18,7 +18,7 @@ def test_the_reference_has_every_name_of_the_package_and_no_other():
     )
 
 
-@pytest.mark.parametrize("module", ["everyway.testing", "everyway.code"])
+@pytest.mark.parametrize("module", ["everyway.testing", "everyway.code", "everyway.live"])
 def test_the_reference_has_every_name_of_a_module(module):
     listed = {entry.rpartition(".")[2] for entry in ENTRIES if entry.startswith(f"{module}.")}
     assert set(importlib.import_module(module).__all__) - listed - {"conforms"} == set()

@@ -32,6 +32,7 @@ class Clone:
         self.root, self.tools = folder / "a clone", folder / "tools"
         for engine in ("tables", "diagrams"):
             (self.root / "explorer" / engine).mkdir(parents=True)
+        (self.root / "everyway" / "live").mkdir(parents=True)
         for name in (
             "launch.py",
             "pyproject.toml",
