@@ -1,4 +1,4 @@
-"""The parts of the benchmarks, each of which races some contestants."""
+"""The parts of the benchmarks. Each compares several tools or configurations on one model."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from rivals import run_rumur, run_spin
 from tables import Part, Table, spread, table_of
 
 PATIENCE = 180
-"""How many seconds a search with symmetry may take: well beyond what is aimed at."""
+"""The time limit of a search with symmetry, in seconds; well above the target."""
 
 
 SYMMETRY_TIME = "20 managers: the whole process"
@@ -37,7 +37,7 @@ SYMMETRY_MEMORY = "20 managers: the most memory in use"
 
 
 def gray_lamport(settings: Settings) -> Part:
-    """Race on Gray & Lamport's two-phase commit."""
+    """Compare the tools on Gray & Lamport's two-phase commit."""
     managers = 7 if settings.is_quick else 9
     states, transitions = GRAY_LAMPORT[managers]
     task = {"model": "gray-lamport", "size": [managers]}
@@ -73,7 +73,7 @@ def gray_lamport(settings: Settings) -> Part:
 
 
 def paxos(settings: Settings) -> Part:
-    """Race on Paxos."""
+    """Compare the tools on Paxos."""
     acceptors, proposers = size = (3, 2) if settings.is_quick else (3, 3)
     states, transitions = PAXOS[size]
     task = {"model": "paxos", "size": [acceptors, proposers]}
@@ -101,7 +101,7 @@ def paxos(settings: Settings) -> Part:
 
 
 def symmetry(settings: Settings) -> Part:
-    """Measure Gray & Lamport with managers that are interchangeable."""
+    """Measure Gray & Lamport's two-phase commit with interchangeable managers."""
     sizes = (5, 8) if settings.is_quick else (5, 20)
     title = "Symmetry: Gray & Lamport, managers that are interchangeable"
     goals, rows, remarks = [], [], []
@@ -141,7 +141,7 @@ CHECK = "everyway check 2pc --crashes 0"
 
 
 def startup(settings: Settings) -> Part:
-    """Measure how long it takes until everyway begins, and a small check from the shell."""
+    """Measure the time to import everyway, and to run a small check from the shell."""
     beside = Path(sys.executable).parent / "everyway"
     program = str(beside) if beside.exists() else shutil.which("everyway")
     remarks = []
@@ -157,11 +157,11 @@ def startup(settings: Settings) -> Part:
     for number in range(max(5, settings.rounds) + 1):
         for name, command in commands.items():
             begin = time.perf_counter()
-            # Elsewhere than in the repository, where Python would take the folder for the package.
+            # Run outside the repository, where Python would import the source folder instead of the package.
             done = subprocess.run(command, cwd=settings.folder, capture_output=True, text=True, check=False)
             if done.returncode:
                 raise BenchmarkFailed(f"{name} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
-            if number:  # the first warms up
+            if number:  # the first run is a warm-up
                 seconds[name].append(time.perf_counter() - begin)
     rows = [(name, *spread(times)) for name, times in seconds.items()]
     bare, imported = (median(seconds[name]) for name in list(commands)[:2])

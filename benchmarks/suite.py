@@ -1,9 +1,9 @@
-"""The suite: models of the library with their usual promises and faults, this version beside any other commit.
+"""Compares this version with another commit, on library models with their usual promises and faults.
 
     python benchmarks/suite.py --against 0c5600c
 
-Both versions are installed side by side, and take turns. What counts is the CPU time and the peak memory of whole
-processes, as a user pays them: start-up, the model's own code and the search.
+Both versions are installed side by side and run in alternation. The suite measures the CPU time and peak memory of
+whole processes, including start-up, the model's own code and the search.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ SUITE: Mapping[str, str] = {
     "outbox": "outbox --crashes 1 --restarts 1",
     "gray-lamport": "gray-lamport --managers 8 --no-symmetry",
 }
-"""What is measured, and the words that follow ``everyway check``; without any bounds it would make many checks."""
+"""The arguments of ``everyway check`` for each check. Each sets a bound, to avoid the automatic search."""
 WITHOUT_SKIPS = (
     "import os; os.environ['OPENBLAS_NUM_THREADS'] = '1'; from everyway.explorer.tables import worker; "
     "worker.SKIPS = False; from everyway.cli import main; main()"
@@ -55,17 +55,17 @@ SWITCHED = {
     "no-symmetry": {"options": ("--no-symmetry",)},
     "no-skips": {"program": ("-c", WITHOUT_SKIPS)},
 }
-"""This version with something switched off."""
+"""Variants of this version with one optimisation switched off."""
 
 
 @frozen
 class Run:
-    """One check in a process of its own."""
+    """The measurements of one check, run in its own process."""
 
     cpu: float
-    """Seconds, of all threads and children."""
+    """CPU seconds of all threads and child processes."""
     peak: int
-    """Bytes."""
+    """Peak memory in bytes."""
     states: int
     outcome: str
 
@@ -77,7 +77,7 @@ class Version:
     name: str
     folder: Path
     options: tuple[str, ...] = ()
-    """What ``check`` needs so that it does all in one thread."""
+    """The options that make ``check`` run in one thread."""
     program: tuple[str, ...] = ("-m", "everyway")
 
     @classmethod
@@ -96,7 +96,7 @@ class Version:
         return cls(commit or "now", folder, ("--threads", "1") if "--threads" in told else ())
 
     def run(self, words: str, limit: int) -> Run | str:
-        """Run a check; if it gives no result within so many seconds of CPU, return why."""
+        """Run a check. If it fails or exceeds the CPU time limit, return the reason."""
         command = [
             sys.executable,
             "-P",
@@ -134,7 +134,7 @@ class Version:
 def measured(
     versions: Sequence[Version], rounds: int, only: Sequence[str], limit: int
 ) -> dict[str, list[list[Run]]]:
-    """Return the runs of each check, a list for each version; those that not all versions can do are left out."""
+    """Return the runs of each check, one list per version. Checks that some version cannot run are omitted."""
     found: dict[str, list[list[Run]]] = {}
     progress = Console(stderr=True)
     for name, words in SUITE.items():
@@ -142,7 +142,7 @@ def measured(
             continue
         progress.print(name, end=" ")
         runs: list[list[Run]] = [[] for _ in versions]
-        for turn in range(rounds + 1):  # the first fills the caches
+        for turn in range(rounds + 1):  # the first run warms the caches
             for version, done in zip(versions, runs, strict=True):
                 run = version.run(words, limit)
                 if isinstance(run, Run) and turn:

@@ -1,4 +1,4 @@
-"""Tables: what was measured, as it is shown and written down."""
+"""Formats the measurements as tables, for the terminal and as Markdown."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NOT_MEASURED = (
 
 @frozen
 class Table:
-    """A table to show. Columns without a heading are text, the others figures."""
+    """A table of results. Columns without a heading hold text, the others numbers."""
 
     title: str
     columns: tuple[str, ...]
@@ -31,26 +31,26 @@ class Table:
 
     @property
     def are_figures(self) -> list[bool]:
-        """Whether each column has figures, which are flush right."""
+        """Whether each column holds numbers, which are aligned right."""
         return [bool(column) for column in self.columns]
 
 
 @frozen
 class Part:
-    """What one part of the benchmarks found."""
+    """The results of one part of the benchmarks."""
 
     tables: Sequence[Table]
     goals: Sequence[Goal] = ()
 
 
 def spread(seconds: Sequence[float]) -> tuple[str, str]:
-    """Return the median, and the least and the greatest."""
+    """Return the median, the minimum and the maximum as text."""
     digits = 2 if median(seconds) >= 1 else 3
     return f"{median(seconds):.{digits}f}", f"{min(seconds):.{digits}f}–{max(seconds):.{digits}f}"
 
 
 def table_of(title: str, runs: dict[str, list[Run]], remarks: Sequence[str]) -> Table:
-    """Return the table of a race."""
+    """Return the table that compares the contestants of a race."""
     columns = (
         "",
         "median s",
@@ -89,7 +89,7 @@ def _middle(values: Sequence[float | None], form: str) -> str:
 
 
 def tables_of(parts: Sequence[Part]) -> list[Table]:
-    """Return all tables of some parts; those of what is aimed at and of how all compare come first."""
+    """Return all tables of the given parts, starting with the targets and the comparisons."""
     goals = [goal for part in parts for goal in part.goals]
     aimed = [(goal.of, goal.what, goal.text, goal.target, goal.verdict) for goal in goals if goal.target]
     others = [(goal.of, goal.what, goal.text) for goal in goals if not goal.target]
@@ -102,7 +102,7 @@ def tables_of(parts: Sequence[Part]) -> list[Table]:
 
 
 def as_markdown(text: Sequence[str], tables: Sequence[Table]) -> str:
-    """Return everything as a page of Markdown."""
+    """Return all results as a Markdown page."""
     lines = [
         "# Results of the benchmarks",
         "",
@@ -122,7 +122,7 @@ def as_markdown(text: Sequence[str], tables: Sequence[Table]) -> str:
 
 
 def show(console: Console, text: Sequence[str], tables: Sequence[Table]) -> None:
-    """Print everything."""
+    """Print all results."""
     for line in text:
         console.print(line, markup=False, highlight=False)
     for table in tables:

@@ -1,4 +1,4 @@
-"""Searches that keep their states on disk; that they find the same is tested beside the reference, in tests/oracle."""
+"""Searches that keep their states on disk. tests/oracle compares their results with the reference explorer."""
 
 import errno
 import itertools
@@ -16,7 +16,7 @@ def told(report):
     return report.outcome, report.statistics.states, report.statistics.transitions, report.statistics.depth
 
 
-def test_a_search_on_disk_goes_on_from_its_checkpoint(tmp_path):
+def test_a_search_on_disk_resumes_from_its_checkpoint(tmp_path):
     whole = check(TwoPhaseCommit(), crashes=1, symmetry=False)
     how = {"crashes": 1, "symmetry": False, "spill": tmp_path / "states", "checkpoints": tmp_path / "kept"}
     cut = check(TwoPhaseCommit(), limits=Limits(max_states=100), **how)

@@ -1,4 +1,4 @@
-"""Small transition systems, drawn or written, for promises over time."""
+"""Small transition systems, random or explicit, for testing liveness properties."""
 
 from attrs import frozen
 from hypothesis import strategies as st

@@ -119,8 +119,8 @@ def test_a_fair_network_delivers_what_it_does_not_lose(engine):
     assert outcome(eventually(heard), engine, fairness="none") is Outcome.VIOLATED
 
 
-def test_a_kind_of_step_that_is_not_fair_may_be_put_off():
-    # The idling goes on for ever.
+def test_an_unfair_kind_of_step_may_be_postponed_forever():
+    # The idling never ends.
     assert outcome(eventually(heard), fairness="weak,deliveries=none") is Outcome.VIOLATED
     assert outcome(eventually(heard), fairness="weak,choices=none") is Outcome.VIOLATED
 
@@ -133,7 +133,7 @@ def test_an_exempt_handler_need_never_run():
     assert outcome(idled, fairness="exempt=idle") is Outcome.VIOLATED
 
 
-def test_a_node_that_keeps_making_choices_may_prefer_one_for_ever():
+def test_a_node_that_keeps_making_choices_may_prefer_one_forever():
     assert outcome(eventually(heard), fairness="per=process") is Outcome.VIOLATED
     idled_or_heard = eventually(lambda world: world["A"].idles or heard(world), name="goes on")
     assert outcome(idled_or_heard, fairness="per=process") is Outcome.HOLDS
@@ -151,12 +151,12 @@ class CalmPinging(Protocol):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_late_and_early_time_outs_fire_unless_they_may_be_put_off(engine):
+def test_late_and_early_timeouts_fire_unless_they_are_unfair(engine):
     calm = {"engine": engine, "protocol": CalmPinging(), "losses": 1}
     assert outcome(eventually(heard_or_gave_up), **calm) is Outcome.HOLDS
     assert outcome(eventually(heard_or_gave_up), timeouts="never", **calm) is Outcome.VIOLATED
     assert outcome(eventually(heard_or_gave_up), timeouts="early", **calm) is Outcome.HOLDS
-    # Without fairness a run goes on all the same while anything can be done.
+    # Even without fairness, a run continues while any step is enabled.
     assert outcome(eventually(heard_or_gave_up), fairness="none", **calm) is Outcome.HOLDS
 
 
@@ -174,7 +174,7 @@ def test_a_partition_may_last_unless_heals_are_fair():
     assert outcome(eventually(heard), partitions=1, fairness="heals=weak") is Outcome.HOLDS
 
 
-def test_a_node_is_told_that_another_is_down():
+def test_a_crashed_node_is_eventually_suspected():
     description = leads_to(lambda world: not world.is_up("B"), heard_or_gave_up, name="description")
     assert outcome(description, crashes=1, timeouts="never") is Outcome.HOLDS
     assert (
@@ -182,7 +182,7 @@ def test_a_node_is_told_that_another_is_down():
     )
 
 
-def test_the_fairness_is_said_with_every_verdict():
+def test_every_verdict_states_its_fairness():
     report = check(Pinging(), [eventually(heard)], fairness="strong,restarts=weak,exempt=idle")
     words = "weak fairness of restarts; strong fairness of deliveries, choices, timeouts and suspicions; "
     assert report.check.fairness == f"{words}idle need never happen"
@@ -199,13 +199,13 @@ def test_the_fairness_is_said_with_every_verdict():
         ("exempt=pong", "has no choice or timeout called 'pong'. Did you mean 'ping'?"),
     ],
 )
-def test_wrong_fairness_is_explained(words, complaint):
+def test_invalid_fairness_is_explained(words, complaint):
     with pytest.raises(UsageError) as caught:
         System(Pinging(), fairness=words)
     assert complaint in str(caught.value)
 
 
-def test_fairness_is_said_where_it_belongs():
+def test_fairness_is_stated_only_where_it_applies():
     @frozen
     class Reluctant(Pinging):
         fairness = Fairness(exempt="ping")
@@ -214,7 +214,7 @@ def test_fairness_is_said_where_it_belongs():
     assert outcome(eventually(heard), protocol=Reluctant(), fairness="weak") is Outcome.HOLDS
 
 
-def test_a_lambda_without_source_needs_a_name_and_only_promises_over_time_combine():
+def test_a_lambda_without_source_needs_a_name_and_only_temporal_promises_combine():
     with pytest.raises(ModelError, match="needs a name"):
         eventually(eval("lambda world: True"))
     with pytest.raises(ModelError, match="possible"):
@@ -235,21 +235,21 @@ def test_promises_combine_and_nest():
     assert outcome(~safe, timeouts=Timeouts.EARLY) is Outcome.VIOLATED
 
 
-def test_a_promise_says_what_it_is():
+def test_a_promise_describes_itself():
     assert leads_to(heard, heard_or_gave_up).promise == (
         "On every fair run, whenever 'heard' is true, 'heard or gave up' is true then or later."
     )
 
     @leads_to(heard)
     def settled(world):
-        """Who has heard settles at last."""
+        """A node that has received the message eventually settles."""
         return True
 
     assert (settled.name, settled.promise) == ("settled", "Who has heard settles at last.")
     assert eventually(heard).promise == "On every fair run 'heard' is eventually true."
 
 
-def test_what_must_stay_is_a_property_of_steps():
+def test_stability_is_a_step_property():
     assert outcome(never_again(heard)) is Outcome.HOLDS
     report = check(Pinging(), [never_again(lambda world: world["A"].idles, name="idles")])
     assert report.verdicts[0].outcome is Outcome.VIOLATED
@@ -257,7 +257,7 @@ def test_what_must_stay_is_a_property_of_steps():
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_premise_that_never_comes_true_is_noticed(engine):
+def test_a_premise_that_is_never_true_is_reported(engine):
     vain = leads_to(lambda world: world["B"].started == 1, heard, name="in vain")
     report = check(Pinging(), [vain, leads_to(heard_or_gave_up, heard, name="not in vain")], engine=engine)
     assert [f.text for f in report.findings if f.code == "premise-never-true"] == [
@@ -265,7 +265,7 @@ def test_a_premise_that_never_comes_true_is_noticed(engine):
     ]
 
 
-def test_an_unfinished_search_finds_loops_but_never_says_that_there_are_none():
+def test_an_incomplete_search_finds_loops_but_never_rules_them_out():
     from everyway import Limits
 
     limits = Limits(max_depth=3)
@@ -274,7 +274,7 @@ def test_an_unfinished_search_finds_loops_but_never_says_that_there_are_none():
     assert outcome(idled, limits=limits, fairness="none") is Outcome.VIOLATED
 
 
-def test_interchangeable_nodes_are_told_apart():
+def test_interchangeable_nodes_are_distinguished():
     decided = eventually(lambda world: world["TM"].state.value != "init", name="decides")
     report = check(TwoPhase(managers=3), [decided], network=Network.SET)
     assert report.verdicts[0].outcome is Outcome.HOLDS

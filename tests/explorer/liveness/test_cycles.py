@@ -1,7 +1,7 @@
-"""The decision of promises over time, held to a search through all sets of states that a run may end up going round.
+"""Compares liveness checking with a brute-force search over all sets of states that a run may cycle through.
 
-A run visits some set of states again and again. Which steps it takes inside does not matter to the promises below,
-so it may as well take all of them, which is as fair as it gets.
+A run visits some set of states infinitely often. The promises below do not depend on its steps within the set, so we
+may assume that it takes all of them, which is the fairest case.
 """
 
 from itertools import chain, combinations
@@ -23,7 +23,7 @@ from everyway.language.fairness import fairness_classes
 
 
 def reached(system, begin, within):
-    """Return the states that can be reached from some, staying within a set."""
+    """Return the states that are reachable from the given ones without leaving a set."""
     seen, waiting = set(), [state for state in begin if state in within]
     while waiting:
         state = waiting.pop()
@@ -38,7 +38,7 @@ def enabled(system, state):
 
 
 def may_go_on_for_ever_in(system, inside):
-    """Return whether some fair run visits exactly these states again and again."""
+    """Return whether some fair run visits exactly these states infinitely often."""
     if len(inside) == 1:
         return not enabled(system, *inside)
     if any(reached(system, [state], inside) != set(inside) for state in inside):
@@ -57,7 +57,7 @@ def may_go_on_for_ever_in(system, inside):
 
 
 def fair_sets(system, within):
-    """Return the sets of states that fair runs visit again and again, once they stay within a set."""
+    """Return the subsets of a set that fair runs can visit infinitely often."""
     sets = chain.from_iterable(combinations(sorted(within), size) for size in range(1, len(within) + 1))
     return [set(one) for one in sets if may_go_on_for_ever_in(system, set(one))]
 
@@ -68,7 +68,7 @@ def expected_to_hold(system, kind, p, q):
     not_p, not_q = everything - p, everything - q
 
     def can_stay(begin, within):
-        """Return whether a fair run that begins there can stay within a set for ever."""
+        """Return whether a fair run from the given state can stay within a set forever."""
         ahead = reached(system, begin, within)
         return any(one <= ahead for one in fair_sets(system, ahead))
 
@@ -132,15 +132,15 @@ def test_a_promise_is_broken_exactly_if_some_fair_run_breaks_it(system, kind, p,
 
 
 @tried(33, 133, system=drawn(), p=states(), q=states())
-def test_a_promise_and_its_opposite_do_not_both_hold(system, p, q):
+def test_a_promise_and_its_negation_do_not_both_hold(system, p, q):
     promise = promise_of("leads to", p, q) & promise_of("eventually", p, q)
     verdicts = Exploration(system, [promise, ~promise]).run().verdicts()
-    # Some fair run there always is.
+    # A fair run always exists.
     assert any(verdict.outcome is Outcome.VIOLATED for verdict in verdicts)
 
 
 @tried(33, 133, system=drawn(), p=states(), q=states())
-def test_both_hold_exactly_if_each_does(system, p, q):
+def test_a_conjunction_holds_exactly_if_each_part_does(system, p, q):
     one, other = promise_of("eventually always", p, q), promise_of("always eventually", q, p)
     verdicts = Exploration(system, [one, other, one & other, one | other]).run().verdicts()
     holds = [verdict.outcome is Outcome.HOLDS for verdict in verdicts]

@@ -1,4 +1,4 @@
-"""Textbook examples with known verdicts, on plain transition systems that say themselves what is fair."""
+"""Textbook examples with known verdicts, on plain transition systems that define their own fairness."""
 
 import itertools
 
@@ -22,7 +22,7 @@ def replaced(values, position, value):
 
 
 class Textbook:
-    """A system whose actions are pairs of a process and what it does; each process is fair by itself."""
+    """A system whose actions are pairs of a process and its operation, with fairness for each process."""
 
     def __init__(self, fairness="weak"):
         self.fairness = Fairness.parsed(fairness)
@@ -58,7 +58,7 @@ class Peterson(Textbook):
 
 
 class SpinLock(Textbook):
-    """A spin lock: whoever finds it free takes it."""
+    """A spin lock: any process that finds it free takes it."""
 
     free = ("want",)
 
@@ -89,18 +89,18 @@ def decided(system, *promises):
 
 
 @pytest.mark.parametrize("fairness", ["weak", "strong"])
-def test_peterson_excludes_and_starves_nobody(fairness):
+def test_peterson_has_mutual_exclusion_and_no_starvation(fairness):
     exclusion = always(lambda state: state[0] != ("in", "in"), name="exclusion")
     assert decided(Peterson(fairness), exclusion, leads_to(waits, is_in)) == [Outcome.HOLDS] * 2
 
 
-def test_nobody_has_to_want_to_enter():
+def test_no_process_has_to_request_entry():
     report = check(Peterson(), [eventually(is_in)])
     assert report.verdicts[0].outcome is Outcome.VIOLATED
     assert report.verdicts[0].length == report.verdicts[0].loop == 0
 
 
-def test_a_process_that_need_not_go_on_may_stay_inside():
+def test_an_unfair_process_may_stay_in_the_critical_section():
     selfish = Peterson()
     selfish.free = ("want", "leave")
     promise = leads_to(waits, is_in)
@@ -155,7 +155,7 @@ def the_first_eats(state):
     return state[0][0] == "eats"
 
 
-def test_philosophers_who_all_begin_on_the_same_side_get_stuck():
+def test_philosophers_who_all_begin_on_the_same_side_deadlock():
     report = check(Philosophers("strong"), [always_eventually(somebody_eats)])
     (verdict,) = report.verdicts
     assert verdict.outcome is Outcome.VIOLATED
@@ -171,7 +171,7 @@ def test_with_one_left_handed_philosopher_somebody_eats_and_under_strong_fairnes
 
 @frozen
 class TokenRing:
-    """Dijkstra's self-stabilising ring (CACM 1974): machines 0 to n - 1 with so many values, from any state."""
+    """Dijkstra's self-stabilising ring (CACM 1974): machines 0 to n - 1, starting from any state."""
 
     machines: int
     values: int

@@ -1,4 +1,4 @@
-"""Traps about promises over time that other checkers fell into; each must stay a test."""
+"""Regression tests for liveness bugs that other model checkers have had."""
 
 from itertools import pairwise
 
@@ -33,22 +33,22 @@ def reached(goal):
     return eventually(lambda state: state == goal, name=f"reaches {goal}")
 
 
-def test_a_state_where_ways_join_is_looked_at_for_each_of_them():
-    # 0 -> 1 -> 3 and 0 -> 2 -> 3: the way through 2 joins the other one, which has been at 1 (Stateright).
+def test_a_state_where_paths_join_is_checked_for_each_path():
+    # 0 -> 1 -> 3 and 0 -> 2 -> 3: the path through 2 joins the one that has visited 1 (Stateright).
     diamond = Drawn(4, ((0, 1, "a"), (0, 2, "a"), (1, 3, "a"), (2, 3, "a")), False)
     (verdict,) = check(diamond, [reached(1)]).verdicts
     assert [visit.state for visit in verdict.path] == [0, 2, 3]
     assert verdict.loop == 2
 
 
-def test_a_way_back_into_what_was_seen_is_a_loop():
+def test_an_edge_back_to_a_visited_state_closes_a_loop():
     ring = Drawn(3, ((0, 1, "a"), (1, 0, "a"), (1, 2, "b")), False)
     assert check(ring, [reached(2)])["reaches 2"].outcome is Outcome.VIOLATED
     (verdict,) = check(evolve(ring, strong=True), [reached(2)]).verdicts
     assert verdict.outcome is Outcome.HOLDS
 
 
-def test_each_step_round_a_loop_is_a_step_that_there_is():
+def test_every_step_of_a_reported_loop_exists():
     # The component is a figure of eight; no step leads from 2 to 3 or back (tla-rs reported it whole).
     eight = Drawn(4, ((0, 1, "a"), (1, 2, "b"), (2, 1, "a"), (1, 3, "c"), (3, 1, "a")), True)
     (verdict,) = check(eight, [reached(9)]).verdicts
@@ -57,7 +57,7 @@ def test_each_step_round_a_loop_is_a_step_that_there_is():
     assert all(step in {(0, 1), (1, 2), (2, 1), (1, 3), (3, 1)} for step in pairwise(states))
 
 
-def test_two_steps_with_one_target_are_told_apart_by_what_they_do():
+def test_two_steps_with_one_target_are_distinguished_by_their_actions():
     # Both lead from 0 to 1, but only one of them is what strong fairness demands (Stateright).
     twins = Drawn(2, ((0, 1, "a"), (0, 1, "b"), (1, 0, "a")), True)
     (verdict,) = check(twins, [reached(9)]).verdicts
@@ -65,8 +65,8 @@ def test_two_steps_with_one_target_are_told_apart_by_what_they_do():
     assert sorted(around) == ["a", "a", "a", "b"]
 
 
-def test_a_cut_way_is_no_end():
-    # TLC and FizzBee took what lies at the bound for a state in which nothing more happens.
+def test_a_path_cut_off_at_a_bound_is_not_a_complete_run():
+    # TLC and FizzBee treated a state at the bound as terminal.
     line = Drawn(5, tuple((k, k + 1, "a") for k in range(4)), False)
     for most in range(4):
         (verdict,) = check(line, [reached(4)], limits=Limits(max_depth=most)).verdicts
@@ -104,9 +104,9 @@ class Guests(Protocol):
 
 @pytest.mark.parametrize("symmetry", [True, False])
 @pytest.mark.parametrize("engine", ["reference", "auto"])
-def test_who_is_like_another_is_still_somebody(symmetry, engine):
-    # Guests may take turns at waiting, so that somebody always waits. Up to names it is the same one all the time, whom
-    # fairness would not let wait; or, if all are one, fairness would not mind that one always waits (TLC).
+def test_symmetry_does_not_change_a_liveness_verdict(symmetry, engine):
+    # Guests may take turns at waiting, so that one is always waiting. Symmetry reduction confuses this fair run with
+    # the unfair one in which the same guest always waits, and so may drop the first or accept the second (TLC).
     nobody = always_eventually(lambda world: not any(node.waits for node in world), name="nobody waits")
     first = always_eventually(lambda world: not world["G0"].waits, name="the first does not wait")
     report = check(Guests(), [nobody, first], symmetry=symmetry, engine=engine)
@@ -116,7 +116,7 @@ def test_who_is_like_another_is_still_somebody(symmetry, engine):
     assert around == {("G0", "ask"), ("G0", "sit_down"), ("G1", "ask"), ("G1", "sit_down")}
 
 
-def test_a_fault_need_never_strike_however_fair():
+def test_fairness_never_forces_a_fault():
     most = Fairness("strong", "strong", "strong", "strong", "strong", "strong")
     faults = Faults(crashes=1, restarts=1, partitions=1)
     promises = [
@@ -129,7 +129,7 @@ def test_a_fault_need_never_strike_however_fair():
 
 
 @pytest.mark.slow
-def test_a_search_that_goes_on_from_a_checkpoint_decides_promises_over_time_too(tmp_path):
+def test_a_resumed_search_decides_liveness_properties(tmp_path):
     # TLC's recovery once left out a check.
     def search(limits=None, keeper=None):
         system = System(Duel(), Faults(losses=1))
@@ -151,7 +151,7 @@ def test_a_search_that_goes_on_from_a_checkpoint_decides_promises_over_time_too(
 
 @frozen
 class Turning(Shared):
-    """Turns in a circle, while something counts without end."""
+    """Cycles through its states while a counter grows without bound."""
 
     fairness = Fairness(exempt="count")
 
@@ -167,8 +167,8 @@ class Turning(Shared):
         now.count += 1
 
 
-def test_a_loop_is_found_although_the_space_has_no_end():
-    # SPIN and TLC find it in an endless space as well, if they meet it.
+def test_a_loop_is_found_in_an_infinite_state_space():
+    # SPIN and TLC also find it in an infinite space, if they reach it.
     arrives = eventually(lambda state: state.at == 13, name="arrives")
     report = check(Turning(), arrives, stop_when_decided=True, limits=Limits(max_states=20_000))
     assert (report["arrives"].outcome, report["arrives"].length) == (Outcome.VIOLATED, 13)

@@ -1,7 +1,7 @@
-"""Formulas nested at will, on graphs with fairness, against a second decision that shares nothing with the first.
+"""Compares arbitrarily nested formulas on graphs with fairness with an independent decision procedure.
 
-Instead of the tableau of Gerth et al. every subformula is guessed true or false in every state (Lichtenstein & Pnueli
-1985); instead of arrays, sets; components are taken apart by walking.
+Instead of the tableau of Gerth et al., it guesses the truth value of every subformula in every state (Lichtenstein &
+Pnueli 1985). It uses sets instead of arrays, and finds components by plain reachability.
 """
 
 from itertools import product
@@ -56,7 +56,7 @@ def subformulas(formula):
 
 
 def guesses(formula, state):
-    """Return the ways in which all subformulas can be true or false in a state, as dictionaries."""
+    """Return the possible truth assignments to all subformulas in a state, as dictionaries."""
     parts = list(dict.fromkeys(subformulas(formula)))
     guessed = [part for part in parts if isinstance(part, Until | Release)]
     for bits in product([False, True], repeat=len(guessed)):
@@ -75,7 +75,7 @@ def guesses(formula, state):
 
 
 def follows(truth, after):
-    """Return whether the guesses of a state fit those of the next."""
+    """Return whether the assignment of a state is consistent with that of its successor."""
     for part in truth:
         if isinstance(part, Until):
             right = truth[part.right] or (truth[part.left] and after[part])
@@ -159,7 +159,7 @@ def some_fair_run(system, formula):
 
 
 @tried(20, 83, system=drawn(most=4), formula=formulas)
-def test_a_nested_promise_is_broken_exactly_if_its_opposite_is_true_of_some_fair_run(system, formula):
+def test_a_nested_promise_is_violated_exactly_if_some_fair_run_satisfies_its_negation(system, formula):
     promise = Property("nested", PropertyKind.TEMPORAL, len, formula=formula)
     opposite = Property("opposite", PropertyKind.TEMPORAL, len, formula=negated(formula))
     verdicts = Exploration(system, [promise, opposite]).run().verdicts()
@@ -172,8 +172,8 @@ def test_a_nested_promise_is_broken_exactly_if_its_opposite_is_true_of_some_fair
             assert not lasso_satisfies(verdict.property.formula, run, verdict.loop)
 
 
-def test_the_second_decision_finds_what_is_known():
-    # A light that may be switched on for ever, or stays off: the switch is fair or not.
+def test_the_oracle_decides_known_cases():
+    # A light is switched on permanently or stays off, depending on whether the switch is fair.
     for kind, holds in (("a", True), (None, False)):
         light = Drawn(2, ((0, 1, kind), (1, 0, kind)), False)
         on = Atom(ATOMS[0], True)

@@ -1,4 +1,4 @@
-"""Checkpoints: a search that was cut off goes on, and ends as if nothing had happened."""
+"""Checkpoints: an interrupted search resumes, and ends with the result of an uninterrupted one."""
 
 from __future__ import annotations
 
@@ -39,11 +39,11 @@ from everyway.models.catalogue import model
 from everyway.models.duel import Duel
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
-# One run or many.
+# Interrupted and uninterrupted searches.
 
 
 class Clock:
-    """A clock by which a second passes between any two looks at it."""
+    """A clock that advances by one second whenever it is read."""
 
     def __init__(self) -> None:
         self.seconds = 0.0
@@ -64,12 +64,12 @@ def found_once(kind, of=Provenance.of):
 
 
 class KilledError(BaseException):
-    """The process ended at once."""
+    """Simulates a kill of the process."""
 
 
 @pytest.fixture
 def restless(monkeypatch):
-    """Have searches take few states at once, and write a checkpoint between any two batches."""
+    """Make searches use small batches, and write a checkpoint after each."""
     monkeypatch.setattr(table_search, "FIRST_BLOCK", 3)
     monkeypatch.setattr(table_search, "MAX_BLOCK", 20)
     clock = Clock()
@@ -96,13 +96,13 @@ SUBJECTS = {
 
 
 def explored(system, properties, **how):
-    """Search, with the options of a check and those of keeping it side by side."""
+    """Run a search; accepts both the options of a check and those of its checkpoints."""
     keeping = {name: how.pop(name) for name in ("checkpoints", "resumes", "on_progress") if name in how}
     return explore(Check(system, properties, **how), **keeping)
 
 
 def text(search):
-    """Return all that a search says, but for the time that it took."""
+    """Return the complete result of a search, except for its running time."""
     search.statistics.seconds = 0.0
     verdicts = [(v.outcome, v.path, v.broken, v.why, v.loop, set(v.trapped)) for v in search.verdicts()]
     return search.stopped_by, search.statistics, search.statistics.asymmetry, verdicts
@@ -123,9 +123,7 @@ def text(search):
         pytest.param("until it is decided", "interrupt", marks=pytest.mark.slow),
     ],
 )
-def test_a_search_that_is_stopped_again_and_again_ends_as_one_that_is_not(
-    tmp_path, monkeypatch, subject, stop
-):
+def test_repeated_interruptions_do_not_change_the_result(tmp_path, monkeypatch, subject, stop):
     make, properties, how = SUBJECTS[subject]
     whole = text(explored(make(), properties, **how))
     looks = itertools.count()
@@ -183,7 +181,7 @@ def test_a_search_that_is_stopped_again_and_again_ends_as_one_that_is_not(
 
 
 @pytest.mark.usefixtures("restless")
-def test_a_search_that_is_stopped_at_the_depth_limit_knows_which_states_it_expanded(tmp_path):
+def test_a_search_stopped_at_the_depth_limit_records_which_states_it_expanded(tmp_path):
     looks = itertools.count()
 
     def interrupt(*_):
@@ -213,7 +211,7 @@ quiet = recoverable(lambda world: not world.in_flight(), name="quiet")
         pytest.param(orderly, "dfs", Limits(max_states=30), 9, id="at the limit on states"),
     ],
 )
-def test_a_search_that_runs_out_of_time_in_the_model_is_consistent(
+def test_a_search_that_times_out_in_the_model_is_consistent(
     tmp_path, monkeypatch, prop, search, limits, last_call
 ):
     calls = itertools.count(1)
@@ -241,7 +239,7 @@ def test_a_search_that_runs_out_of_time_in_the_model_is_consistent(
     assert text(went_on) == text(run(max_states=None))
 
 
-def test_a_search_that_runs_out_of_time_while_it_looks_for_loops_is_kept(tmp_path, monkeypatch):
+def test_a_search_that_times_out_during_loop_detection_is_saved(tmp_path, monkeypatch):
     def run_out_of_time(search, prop):
         search.time_limit.reason = "max_seconds"
         raise SearchAborted
@@ -256,7 +254,7 @@ def test_a_search_that_runs_out_of_time_while_it_looks_for_loops_is_kept(tmp_pat
     assert kept["states"] == stopped.statistics.states > 0
 
 
-# Nodes that are told apart.
+# Nodes that turn out not to be interchangeable.
 
 
 @frozen
@@ -270,7 +268,7 @@ class Riser(Node):
 
 
 class Risers(Protocol):
-    """Three that rise, and look alike."""
+    """Three nodes that count up and appear interchangeable."""
 
     def nodes(self):
         return {name: Riser() for name in "ABC"}
@@ -281,10 +279,10 @@ class Risers(Protocol):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("restless")
-def test_nodes_that_are_told_apart_only_later_are_told_apart_after_a_stop_too(tmp_path):
+def test_asymmetry_that_shows_late_is_detected_after_a_resume(tmp_path):
     @always
     def keeps_up(world):
-        """The first keeps up with the others once they are high."""
+        """The first node keeps up with the others once their counts are high."""
         return sum(node.height for node in world) < 9 or world["A"].height >= world["B"].height - 2
 
     def risen(**how):
@@ -299,11 +297,11 @@ def test_nodes_that_are_told_apart_only_later_are_told_apart_after_a_stop_too(tm
         assert text(risen(checkpoints=folder, resumes=True)) == whole
 
 
-# What is on the disk.
+# The files of a checkpoint.
 
 
 def commit(folder: Path | None = None, *, crashes: int = 1, states: int | None = None, depth=None, **how):
-    """Check two-phase commit, all of it or so many of its 360 states, and keep it in a folder."""
+    """Check two-phase commit (360 states), optionally with a state limit, and save checkpoints in a folder."""
     system, limits = System(COMMIT, Faults(crashes=crashes)), Limits(max_states=states, max_depth=depth)
     how = {"symmetry": False, "limits": limits, "checkpoints": folder, **how}
     return explored(system, COMMIT.promises(), **how)
@@ -311,13 +309,13 @@ def commit(folder: Path | None = None, *, crashes: int = 1, states: int | None =
 
 @functools.cache
 def uninterrupted():
-    """Return what such a check says that nothing stops."""
+    """Return the result of the same check without interruption."""
     return text(commit())
 
 
 @pytest.fixture
 def kept(tmp_path) -> Path:
-    """Return a folder with two checkpoints: after a third of a search, and after another third."""
+    """Return a folder with two checkpoints: after one third of a search, and after two thirds."""
     commit(tmp_path / "kept", states=120)
     commit(tmp_path / "kept", states=240, resumes=True)
     return tmp_path / "kept"
@@ -327,7 +325,7 @@ def newest(folder: Path) -> Path:
     return checkpoint.checkpoints_in(folder)[0][0].folder
 
 
-def test_no_object_of_the_model_is_kept(kept):
+def test_no_object_of_the_model_is_stored(kept):
     files = [path for path in kept.rglob("*.*") if path.is_file()]
     assert {path.suffix for path in files} == {".json", ".npy"}
     for path in files:
@@ -338,7 +336,7 @@ def test_no_object_of_the_model_is_kept(kept):
 @pytest.mark.parametrize(
     ("name", "way"), [("contents.json", "other"), ("rows.npy", "shorter"), ("journal.npy", "missing")]
 )
-def test_a_damaged_checkpoint_is_left_for_the_one_before(kept, name, way):
+def test_a_damaged_checkpoint_falls_back_to_the_previous_one(kept, name, way):
     path = newest(kept) / name
     whole = path.read_bytes()
     if way == "missing":
@@ -351,14 +349,14 @@ def test_a_damaged_checkpoint_is_left_for_the_one_before(kept, name, way):
     assert text(went_on) == uninterrupted()
 
 
-def test_if_all_are_damaged_there_is_nothing_to_go_on_with(kept):
+def test_resuming_fails_if_all_checkpoints_are_damaged(kept):
     for path in kept.rglob("rows.npy"):
         path.write_bytes(b"otherwise")
     with pytest.raises(UsageError, match=r"is damaged: ./rows.npy does not match its checksum"):
         commit(kept, resumes=True)
 
 
-def test_arrays_that_do_not_fit_are_refused_though_their_digests_are_right(kept):
+def test_inconsistent_arrays_are_refused_despite_correct_digests(kept):
     for folder in (kept / "a", kept / "b"):
         np.save(folder / "parents.npy", np.load(folder / "parents.npy") | 1 << 20)
         written = json.loads((folder / "contents.json").read_text())["contents"]
@@ -368,7 +366,7 @@ def test_arrays_that_do_not_fit_are_refused_though_their_digests_are_right(kept)
         commit(kept, resumes=True)
 
 
-def test_under_a_smaller_limit_a_search_ends_where_it_was(kept):
+def test_resuming_with_a_smaller_limit_stops_at_once(kept):
     before = commit(kept, states=240, resumes=True).statistics.transitions
     for states in (100, 0):
         again = commit(kept, states=states, resumes=True)
@@ -396,7 +394,7 @@ def test_the_digest_of_the_answers_does_not_depend_on_how_they_are_stored(tmp_pa
 
 
 @pytest.mark.slow
-def test_a_folder_with_something_in_it_is_refused(tmp_path, kept):
+def test_a_folder_that_is_not_empty_is_refused(tmp_path, kept):
     (tmp_path / "notes").mkdir()
     (tmp_path / "notes" / "notes.txt").write_text("mine")
     with pytest.raises(UsageError, match="holds something else"):
@@ -406,21 +404,21 @@ def test_a_folder_with_something_in_it_is_refused(tmp_path, kept):
         commit(kept)
 
 
-def test_there_is_nothing_to_go_on_with_in_a_folder_without_a_checkpoint(tmp_path):
+def test_resuming_fails_in_a_folder_without_a_checkpoint(tmp_path):
     with pytest.raises(UsageError, match="there is no checkpoint in"):
         commit(tmp_path / "elsewhere", resumes=True)
     assert not (tmp_path / "elsewhere").exists()
 
 
 @pytest.mark.parametrize("place", ["file", "file/kept"])
-def test_a_folder_that_cannot_be_made_is_refused(tmp_path, place):
+def test_a_folder_that_cannot_be_created_is_refused(tmp_path, place):
     (tmp_path / "file").write_text("")
     with pytest.raises(UsageError, match="cannot keep checkpoints in"):
         commit(tmp_path / place)
 
 
 @pytest.mark.slow
-def test_two_searches_cannot_be_kept_in_one_folder(tmp_path, kept):
+def test_two_searches_cannot_share_a_folder(tmp_path, kept):
     for folder, resumes in ((kept, True), (tmp_path / "new", False)):
         refused = []
 
@@ -440,7 +438,7 @@ def test_two_searches_cannot_be_kept_in_one_folder(tmp_path, kept):
 
 @pytest.mark.slow
 def test_a_search_that_had_not_begun_can_be_resumed_or_replaced(tmp_path):
-    """As when it was killed before the first checkpoint was due, or its model was wrong."""
+    """This happens if it was killed before its first checkpoint, or if its model had an error."""
     commit(tmp_path / "kept", states=0)
     assert text(commit(tmp_path / "kept", resumes=True)) == uninterrupted()
     commit(tmp_path / "new", states=0)
@@ -449,7 +447,7 @@ def test_a_search_that_had_not_begun_can_be_resumed_or_replaced(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_full_disk_leaves_the_checkpoint_before(kept, monkeypatch):
+def test_a_full_disk_preserves_the_previous_checkpoint(kept, monkeypatch):
     whole, before, save = uninterrupted(), newest(kept), checkpoint._write_array
 
     def save_a_part(file, count, read):

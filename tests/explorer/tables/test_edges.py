@@ -1,4 +1,4 @@
-"""The steps between the states that a search visited: the same as the plain semantics takes."""
+"""The edges between the visited states are those of the reference semantics."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 def steps(search):
-    """Return the steps between states that a search found, by their numbers, each with its action."""
+    """Return the edges that a search found, as state numbers and actions."""
     found = []
     for before, after, moves in search.steps(search.expanded_numbers()):
         actions = [search.model.actions[move] for move in moves]
@@ -30,7 +30,7 @@ def steps(search):
     ],
     ids=str,
 )
-def test_every_step_that_changes_something_is_there_once(system):
+def test_every_step_that_changes_the_state_is_listed_once(system):
     search = TableSearch(system).run()
     worlds = [search.world(number) for number in range(search.statistics.states)]
     assert len(set(worlds)) == len(worlds)
@@ -39,7 +39,7 @@ def test_every_step_that_changes_something_is_there_once(system):
     ]
 
 
-def test_of_a_search_that_was_cut_short_only_what_was_expanded_is_there():
+def test_a_stopped_search_lists_only_the_edges_of_expanded_states():
     search = TableSearch(System(TwoPhase(managers=2)), limits=Limits(None, 10, None)).run()
     assert search.statistics.states == 10
     assert {after for _, _, after in steps(search)} <= set(range(10))

@@ -1,4 +1,4 @@
-"""A step that leads to a state that was found before, because of the order of steps, is counted and not looked up."""
+"""Sleep sets: a step whose successor must already be known is counted, but not looked up."""
 
 from unittest import mock
 
@@ -31,7 +31,7 @@ def looked_up(system):
 def test_most_steps_of_independent_nodes_sleep():
     statistics, found = looked_up(System(TwoPhase(managers=5)))
     assert (statistics.states, statistics.transitions) == (8_832, 58_145)
-    # The count of an implementation of the rule on worlds, without tables; 37,345 steps change something.
+    # Counted by an implementation of the rule on worlds, without tables; 37,345 steps change the state.
     assert found == 14_456
 
 
@@ -64,7 +64,7 @@ class Bedroom(Protocol):
 
 
 @pytest.mark.parametrize("faults", [Faults(), Faults(crashes=1)], ids=["no faults", "a crash"])
-def test_a_step_that_only_sends_does_not_sleep_as_it_may_be_all_that_can_happen(faults):
+def test_a_step_that_only_sends_never_sleeps_because_it_may_be_the_only_step(faults):
     system = System(Bedroom(), faults)
     statistics, _ = looked_up(system)
     reference = Exploration(system).run().statistics

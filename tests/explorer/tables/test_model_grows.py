@@ -28,7 +28,7 @@ def test_rows_of_more_than_one_word():
     assert tables.model.layout.words > 1
 
 
-def test_a_search_that_takes_over_tables_goes_on_in_their_layout():
+def test_a_search_that_reuses_tables_keeps_their_layout():
     first = TableSearch(System(PaxosCommit()), limits=Limits(max_states=300)).run()
     assert first.model.layout.words > 1
     more = Limits(max_states=5_000)

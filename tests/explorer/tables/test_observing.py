@@ -1,4 +1,4 @@
-"""Observers on the tables: what they remember is the same, though they are asked once for steps that look alike."""
+"""Observers on tables reach the same states, although they are called once for all steps with equal reads."""
 
 from attrs import evolve, frozen
 
@@ -36,7 +36,7 @@ class Bank(Node):
 
 @frozen
 class Fickle(Observer):
-    """Looks at a payer's luck at every second payment only, and ignores everything once it is full."""
+    """Reads a payer's luck only at every second payment, and ignores all steps once it is full."""
 
     payments: int = 0
     lucky: frozenset[int] = frozenset()
@@ -58,18 +58,18 @@ class Game(Protocol):
 
 
 def lucky(world):
-    """Somebody has paid twice with all luck."""
+    """Some payer has paid twice with full luck."""
     return world.observer("fickle").lucky == {3}
 
 
-def test_both_engines_remember_the_same():
+def test_both_engines_reach_the_same_observer_states():
     tables, reference = (check(Game(), possible(lucky), engine=engine) for engine in ("auto", "reference"))
     assert tables.statistics.states == reference.statistics.states
     assert tables.statistics.transitions == reference.statistics.transitions
     assert tables.verdicts[0].length == reference.verdicts[0].length == 5
 
 
-def test_an_observer_is_asked_once_for_steps_that_look_alike_to_it(monkeypatch):
+def test_an_observer_is_called_once_for_steps_with_equal_reads(monkeypatch):
     asked, observed = [], System.observed
 
     def counted(*question, **options):

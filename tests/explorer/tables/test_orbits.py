@@ -134,7 +134,7 @@ def test_beyond_a_budget_the_verdict_says_that_symmetry_was_assumed(module, budg
     assert [one.text.startswith(sample) for one in report.findings if one.is_assumption] == [True]
 
 
-def test_a_resumed_search_does_not_vouch_for_the_orbits_before_it(tmp_path):
+def test_a_resumed_search_does_not_claim_that_earlier_orbits_were_checked(tmp_path):
     assert check(Levels(), bounded).statistics.sample == ""
     check(Levels(), bounded, limits=Limits(max_states=10), checkpoints=tmp_path / "kept")
     report = check(Levels(), bounded, checkpoints=tmp_path / "kept", resumes=True)

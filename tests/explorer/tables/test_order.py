@@ -1,4 +1,4 @@
-"""A beam search visits a sample of the states of each level, and all of them where there are no more."""
+"""A beam search visits a sample of each level, or the whole level if it fits into the beam."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ def found_by(width: int, protocol: Protocol) -> TableSearch:
     return TableSearch(System(protocol), [agreement], width=width, stop_when_decided=True).run()
 
 
-def test_wide_enough_it_is_the_whole_search() -> None:
+def test_a_wide_enough_beam_is_a_complete_search() -> None:
     system = System(Paxos(proposers=1))
     whole, beam = TableSearch(system, [agreement]).run(), TableSearch(system, [agreement], width=10**6).run()
     assert beam.is_complete
@@ -21,7 +21,7 @@ def test_wide_enough_it_is_the_whole_search() -> None:
         assert getattr(beam.statistics, name) == getattr(whole.statistics, name)
 
 
-def test_what_is_left_out_is_not_said_to_hold() -> None:
+def test_nothing_is_reported_to_hold_if_states_were_dropped() -> None:
     search = found_by(5, Paxos(proposers=1))
     (verdict,) = search.verdicts()
     assert (search.is_complete, verdict.outcome.value) == (False, "unknown")
@@ -29,6 +29,6 @@ def test_what_is_left_out_is_not_said_to_hold() -> None:
 
 
 @pytest.mark.slow
-def test_a_mistake_shows_in_a_sample_the_same_each_time() -> None:
+def test_a_beam_finds_a_bug_reproducibly() -> None:
     found = [found_by(250, AcceptUnchecked()).found for _ in range(2)]
     assert found[0] == found[1] != {}

@@ -1,4 +1,4 @@
-"""Predicates are asked once for all that look alike to them."""
+"""A predicate is evaluated once for all states or steps that agree on what it reads."""
 
 import pytest
 from agreement import WAYS
@@ -11,7 +11,7 @@ from everyway.models.gray_lamport import TwoPhase
 
 @pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS)
-def test_a_predicate_is_asked_once_for_all_states_that_look_alike_to_it(way):
+def test_a_predicate_is_evaluated_once_for_all_states_with_equal_reads(way):
     asked = []
 
     def judge(world):
@@ -25,7 +25,7 @@ def test_a_predicate_is_asked_once_for_all_states_that_look_alike_to_it(way):
 
 
 @pytest.mark.slow
-def test_a_predicate_of_steps_is_asked_once_for_all_steps_that_look_alike_to_it():
+def test_a_step_predicate_is_evaluated_once_for_all_steps_with_equal_reads():
     asked = []
 
     def judge(before, action, after):
@@ -37,7 +37,7 @@ def test_a_predicate_of_steps_is_asked_once_for_all_steps_that_look_alike_to_it(
     assert len(set(asked)) <= len(asked) < 300
 
 
-def test_the_values_that_each_part_took_are_told():
+def test_the_values_of_each_part_are_reported():
     for way in WAYS:
         tables = TableSearch(market(network="fifo", losses=1)(), **way).run()
         assert tables.statistics.values == {

@@ -1,4 +1,4 @@
-"""What a property of steps says of one action is kept for all actions that look alike to it."""
+"""The result of a step property is cached for all actions that agree on what it reads."""
 
 import pytest
 from attrs import frozen
@@ -23,7 +23,7 @@ from everyway.models.gray_lamport import TwoPhase
 
 @every_step
 def says_more_of_some(before, action, after):
-    """Looks at the message only after the decision, and at the node only of deliveries."""
+    """Reads the message only after the decision, and the node only for deliveries."""
     if before["TM"] != after["TM"]:
         return True
     if "COMMITTED" in str(before["TM"]) and action.kind is Kind.DELIVERY:
@@ -33,25 +33,25 @@ def says_more_of_some(before, action, after):
 
 @every_step
 def looks_at_nothing_at_first(before, action, after):
-    """Looks at the action late, when other actions were answered for already."""
+    """Reads the action late in the search, when results for other actions are already cached."""
     done = [name for name in ("R1", "R2", "R3") if "ABORTED" in str(after[name])]
     return len(done) < 3 or action.kind is Kind.CHOICE or action.node == "R3"
 
 
 @pytest.mark.parametrize("prop", [says_more_of_some, looks_at_nothing_at_first], ids=lambda prop: prop.name)
-def test_both_engines_say_the_same_of_steps(prop):
+def test_both_engines_agree_on_step_properties(prop):
     by_hand = check(TwoPhase(), [prop], engine="reference", symmetry=False).verdicts[0]
     for symmetry in (True, False):
         verdict = check(TwoPhase(), [prop], symmetry=symmetry).verdicts[0]
         assert (verdict.outcome, verdict.length) == (by_hand.outcome, by_hand.length)
 
 
-def test_what_ignores_the_action_is_asked_once_for_each_pair_of_looks():
+def test_a_property_that_ignores_the_action_is_evaluated_once_per_pair_of_reads():
     asked = []
 
     @every_step
     def stays_decided(before, action, after):
-        """The transaction manager does not take its decision back."""
+        """The transaction manager never revokes its decision."""
         asked.append(action)
         return before["TM"].state is after["TM"].state or before["TM"].state.name == "INIT"
 
@@ -81,7 +81,7 @@ class Caller(Node):
 
 @frozen
 class Calls(Protocol):
-    """A calls at once, and B only later: until then nothing was ever sent from B to A."""
+    """A calls at once and B only later, so the channel from B to A appears late in the search."""
 
     def nodes(self):
         return {"A": Caller("B"), "B": Caller("A", rest=2)}
@@ -95,6 +95,6 @@ class Calls(Protocol):
     ],
     ids=lambda prop: prop.name,
 )
-def test_what_was_said_of_messages_is_forgotten_when_there_may_be_some_elsewhere(one_at_a_time):
+def test_cached_results_about_messages_are_dropped_when_a_new_channel_appears(one_at_a_time):
     verdict = check(Calls(), [one_at_a_time]).verdicts[0]
     assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, 4)

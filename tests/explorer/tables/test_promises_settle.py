@@ -1,4 +1,4 @@
-"""What a predicate says is kept for all states that are alike in what it looks at, as long as there are such states."""
+"""The result of a predicate is cached for all states that agree on what it reads."""
 
 import pytest
 from agreement import WAYS, assert_agree
@@ -33,7 +33,7 @@ def all_abort_while_the_manager_is_up(world):
     return states(world) == {RM.ABORTED} and world.is_up("TM")
 
 
-def test_a_predicate_may_look_at_more_in_a_few_states_that_come_up_late():
+def test_a_predicate_may_read_more_in_a_few_states_that_are_found_late():
     looking_further = [
         is_quiet_when_all_is_done,
         aborts_when_all_are_prepared,
@@ -44,7 +44,7 @@ def test_a_predicate_may_look_at_more_in_a_few_states_that_come_up_late():
 
 @frozen
 class Clock(Node):
-    """Its hours go round, and it counts the rounds."""
+    """A clock whose hours wrap around, and which counts the rounds."""
 
     hour: int = volatile(0)
     rounds: int = volatile(0)
@@ -62,7 +62,7 @@ class Clocks(Protocol):
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_what_it_does_not_look_at_may_take_many_values(way):
+def test_fields_that_are_not_read_may_take_many_values(way):
     asked = []
 
     @always
@@ -83,6 +83,6 @@ def minds_the_end(world):
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_what_it_raises_at_last_is_told(way):
+def test_an_exception_late_in_the_search_is_reported(way):
     with pytest.raises(ModelError, match="property 'minds the end' raised ValueError: no end in sight"):
         TableSearch(two_phase(), [minds_the_end], **way).run()

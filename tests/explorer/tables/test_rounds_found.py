@@ -1,4 +1,4 @@
-"""A search notices every round, so that no late timeout is missed."""
+"""A search detects every livelock, so that no late timeout is missed."""
 
 import pytest
 from attrs import frozen
@@ -66,7 +66,7 @@ class Game(Protocol):
         ),
     ],
 )
-def test_a_timeout_fires_in_a_round(options, outcome):
+def test_a_timeout_fires_in_a_livelock(options, outcome):
     bored = never(lambda world: world["T"].is_bored, name="bored")
     assert check(Game(), bored, engine="reference", **options).outcome is outcome
     assert check(Game(), bored, **options).outcome is outcome
@@ -108,13 +108,13 @@ class Pollers(Protocol):
         return [["A", "B", "C"]]
 
 
-def test_timeouts_fire_in_all_states_of_a_round_whichever_names_stand_for_them():
+def test_timeouts_fire_in_all_states_of_a_livelock_under_symmetry():
     assert check(Pollers(), []).statistics.states == 1 + 2 * PHASES
 
 
 @frozen
 class Waiter(Node):
-    """Polls in 1 and 2 until it gives up, or takes a long way; both end in 50."""
+    """Polls in 1 and 2 until it gives up, or takes a long path; both end in 50."""
 
     place: int = volatile(0)
 
@@ -140,7 +140,7 @@ class Waiting(Protocol):
 
 
 @pytest.mark.parametrize("kind", [recoverable, eventually])
-def test_a_search_that_stops_before_it_finds_a_round_does_not_call_it_endless(kind):
+def test_a_search_that_stops_before_it_finds_a_livelock_does_not_call_it_endless(kind):
     done = kind(lambda world: world["A"].place == 50, name="done")
     assert check(Waiting(), done).outcome is Outcome.HOLDS
     assert check(Waiting(), done, limits=Limits(max_states=20)).outcome is Outcome.UNKNOWN
@@ -167,7 +167,7 @@ class GivingUp(Protocol):
         return {"A": Impatient()}
 
 
-def test_a_premature_timeout_in_a_round_that_was_not_found_yet_can_be_replayed():
+def test_a_premature_timeout_in_an_undetected_livelock_can_be_replayed():
     patient = never(lambda world: world["A"].has_given_up, name="patient")
     report = check(GivingUp(), patient, premature=1, limits=Limits(max_states=3))
     assert (report.outcome, report["patient"].length) == (Outcome.VIOLATED, 1)

@@ -1,4 +1,4 @@
-"""Under every fault the table engine gives what the reference gives."""
+"""The table engine agrees with the reference explorer under every kind of fault."""
 
 import pytest
 from agreement import assert_agree
@@ -16,12 +16,12 @@ def test_restarts_with_and_without_a_handler(network, shop):
 
 
 @pytest.mark.slow
-def test_a_restart_that_another_crash_cuts_short():
+def test_a_restart_interrupted_by_another_crash():
     reference = assert_agree(market(shop=Returning, crashes=2, restarts=1), PROMISES)
     assert any(deed.crashed and deed.kind is Kind.RESTART for deed in reference.statistics.action_counts)
 
 
-def test_a_crash_before_the_state_was_written_but_after_messages_left():
+def test_a_crash_after_sending_but_before_writing_the_state():
     reference = assert_agree(market(Desk(sends_first=True), crashes=1), PROMISES)
     assert any(world.in_flight() and not world["A"].has_ordered for world in reference.states)
 
@@ -34,7 +34,7 @@ def test_partitions_and_heals(heals):
     assert (reference.statistics.taken(Kind.HEAL) > 0) == (heals != 0)
 
 
-def test_what_a_property_reads_of_the_environment():
+def test_properties_that_read_the_environment():
     properties = [
         always(lambda world: world.faults_left("crashes") == 1, name="no crash"),
         always(lambda world: world.can_reach("A", "B"), name="near", when=lambda world: world.is_partitioned),

@@ -1,4 +1,4 @@
-"""What goes wrong in a model is told as by the reference."""
+"""Errors in a model are reported as by the reference explorer."""
 
 import pytest
 from agreement import WAYS
@@ -22,7 +22,7 @@ from everyway.explorer.tables.search import TableSearch
     ],
     ids=lambda value: getattr(value, "name", ""),
 )
-def test_a_predicate_that_raises_is_told_as_by_the_reference(way, prop):
+def test_a_predicate_that_raises_is_reported_as_by_the_reference(way, prop):
     def complaint(search):
         with pytest.raises(ModelError) as caught:
             search().run().verdicts()
@@ -33,7 +33,7 @@ def test_a_predicate_that_raises_is_told_as_by_the_reference(way, prop):
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_a_handler_that_raises_is_told_as_by_the_reference(way):
+def test_a_handler_that_raises_is_reported_as_by_the_reference(way):
     @frozen
     class Clumsy(Shop):
         @on(Order)
@@ -49,7 +49,7 @@ def test_a_handler_that_raises_is_told_as_by_the_reference(way):
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_a_handler_that_raises_is_told_with_the_schedule_that_leads_to_it(way):
+def test_a_handler_that_raises_is_reported_with_the_schedule_that_leads_to_it(way):
     @frozen
     class Doubtful(Shop):
         @on(Order)

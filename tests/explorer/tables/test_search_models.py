@@ -1,4 +1,4 @@
-"""On models that come with everyway the table engine gives what the reference gives."""
+"""The table engine agrees with the reference explorer on the library's models."""
 
 import pytest
 from agreement import assert_agree

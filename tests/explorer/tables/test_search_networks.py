@@ -1,4 +1,4 @@
-"""On every network the table engine gives what the reference gives."""
+"""The table engine agrees with the reference explorer on every network."""
 
 import pytest
 from agreement import assert_agree
@@ -40,7 +40,7 @@ class Reader(Node):
 
 @frozen
 class Reading(Protocol):
-    """A and C send 1, 2 and 1 again to B, which writes down what it hears."""
+    """A and C send 1, 2 and 1 again to B, which records what it receives."""
 
     def nodes(self):
         return {"A": Sender(), "B": Reader(), "C": Sender((7,))}
@@ -51,7 +51,7 @@ def reading(network, **faults):
 
 
 def heard(reference):
-    """Return what B may have heard of A when nothing is left to hear."""
+    """Return the sequences that B may have received from A once no message is in flight."""
     return {
         tuple(value for value in world["B"].heard if value != 7)
         for world in reference.states
@@ -67,7 +67,7 @@ def test_a_queue_keeps_its_order():
 
 
 @pytest.mark.slow
-def test_a_queue_loses_and_repeats_at_any_place():
+def test_a_queue_loses_and_duplicates_at_any_position():
     reference = assert_agree(reading("fifo", losses=1, duplicates=1), [in_order])
     assert {(2, 1), (1, 1), (1, 2), (1, 2, 2, 1), (1, 1, 2, 1), (1, 2, 1, 1)} <= heard(reference)
     assert {deed.kind for deed in reference.statistics.action_counts} >= {Kind.LOSS, Kind.DUPLICATION}
@@ -78,13 +78,13 @@ def test_a_bag_keeps_copies_but_no_order():
 
 
 @pytest.mark.slow
-def test_a_bag_loses_and_repeats():
+def test_a_bag_loses_and_duplicates():
     reference = assert_agree(reading("bag", losses=2, duplicates=2), [in_order])
     assert {len(numbers) for numbers in heard(reference)} == {1, 2, 3, 4, 5}
     assert reference.statistics.spent["losses"] > 0
 
 
-def test_a_set_delivers_again_and_again():
+def test_a_set_delivers_repeatedly():
     reference = assert_agree(reading("set"), [in_order], Limits(max_depth=6))
     assert any(world["B"].heard == (1, 1, 1) for world in reference.states)
     assert reference.statistics.cut > 0
@@ -92,7 +92,7 @@ def test_a_set_delivers_again_and_again():
 
 @frozen
 class Slow(Shop):
-    """Takes orders only from the second mood on; leaves them lying until then, and throws bills away."""
+    """Defers orders until its second mood, and discards bills."""
 
     @on(Order)
     def take(self):
@@ -107,7 +107,7 @@ class Slow(Shop):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("network", list(Network))
-def test_messages_that_are_left_for_later(network):
+def test_deferred_messages(network):
     reference = assert_agree(market(shop=Slow, network=network, losses=1), PROMISES)
     assert reference.statistics.action_counts
 

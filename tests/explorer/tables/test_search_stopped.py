@@ -1,4 +1,4 @@
-"""What stops a search leaves counts and verdicts that agree."""
+"""A stopped search has consistent counts and verdicts."""
 
 import math
 import time
@@ -14,7 +14,7 @@ from everyway.explorer.tables.search import TableSearch
 
 
 class Interrupted(System):
-    """A system that is interrupted when so many of its worlds were asked for their steps."""
+    """A system that is interrupted after the steps of a given number of worlds were computed."""
 
     asked_at_most = 0
 
@@ -27,7 +27,7 @@ class Interrupted(System):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("way", [{"block": 1}, {"block": 7}])
-def test_an_interrupt_by_the_watcher_leaves_counts_that_agree(way):
+def test_an_interrupt_by_the_watcher_leaves_consistent_counts(way):
     text = []
 
     def on_progress(statistics, frontier):
@@ -57,7 +57,7 @@ def test_an_interrupt_by_the_watcher_leaves_counts_that_agree(way):
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_no_time_at_all_leaves_the_starts(way, monkeypatch):
+def test_a_time_limit_of_zero_visits_only_the_initial_states(way, monkeypatch):
     monkeypatch.setattr(time_limit, "GRACE_SECONDS", math.inf)
     limits = Limits(max_seconds=0)
     calm_at_first = never(lambda world: world["B"].mood == 2, name="calm at first")
@@ -70,7 +70,7 @@ def test_no_time_at_all_leaves_the_starts(way, monkeypatch):
 
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("max_states", [0, 1, 2])
-def test_a_limit_below_the_number_of_starts_leaves_so_many(way, max_states):
+def test_the_state_limit_applies_to_initial_states(way, max_states):
     limits = Limits(max_states=max_states)
     make = market(kind=Starting)
     reference = Exploration(make(), PROMISES, limits=limits).run()
@@ -83,14 +83,14 @@ def test_a_limit_below_the_number_of_starts_leaves_so_many(way, max_states):
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_a_depth_limit_between_two_depths_is_a_limit_too(way):
+def test_a_fractional_depth_limit_applies(way):
     reached = TableSearch(market()(), [], limits=Limits(max_depth=2.5), **way).run().statistics
     reference = Exploration(market()(), [], limits=Limits(max_depth=2.5)).run().statistics
     assert (reached.states, reached.depth, reached.cut) == (reference.states, 3, reference.cut)
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_stopping_when_all_is_decided_says_so(way):
+def test_stopping_because_all_is_decided_is_reported(way):
     tables = TableSearch(market()(), [calm], stop_when_decided=True, **way).run()
     whole = TableSearch(market()(), [calm], **way).run()
     assert (tables.stopped_by, whole.stopped_by) == ("decided", "")

@@ -1,4 +1,4 @@
-"""With timeouts, several starts, observers and restricted budgets the tables give what the reference gives."""
+"""Both engines agree on timeouts, several initial states, observers and restricted budgets."""
 
 import pytest
 from agreement import assert_agree
@@ -21,7 +21,7 @@ from everyway import (
 
 @frozen
 class Waiting(Shop):
-    """Gives up waiting for some node when it is silent too long."""
+    """Stops waiting for a node that is silent for too long."""
 
     awaited: tuple[NodeId, ...] = ()
     gave_up: bool = volatile(False)
@@ -54,14 +54,14 @@ def waiting(awaited, timeouts="late", **faults):
 
 
 @pytest.mark.parametrize("awaited", [((), ()), (("A",), ("B",)), (("C",), ("B",)), (("B",), ("A", "B"))])
-def test_late_timeouts_and_whom_they_wait_for(awaited):
+def test_late_timeouts_that_await_other_nodes(awaited):
     reference = assert_agree(waiting(awaited, losses=1, partitions=1, heals=0), PROMISES)
     assert reference.statistics.taken(Kind.TIMEOUT) > 0
 
 
 @frozen
 class Sleeper(Node):
-    """Wakes up at last, unless it only turns over."""
+    """Wakes up on a timeout, unless the timeout changes nothing."""
 
     awaited: tuple[NodeId, ...] = ()
     turns_over: bool = False
@@ -84,7 +84,7 @@ def test_a_late_timeout_does_not_wait_for_one_that_changes_nothing():
     assert assert_agree(lambda: System(Dormitory()), [before_c]).verdicts()[0].length == 1
 
 
-def test_timeouts_that_a_crash_cuts_short():
+def test_timeouts_interrupted_by_a_crash():
     reference = assert_agree(waiting((("A",), ("B",)), crashes=2), PROMISES)
     assert any(deed.crashed and deed.kind is Kind.TIMEOUT for deed in reference.statistics.action_counts)
 
@@ -98,12 +98,12 @@ def test_timeouts_may_be_switched_off():
     assert not assert_agree(waiting(((), ()), "never", losses=1), PROMISES).statistics.taken(Kind.TIMEOUT)
 
 
-def test_several_starts():
+def test_several_initial_states():
     reference = assert_agree(market(kind=Starting), PROMISES)
     assert reference.statistics.starts == 3
 
 
-def test_several_starts_that_a_crash_goes_back_to():
+def test_a_crash_returns_to_one_of_several_initial_states():
     begins = possible(lambda world: world.start == 3 and not world.is_up("B"), name="falls at the last")
     reference = assert_agree(market(kind=Starting, crashes=1, restarts=1), [*PROMISES, begins])
     assert reference.statistics.starts == 4

@@ -7,7 +7,7 @@ from everyway.explorer.tables import arrays
 from everyway.explorer.tables.arrays import RowSet
 
 
-def test_more_rows_than_there_are_numbers_are_refused(monkeypatch):
+def test_more_rows_than_state_numbers_are_refused(monkeypatch):
     monkeypatch.setattr(arrays, "MAX_ROWS", 10)
     rows = RowSet(1)
     rows.add(np.arange(10).reshape(-1, 1))

@@ -49,7 +49,7 @@ def searched(protocol, faults=None, *, properties=None, **how) -> TableSearch:
 
 
 def orbits(states, symmetry) -> int:
-    """Return how many classes swaps of neighbours make of states, by brute force."""
+    """Return the number of orbits of the states under swaps of neighbours, by brute force."""
     number = {world: k for k, world in enumerate(states)}
     root = list(range(len(states)))
 
@@ -66,7 +66,7 @@ def orbits(states, symmetry) -> int:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("managers", "count"), [(1, 12), (2, 34), (3, 80), (4, 166)])
-def test_the_orbits_of_gray_and_lamports_two_phase(managers, count):
+def test_the_orbit_count_of_gray_and_lamports_two_phase_commit(managers, count):
     # 4^n + 2^n + 6^n states; as many orbits as there are multisets: C(n+3,3) + (n+1) + C(n+5,5).
     assert searched(TwoPhase(managers)).statistics.states == count
 
@@ -80,7 +80,7 @@ CASES = [
 
 
 @pytest.mark.parametrize(("protocol", "budgets", "how"), CASES)
-def test_states_are_the_orbits_and_verdicts_those_without(protocol, budgets, how):
+def test_symmetry_counts_orbits_and_keeps_the_verdicts(protocol, budgets, how):
     plain = Exploration(
         System(protocol, Faults(**budgets), **how), list(protocol.promises()), limits=Everything
     ).run()
@@ -145,7 +145,7 @@ class Chime(Message): ...
 
 @frozen
 class Follower(Node):
-    """Follows any of the others, or goes its own way."""
+    """Follows any of the other nodes, or none."""
 
     others: frozenset[NodeId]
     leader: NodeId = ""
@@ -158,7 +158,7 @@ class Follower(Node):
 
 @frozen
 class Clock(Node):
-    """Chimes at last."""
+    """Chimes after some steps."""
 
     hour: int = 0
 
@@ -187,7 +187,7 @@ def test_a_channel_that_is_found_late_changes_no_canonical_row():
 
 
 class Quiet(Friend):
-    """Likes somebody without a word."""
+    """Picks another node without sending a message."""
 
     @choice
     def choose(self):
@@ -205,14 +205,14 @@ class QuietFriends(Friends):
 
 
 @pytest.mark.slow
-def test_tied_nodes_that_are_not_alike_are_told_apart_in_every_way():
+def test_tied_nodes_that_differ_are_tried_in_every_order():
     # Two who like each other, and three who like each other in a circle: each likes one and is liked by one.
-    # There are 1, 3, 7, 19, 47 partial functions without a fixed point on 1 to 5 things without names.
+    # There are 1, 3, 7, 19, 47 partial functions without a fixed point on 1 to 5 unlabelled elements.
     assert searched(QuietFriends(), properties=[]).statistics.states == 47
 
 
 @pytest.mark.slow
-def test_all_names_of_a_state_have_one_canonical_row():
+def test_all_renamings_of_a_state_have_one_canonical_row():
     plain = Exploration(System(Friends()), limits=Limits(max_states=400)).run()
     found = searched(Friends())
     for world in plain.states[::23]:
@@ -224,7 +224,7 @@ def test_all_names_of_a_state_have_one_canonical_row():
         assert numbers != {-1}
 
 
-# What is not symmetric is told apart.
+# Asymmetry is detected.
 
 
 def asymmetry(protocol, properties, **budgets):
@@ -236,7 +236,7 @@ def asymmetry(protocol, properties, **budgets):
     return report.statistics.asymmetry
 
 
-def test_a_property_that_names_a_node_is_found_out():
+def test_a_property_that_names_a_node_is_detected():
     first = always(lambda world: world["P1"].phase.name != "ABORTED", name="P1 never aborts")
     last = possible(lambda world: world["P2"].phase.name == "ABORTED", name="P2 aborts")
     assert "'P1 never aborts' tells P1 and P2 apart" in asymmetry(TwoPhaseCommit(2), [first])
@@ -244,7 +244,7 @@ def test_a_property_that_names_a_node_is_found_out():
 
 
 @pytest.mark.slow
-def test_a_property_of_two_nodes_together_is_found_out():
+def test_an_asymmetric_property_of_two_nodes_is_detected():
     both = always(
         lambda world: {world["P1"].phase.name, world["P3"].phase.name} != {"ABORTED", "PREPARED"},
         name="first and last",
@@ -266,13 +266,13 @@ class VainFriends(Friends):
         return {name: Vain(frozenset(self.names) - {name}) for name in self.names}
 
 
-def test_a_handler_that_looks_at_its_name_is_found_out():
+def test_a_handler_that_reads_its_own_name_is_detected():
     assert "acts differently when" in asymmetry(VainFriends(), [])
 
 
 @frozen
 class Sheep(Friend):
-    """Goes to the one whose name comes first, which is the same after A and B, or B and C, have swapped theirs."""
+    """Picks the node whose name comes first, which stays the same if A and B, or B and C, swap names."""
 
     @choice
     def choose(self):
@@ -288,7 +288,7 @@ class Flock(Friends):
         return {name: Sheep(frozenset(self.names) - {name}) for name in self.names}
 
 
-def test_a_handler_that_picks_the_first_of_several_names_is_found_out():
+def test_a_handler_that_picks_the_first_of_several_names_is_detected():
     assert "acts differently when B and C swap names" in asymmetry(Flock(), [])
 
 
@@ -310,7 +310,7 @@ class GenerousFriends(Friends):
         return {name: Generous(frozenset(self.names) - {name}) for name in self.names}
 
 
-def test_how_often_a_message_is_sent_counts():
+def test_asymmetry_in_the_number_of_messages_is_detected():
     assert "acts differently when" in asymmetry(GenerousFriends(), [])
 
 
@@ -321,7 +321,7 @@ class Mention(Message):
 
 @frozen
 class Talkative(Friend):
-    """Tells the one that it likes of everybody, in the order of their names."""
+    """Sends its chosen node a message about each node, in the order of their names."""
 
     @choice
     def choose(self):
@@ -341,7 +341,7 @@ class TalkativeFriends(Friends):
         return {name: Talkative(frozenset(self.names) - {name}) for name in self.names}
 
 
-def test_the_order_of_sending_counts_where_messages_keep_it():
+def test_the_order_of_sending_matters_on_ordered_networks():
     limits = Limits(max_depth=2)
     reports = {
         network: check(TalkativeFriends(), [], network=network, limits=limits) for network in ("bag", "fifo")
@@ -352,7 +352,7 @@ def test_the_order_of_sending_counts_where_messages_keep_it():
 
 @frozen
 class Gossip(Observer):
-    """Knows whether D was poked."""
+    """Records whether D was poked."""
 
     is_excited: bool = False
 
@@ -367,13 +367,13 @@ class WatchedFriends(Friends):
 
 
 @pytest.mark.slow
-def test_an_observer_that_tells_nodes_apart_is_found_out():
+def test_an_observer_that_distinguishes_nodes_is_detected():
     assert "the observer gossip tells" in asymmetry(WatchedFriends(), [])
 
 
 @frozen
 class Courteous(Friend):
-    """Waits for the first of the others, all of whom would be tired at the same time."""
+    """Waits for the first of the other nodes, whose timeouts would all fire at the same time."""
 
     @property
     def first(self):
@@ -393,7 +393,7 @@ class CourteousFriends(Friends):
         return {name: Courteous(frozenset(self.names) - {name}) for name in self.names}
 
 
-def test_whom_a_time_out_awaits_counts():
+def test_asymmetry_in_the_node_that_a_timeout_awaits_is_detected():
     assert "acts differently when" in asymmetry(CourteousFriends(), [])
 
 
@@ -404,17 +404,17 @@ class Ring(Friends):
         return {name: Friend(frozenset({nexts[name]})) for name in self.names}
 
 
-def test_starts_that_names_tell_apart_are_found_out():
+def test_asymmetric_initial_states_are_detected():
     assert "the initial states change when A and B swap names" in asymmetry(Ring(), [])
 
 
 class Called(Message):
-    """Somebody is done."""
+    """Some node is done."""
 
 
 @frozen
 class Counter(Node):
-    """Counts to two, and then tells one of the others, or all."""
+    """Counts to two, and then notifies one of the other nodes, or all."""
 
     others: frozenset[NodeId]
     count: int = volatile(0)
@@ -437,7 +437,7 @@ class Counter(Node):
 
 @frozen
 class LastOfB(Observer):
-    """Remembers whether B counted to two; it knows by the words."""
+    """Records whether B counted to two, which it reads from the step's wording."""
 
     is_over: bool = False
 
@@ -460,7 +460,7 @@ class Counters(Protocol):
 
 
 def is_first_told(count, before, action):
-    """Return whether the first receiver has counted so far, when the three nodes have counted to 0, 1 and 2."""
+    """Return whether the first receiver has the given count, when the three nodes have counted to 0, 1 and 2."""
     return before[action.sent[0].to].count == count and sum(node.count for node in before) == 3
 
 
@@ -499,13 +499,13 @@ def is_first_told(count, before, action):
     ],
     ids=lambda value: getattr(value, "name", ""),
 )
-def test_a_property_of_what_names_decide_about_a_step_is_found_out(prop, length):
+def test_a_property_that_reads_name_dependent_details_of_a_step_is_detected(prop, length):
     report = check(Counters(), prop)
     assert [(verdict.outcome, verdict.length) for verdict in report.verdicts] == [(Outcome.VIOLATED, length)]
     assert report.statistics.asymmetry
 
 
-def test_an_observer_that_reads_what_a_step_is_called_is_found_out():
+def test_an_observer_that_reads_the_label_of_a_step_is_detected():
     over = never(lambda world: world.observer("words").is_over and world["A"].count == 0, name="over")
     report = check(Counters(is_watched=True), over)
     assert [(verdict.outcome, verdict.length) for verdict in report.verdicts] == [(Outcome.VIOLATED, 2)]
@@ -513,7 +513,7 @@ def test_an_observer_that_reads_what_a_step_is_called_is_found_out():
 
 
 class FirstLeads:
-    """The first node leads, for ever."""
+    """The first node always leads."""
 
     def initial(self):
         return ["A"]
@@ -535,7 +535,7 @@ class OneLeads(Protocol):
         return [["A", "B"]]
 
 
-def test_a_specification_that_has_only_some_of_the_starts_is_found_out():
+def test_a_specification_with_only_some_of_the_initial_states_is_detected():
     first = implements(FirstLeads(), lambda world: next(node.id for node in world if node.leads))
     report = check(OneLeads(), first)
     assert [(verdict.outcome, verdict.length) for verdict in report.verdicts] == [(Outcome.VIOLATED, 0)]
@@ -546,7 +546,7 @@ def test_a_specification_that_has_only_some_of_the_starts_is_found_out():
     assert check(OneLeads(), []).statistics.states == 1
 
 
-def test_a_fault_that_names_a_node_tells_it_apart():
+def test_a_node_named_in_a_fault_budget_is_not_interchangeable():
     report = check(TwoPhaseCommit(3), [], faults=Faults(crashes=at_most(1, "P2")))
     assert report.statistics.alike == "P1 and P3"
 
@@ -603,10 +603,10 @@ class Takers(Protocol):
     [
         ((float("inf"), 0.5), 6),
         ((check, searched), 6),
-        ((lambda: 1, lambda: 2), 7),  # names are all that tells functions apart
+        ((lambda: 1, lambda: 2), 7),  # functions are distinguished only by name
     ],
     ids=["infinity", "functions", "functions without a name"],
 )
-def test_nodes_may_hold_what_has_no_text_of_its_own(offers, states):
+def test_nodes_may_hold_objects_without_a_repr(offers, states):
     assert check(Takers(offers), []).statistics.states == states
     assert check(Takers(offers), [], symmetry=False).statistics.states == 9

@@ -1,4 +1,4 @@
-"""Each step of a counterexample has a time, and all of them together keep to the bounds."""
+"""Each step of a counterexample has a time, and these times respect the bounds."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ def milliseconds(times: Any) -> list[int]:
 
 
 @pytest.mark.slow
-def test_the_late_no_happens_at_the_latest_moments_that_are_possible() -> None:
+def test_the_late_no_happens_at_the_latest_possible_times() -> None:
     verdict = check(AS_NOTED(), agreement, timing=LATE_NO)["agreement"]
     assert verdict.length == 10
     # PreCommit is on its way from 4 to 5 and to 13 ms, the "no" until 23; the timeout fires with the abort due at 33.
     assert milliseconds(verdict.times) == [0, 0, 1, 2, 2, 3, 4, 5, 13, 23, 33]
 
 
-def test_the_trace_tells_the_times() -> None:
+def test_the_trace_shows_the_times() -> None:
     report = check(AS_NOTED(), agreement, timing=LATE_NO)
     trace = report.trace(report["agreement"])
     assert [step.time for step in trace.steps] == list(report["agreement"].times[1:])
@@ -40,7 +40,7 @@ def test_the_trace_tells_the_times() -> None:
 
 
 @pytest.mark.slow
-def test_a_schedule_at_other_times_is_refused() -> None:
+def test_a_schedule_with_other_times_is_refused() -> None:
     report = check(AS_NOTED(), agreement, timing=LATE_NO)
     verdict = report["agreement"]
     schedule = [(visit.action, visit.state) for visit in verdict.path]
@@ -68,7 +68,7 @@ CASES = [
 def test_every_state_has_a_schedule_that_the_reference_semantics_accepts(
     name: str, faults: Faults, timing: Timing
 ) -> None:
-    # Every 25th world as a witness of its own.
+    # Use every 25th world as a witness.
     parameters = {"clients": 2} if name == "lease-lock" else {}
     system = System(model(name)(**parameters), faults, timeouts="early")
     worlds = list(TimedSearch(system, timing, limits=None).run().worlds)[::25]

@@ -1,8 +1,8 @@
-"""When the participants of three-phase commit can disagree: the inequalities, exactly on both sides.
+"""The inequalities under which participants of three-phase commit can disagree, tested on both sides of each.
 
-Nothing is lost, nobody crashes unless that is said, and a participant's timer starts when PreCommit arrives. The worst
-case of a late "no": PreCommit reaches one participant after the shortest delay and the other after the longest, whose
-"no" and then the abort take the longest too.
+There are no losses or crashes unless stated, and a participant's timer starts when PreCommit arrives. The worst case of
+a late "no": PreCommit reaches one participant after the shortest delay and the other after the longest, whose "no" and
+then the abort take the longest too.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ def test_a_silent_participant_is_harmless_iff_the_others_wait_longer_than_the_co
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("timeout", "is_harmless"), [("100ms", False), ("117ms", False), ("118ms", True)])
-def test_with_drift_the_timeout_must_be_longer_by_it(timeout: str, is_harmless: bool) -> None:
+def test_clock_drift_requires_a_longer_timeout(timeout: str, is_harmless: bool) -> None:
     # 3 * 36 - 2 = 106 = 0.9 * 117.78: clocks that are fast by a tenth.
     timing = Timing("2..36ms", timeouts={"participant": timeout}, drift="10%")
     assert is_kept(agreeing("as-noted", timing)) is is_harmless
@@ -80,7 +80,7 @@ def test_a_crash_between_two_precommits_is_harmful_whatever_the_timeout(timeout:
 
 
 @pytest.mark.slow
-def test_the_report_says_what_was_bounded_and_how_much_was_seen() -> None:
+def test_the_report_states_the_bounds_and_the_coverage() -> None:
     report = agreeing("as-noted", Timing("1..10ms", timeouts={"participant": "30ms"}))
     assert report.check.bounds == (
         "no faults, early timeouts, bag network; delay 1..10 ms, timeout of participant 30 ms; "

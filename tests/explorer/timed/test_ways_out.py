@@ -1,4 +1,4 @@
-"""Ways out under time bounds are those that the reference semantics of time finds, in which clocks go in ticks."""
+"""Under time bounds, the steps that avoid a violation are those of the reference semantics with digital clocks."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from everyway.models.three_phase_commit import ThreePhaseCommit
 
 
 def doomed(timed: TimedSystem) -> tuple[dict[Any, list[tuple[Any, Any]]], set[Any]]:
-    """Return all steps, and the states from which agreement can still be broken."""
+    """Return all steps, and the states from which agreement can still be violated."""
     steps: dict[Any, list[tuple[Any, Any]]] = {}
     waiting = list(timed.initial())
     while waiting:
