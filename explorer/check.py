@@ -74,7 +74,7 @@ class SystemOptions(TypedDict, total=False):
     """``"bag"`` (messages may be reordered), ``"set"`` (also repeated), ``"fifo"``, ``"connection"`` or
     ``"at-least-once"``. Defaults to the protocol's setting."""
     fairness: Fairness | str | None
-    """The fairness assumption of liveness properties: which steps cannot be postponed for ever."""
+    """The fairness assumption of liveness properties: which steps cannot be postponed forever."""
 
 
 class CheckOptions(SystemOptions, total=False):

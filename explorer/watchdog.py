@@ -3,7 +3,7 @@
 An asynchronous exception can arrive between any two instructions, and some code does not survive that:
 
 - Starting a thread. Until the new thread runs, CPython 3.11 gives it the id of its creator, so it receives the
-  exception instead, dies, and leaves ``Thread.start`` waiting for ever.
+  exception instead, dies, and leaves ``Thread.start`` waiting forever.
 - The rest of ``threading``, which may be left holding a lock.
 - An import: a half-imported extension stays broken.
 - The constructor of an object with a finalizer, which then fails or frees what it does not own.
@@ -79,7 +79,7 @@ class Watchdog:
     def interrupt(self, thread: int, exception: type[BaseException]) -> bool:
         """Raise an exception in a thread as soon as it runs Python code; return False if that is unsafe now.
 
-        Never cancel it: CPython 3.11 then keeps its "pending" flag set, and loops for ever under ``sys.settrace``.
+        Never cancel it: CPython 3.11 then keeps its "pending" flag set, and loops forever under ``sys.settrace``.
         """
         innermost = sys._current_frames().get(thread)
         if innermost is None:

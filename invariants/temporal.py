@@ -91,7 +91,7 @@ class Until(Formula):
 
 @frozen
 class Release(Formula):
-    """``right`` is true up to and including the first state where ``left`` is true; for ever if there is none."""
+    """``right`` is true up to and including the first state where ``left`` is true; forever if there is none."""
 
     left: Formula
     right: Formula

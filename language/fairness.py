@@ -23,7 +23,7 @@ class Strength(Enum):
     """The strength of a fairness condition: when an enabled step must eventually be taken."""
 
     NONE = "none"
-    """The step may be postponed for ever while other steps are taken."""
+    """The step may be postponed forever while other steps are taken."""
     WEAK = "weak"
     """The step must be taken if it is continuously enabled from some point on."""
     STRONG = "strong"
@@ -74,7 +74,7 @@ class FairnessClass:
 
     @property
     def is_urgent(self) -> bool:
-        """Whether a run is forbidden to stay for ever in a state that enables this class."""
+        """Whether a run is forbidden to stay forever in a state that enables this class."""
         return self.must_go_on or self.strength is not Strength.NONE
 
 
@@ -198,7 +198,7 @@ def fairness_classes(system: Any, chosen: Fairness | None = None) -> Any:
     """Return the function from a system's actions to their fairness classes, or None for unfair actions.
 
     A plain transition system may define a method ``fair(action)`` that returns the key of the class, or None; the
-    strength is then that of ``choices``. Without that method no action is fair, but a run goes on while any is enabled.
+    strength is then that of ``choices``. Without that method no action is fair, but a run lasts while any is enabled.
     """
     fairness = chosen or getattr(system, "fairness", None) or Fairness()
     fair = getattr(system, "fair", None)

@@ -138,7 +138,7 @@ class MessageSet:
         return self
 
     def lost(self, envelope: Envelope) -> tuple[MessageSet, ...]:
-        """Return no successors: a message may stay undelivered for ever anyway."""
+        """Return no successors: a message may stay undelivered forever anyway."""
         return ()
 
     def repeated(self, envelope: Envelope) -> tuple[MessageSet, ...]:

@@ -1,7 +1,7 @@
 """Finds the bottom SCCs of a system without timeouts and faults: its livelocks and quiescent states.
 
 Late timeouts fire only in these states. If they fired only in quiescent states, a worker that polls a table, or a
-client that keeps retrying a busy server, would postpone the timeouts of all other nodes for ever.
+client that keeps retrying a busy server, would postpone the timeouts of all other nodes forever.
 """
 
 from __future__ import annotations

@@ -447,7 +447,7 @@ def _scripts(draw: Any, name: NodeId, names: tuple[NodeId, ...], has_calls: bool
 
 @st.composite
 def _sharing(draw: Any, rule: Rule) -> Rule:
-    """Draw a rule that also looks at the shared table and writes there, if its handler can."""
+    """Draw a rule that also reads and writes the shared table, if its handler can."""
     if rule.handler not in SHARING:
         return rule
     some = st.lists(st.tuples(st.sampled_from(CELLS), st.integers(0, 1)), max_size=2).map(tuple)

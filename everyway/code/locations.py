@@ -78,7 +78,7 @@ class Items(Location):
         self._base.extend(self.owner, self.initial)
 
     def views(self) -> tuple[Collection[Any], ...]:
-        """Return the container, unless it may override iteration."""
+        """Return the container as a 1-tuple; an empty tuple for a subclass, which may override iteration."""
         return (self.owner,) if type(self.owner) is self._base else ()
 
 

@@ -336,7 +336,7 @@ class StateSet:
 
 def _view(pointer: Any, count: int) -> NDArray[np.uint32]:
     """Return an array over the kernel's memory. It is valid until the next operation."""
-    # ctypes keeps every array type for ever, so the length is rounded up.
+    # ctypes keeps every array type forever, so the length is rounded up.
     memory: Any = (ctypes.c_uint32 * (1 << count.bit_length())).from_address(
         ctypes.addressof(pointer.contents)
     )

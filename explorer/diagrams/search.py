@@ -40,7 +40,7 @@ MIN_PATH_WORK, PATH_WORK_SHARE = 2_000_000, 0.25
 ESTIMATE_TIME_FACTOR = 30
 """Between two estimates of the number of states, this many times the duration of one passes."""
 MIN_FREED_SHARE = 0.1
-"""At the memory limit, the search goes on only if this share of the diagrams' size can be freed."""
+"""At the memory limit, the search continues only if this share of the diagrams' size can be freed."""
 
 
 class _StoppedError(Exception):

@@ -69,7 +69,7 @@ def probability(
     """Return the probability that a system reaches a goal.
 
     The adversary may use any remaining faults, but must continue while a node or the network can act. It need not be
-    fair: it may delay any step for ever.
+    fair: it may delay any step forever.
 
     Args:
         system: any object with ``initial()`` and ``steps(state)``. Actions with a ``chance`` that differ only in their

@@ -3,7 +3,7 @@
 Baier & Katoen, "Principles of Model Checking" (2008), section 10.6. States with probability 0 or 1 are found on the
 graph (Algorithms 45 and 46), the others by policy iteration with a sparse linear system per policy. The initial
 policy is proper, meaning that it terminates with probability 1, and strict improvements keep it proper. So end
-components, in which an adversary could loop for ever, do no harm.
+components, in which an adversary could loop forever, do no harm.
 """
 
 from __future__ import annotations

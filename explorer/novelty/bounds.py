@@ -101,7 +101,7 @@ def _is_independent(system: Any, axis: Axis) -> bool:
 def _relevant_faults(system: Any, axes: Sequence[Axis]) -> list[str]:
     """Return the kinds of faults that can cause a violation of safety.
 
-    Without late timeouts, a partition only delays messages, and a loss on an unordered network does so for ever.
+    Without late timeouts, a partition only delays messages, and a loss on an unordered network does so forever.
     """
     kinds = [axis.name for axis in axes if axis.is_fault]
     if not isinstance(system, System) or has_late_timeouts(system):

@@ -38,7 +38,7 @@ class ObserverTable:
 
     def _clear(self) -> None:
         self._kinds: dict[Hashable, int] = {}
-        """Numbers the kinds of steps, which are told apart by the values that the observer reads."""
+        """Numbers the kinds of steps, which are distinguished by the values that the observer reads."""
         self._kind_of = GrowingArray(np.int64)
         """The kind of each move."""
         self._known: dict[int, int] = {}

@@ -314,7 +314,7 @@ class TransitionTables:
     # Rows.
 
     def row_set(self) -> RowSet:
-        """Return an empty set of states that is converted whenever the layout changes."""
+        """Return an empty set of states whose rows are re-encoded whenever the row layout changes."""
         self._sets.add(rows := RowSet(self.layout.words))
         return rows
 

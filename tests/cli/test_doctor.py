@@ -1,4 +1,4 @@
-"""What is missing on this machine is told before it is needed."""
+"""Missing dependencies are reported before they are needed."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import shutil
 from everyway.counterexamples import engines
 
 
-def test_a_missing_package_is_told_before_the_search(everyway, tmp_path, monkeypatch):
+def test_a_missing_package_is_reported_before_the_search(everyway, tmp_path, monkeypatch):
     monkeypatch.setattr(engines.importlib.util, "find_spec", lambda _: None)
     error = everyway.complaint("check", "2pc", "--crashes", "1", "--diagram", tmp_path / "x.pdf")
     assert "PDF needs the package typst" in error

@@ -22,7 +22,7 @@ def test_zero_when_everything_holds(everyway):
     assert result.stderr == ""
 
 
-def test_one_when_a_promise_is_violated(everyway):
+def test_exit_code_is_one_when_a_promise_is_violated(everyway):
     result = everyway("check", "2pc", "--crashes", "1")
     assert result.exit_code == 1
     assert "violated in 2 steps" in result.stdout

@@ -19,7 +19,7 @@ from everyway.explorer.tables.arrays import GrowingArray
 
 
 class Endless:
-    """Counts for ever, and receives signals when it reaches 1,000."""
+    """Counts forever, and receives signals when it reaches 1,000."""
 
     def __init__(self, *signals: int) -> None:
         self.signals = signals

@@ -54,7 +54,7 @@ def test_the_report_fits_80_columns(everyway, words):
     assert result.stderr == ""
 
 
-def test_one_when_a_promise_is_violated(everyway):
+def test_exit_code_is_one_when_a_promise_is_violated(everyway):
     result = everyway(*BROKEN)
     assert result.exit_code == 1
     assert "agreement           violated in 8 steps: C committed although P1 aborted" in result.stdout

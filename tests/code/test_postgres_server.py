@@ -21,7 +21,7 @@ input()
 
 
 @pytest.mark.usefixtures("installed_postgres")
-def test_it_ends_even_when_its_program_is_killed():
+def test_the_server_ends_even_when_its_program_is_killed():
     command = [sys.executable, "-c", PROGRAM]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
         url = program.stdout.readline().strip()

@@ -48,7 +48,7 @@ def test_two_requests_of_one_caller_run_concurrently():
     assert ends((order, again), sell_one) >= {(1, 2, 2), (2, 1, 2)}
 
 
-def test_an_exception_reaches_whoever_awaits_the_call():
+def test_an_exception_reaches_the_awaiting_caller():
     async def careless(shop):
         await shop.fail()
 

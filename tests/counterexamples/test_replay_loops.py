@@ -85,7 +85,7 @@ def test_an_invalid_lasso_is_refused(report):
         replayed(report.system, kept, schedule, loop=3)
 
 
-def test_fairness_reads_well():
+def test_fairness_is_described_in_words():
     assert str(Fairness()) == "weak fairness of deliveries, choices, timeouts and suspicions"
     assert str(Fairness.parsed("none")) == "no fairness"
     assert str(Fairness.parsed("none,exempt=begin")) == "no fairness; begin need never happen"

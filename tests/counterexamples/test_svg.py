@@ -34,7 +34,7 @@ def words(svg: str) -> list[str]:
 @pytest.mark.parametrize(
     ("name", "theme"), [*[(name, "light") for name in SAMPLES], ("jugs", "dark"), ("jugs", "auto")]
 )
-def test_it_is_well_formed_and_declares_its_size(name: str, theme: ThemeName) -> None:
+def test_the_svg_is_well_formed_and_declares_its_size(name: str, theme: ThemeName) -> None:
     root = parsed(to_svg(SAMPLES[name](), theme))
     assert root.tag == f"{SVG}svg"
     assert root.get("viewBox") == f"0 0 {root.get('width')} {root.get('height')}"
@@ -47,7 +47,7 @@ def test_every_step_has_its_number_in_it(name: str) -> None:
     assert {step.number for step in trace.steps} <= numbers
 
 
-def test_it_is_the_same_each_time() -> None:
+def test_the_svg_is_deterministic() -> None:
     assert to_svg(election()) == to_svg(election())
 
 

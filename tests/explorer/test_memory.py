@@ -25,7 +25,7 @@ class Told(Message):
 
 @frozen
 class Teller(Node):
-    """Counts and sends for ever, so that both its state and the mailboxes grow without bound."""
+    """Counts and sends forever, so that both its state and the mailboxes grow without bound."""
 
     other: str
     count: int = volatile(0)

@@ -96,7 +96,7 @@ def test_trapped_states_of_a_bare_graph():
     assert trapped_states([], set(), repairs=True) == set()
 
 
-def test_two_phase_commit_blocks_without_its_coordinator_and_goes_on_with_it():
+def test_two_phase_commit_blocks_without_its_coordinator_and_continues_with_it():
     def all_decided(world):
         return all(node.decision for node in world.live())
 

@@ -61,7 +61,7 @@ def test_a_step_property_sees_each_of_two_actions_with_one_successor():
     assert [str(visit.action) for visit in report.verdicts[0].path] == ["None", "right"]
 
 
-def test_breadth_first_search_finds_the_shortest_way():
+def test_breadth_first_search_finds_the_shortest_path():
     graph = Graph({0: [1, 4], 1: [2], 2: [3], 3: [5], 4: [5], 5: []})
     reaches = possible(lambda state: state == 5, name="reaches five")
     assert [visit.state for visit in check(graph, [reaches]).verdicts[0].path] == [0, 4, 5]
@@ -70,7 +70,7 @@ def test_breadth_first_search_finds_the_shortest_way():
     assert (check(graph, [reaches]).verdicts[0].is_shortest, deep.is_shortest) == (True, False)
 
 
-def test_the_first_of_several_shortest_ways_is_taken():
+def test_the_first_of_several_shortest_paths_is_taken():
     path = check(DIAMOND, [never(lambda state: state == 3, name="never three")]).verdicts[0].path
     assert [visit.state for visit in path] == [0, 1, 3]
 

@@ -84,7 +84,7 @@ def test_every_step_judges_steps():
     assert str(found.path[-1].action) == "B: turn"
 
 
-def test_possible_holds_with_the_shortest_way_there():
+def test_possible_holds_with_the_shortest_witness():
     found = verdict(possible(lambda world: len(greens(world)) == 2, name="both can be green"))
     assert (found.outcome, found.length, found.broken) == (Outcome.HOLDS, 2, None)
     found = verdict(possible(lambda world: len(greens(world)) == 3, name="three can be green"))

@@ -67,7 +67,7 @@ def test_a_hasty_participant_takes_a_step_that_has_no_counterpart(engine):
     assert "what it must look like" in to_svg(trace)
 
 
-def test_three_phase_commit_with_wrong_time_outs_does_not_implement_it():
+def test_three_phase_commit_with_wrong_timeouts_does_not_refine_the_specification():
     def mapping(world):
         words = {
             "PREPARED": "prepared",
@@ -162,7 +162,7 @@ def test_an_initial_state_outside_the_specification_is_reported(engine):
     assert report.trace(verdict).steps == ()
 
 
-def test_mistakes_are_explained():
+def test_invalid_refinements_are_explained():
     with pytest.raises(ModelError, match="changed in place"):
         check(Minutes(), implements(Clock(), lambda state: [state]))
     with pytest.raises(ModelError, match="'implements clock' raised ZeroDivisionError"):

@@ -118,7 +118,7 @@ def test_later_leaves_the_message_in_flight(network):
     assert len(world.in_flight()) == 1
 
 
-def test_what_was_left_for_later_is_delivered_when_the_node_is_ready():
+def test_a_deferred_message_is_delivered_when_the_node_is_ready():
     def hear(self):
         return self.become(heard=2) if self.heard else LATER
 

@@ -132,7 +132,7 @@ def test_a_handler_that_answers_only_once_is_refused():
     assert "1 steps, then 0" in complaint(Shy)
 
 
-def test_a_handler_that_looks_at_identity_is_refused():
+def test_a_handler_that_depends_on_identity_is_refused():
     class Vain(Talker):
         @choice
         def speak(self):
@@ -224,7 +224,7 @@ def head(names):
         lambda self: hash(self.id) % 1000,
     ],
 )
-def test_what_another_hash_seed_would_change_is_refused_whatever_the_seed(pick):
+def test_dependence_on_the_hash_seed_is_refused_under_every_seed(pick):
     class Picking(Talker):
         picked: object = volatile("")
 
@@ -307,7 +307,7 @@ def by_attribute(name):
     ],
 )
 def test_mutable_data_outside_the_state_is_refused(take, words):
-    # The first caller keeps the lock for ever, so repeating any single call gives the same result.
+    # The first caller keeps the lock forever, so repeating any single call gives the same result.
     class Locking(Talker):
         @choice
         def speak(self):

@@ -116,7 +116,7 @@ def test_a_dropped_step_is_an_error(handler):
         check(alone(handler))
 
 
-def test_it_is_an_error_in_a_handler_that_the_bounds_never_call():
+def test_a_dropped_step_is_an_error_even_in_a_handler_that_is_never_called():
     def recover(self):
         self.become(done=False)  # here
 

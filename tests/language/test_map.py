@@ -16,7 +16,7 @@ def test_equal_maps_are_equal_however_they_came_about():
     assert repr(one) == "Map({'a': 2, 'b': 1}, default=0)"
 
 
-def test_it_reads_as_a_mapping_with_a_default():
+def test_a_map_is_a_mapping_with_a_default():
     stock = Map({"apples": 3}, default=0)
     assert (stock["apples"], stock["pears"], stock.get("pears", "none")) == (3, 0, "none")
     assert "apples" in stock

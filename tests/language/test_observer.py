@@ -53,7 +53,7 @@ def test_an_observer_sees_every_step_with_the_acting_node_before_and_after():
     )
 
 
-def test_an_observer_tells_worlds_apart_but_changes_nothing_else():
+def test_an_observer_distinguishes_worlds_but_changes_nothing_else():
     plain, watched = System(Market(), timeouts="never"), System(Watched(), timeouts="never")
     both = [Exploration(system).run() for system in (plain, watched)]
     parts = [{(w.states, w.mailboxes, w.up) for w in exploration.states} for exploration in both]

@@ -208,7 +208,7 @@ class Patient(Client):
 
 @frozen
 class Restless(Client):
-    """Asks for ever."""
+    """Asks forever."""
 
     @on(Answer)
     def hear(self):
@@ -277,7 +277,7 @@ class Caller(Node):
 
 
 class Ringing(Protocol):
-    """One node loops for ever, and no message is sent until another node times out."""
+    """One node loops forever, and no message is sent until another node times out."""
 
     def nodes(self):
         return {"spinner": Spinner(), "caller": Caller(), "callee": Spinner()}

@@ -110,7 +110,7 @@ def compare_all(count):
 if __name__ == "__main__":
     try:
         compare_all(int(sys.argv[1]))
-    except BaseException:  # the other ranks would wait for ever
+    except BaseException:  # the other ranks would wait forever
         traceback.print_exc()
         sys.stderr.flush()
         MPI.COMM_WORLD.Abort(1)

@@ -353,7 +353,7 @@ def _rules(draw: Any) -> Rule:
 
 @st.composite
 def _sharing(draw: Any, rule: Rule) -> Rule:
-    """Draw a rule that also looks at the table and writes there."""
+    """Draw a rule that also reads and writes the table."""
     if rule.deeds is None:
         return rule
     reacts = rule.handler in ("greet", "part", "doubt")

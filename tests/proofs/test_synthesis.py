@@ -170,7 +170,7 @@ def test_a_strategy_and_its_protocol_get_the_same_verdicts() -> None:
                 assert recheck.outcome(promise.value) == ("violated" if is_broken else "holds")
 
 
-def test_replicas_that_are_busy_for_ever_and_never_answer_are_not_available() -> None:
+def test_replicas_that_stay_busy_and_never_answer_are_not_available() -> None:
     family = Family(2, 2, reads_everywhere=False)
     idle = {cell: TableEntry(cell.state, (0,), NOTHING) for cell in family.cells()}
     ping_pong = {

@@ -52,7 +52,7 @@ def run(source: str) -> None:
         ("job-table", "read-then-write", "no job twice", {}),
     ],
 )
-def test_it_fails_as_long_as_the_schedule_breaks_the_promise(
+def test_the_generated_test_fails_as_long_as_the_schedule_breaks_the_promise(
     name: str, variant: str, promise: str, options: dict[str, Any]
 ) -> None:
     source = written(name, variant, promise, **options)
@@ -61,7 +61,7 @@ def test_it_fails_as_long_as_the_schedule_breaks_the_promise(
     assert found.value.trace is not None
 
 
-def test_it_passes_once_the_protocol_is_fixed() -> None:
+def test_the_generated_test_passes_once_the_protocol_is_fixed() -> None:
     source = written("lease-lock", "no-fencing", "no stale write")
     with pytest.raises(CounterexampleFound):
         run(source)

@@ -41,7 +41,7 @@ def browser(page: Path) -> Iterator[Browser]:
         assert opened.errors == []
 
 
-def test_it_is_self_contained_and_small(page: Path) -> None:
+def test_the_page_is_self_contained_and_small(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
     assert "default-src 'none'; connect-src 'none'" in text
     assert "http://" not in text.replace("http://www.w3.org", "")

@@ -235,7 +235,7 @@ class SplitActions:
         self._elements = {cell: dict(parts) for cell, parts in self._variables.elements.items()}
         self.parts_covered = len(self._model.parts)
         for act in acts(self._system):
-            # With symmetry, an entry also vouches for the renamed actions, whatever these depend on.
+            # With symmetry, an entry also stands for the renamed actions, whatever these depend on.
             if act not in self._roots or self._symmetry is not None or self._dependencies[act] & new:
                 self._dependencies[act] = set()
                 self._roots[act] = self._lazy_lookup(act, Facts({}, {}))

@@ -116,7 +116,7 @@ class SplitVariables:
         )
 
     def is_exact(self, cell: int, elements: frozenset[Any]) -> bool:
-        """Return whether no element can be told from an equal one that has a part, as 1 can from True."""
+        """Return whether each element is indistinguishable from any equal one that has a part, unlike 1 and True."""
         parts = self.elements[cell]
         return all(
             element not in parts or difference_of(self.origins[parts[element]][1], element) is None

@@ -54,7 +54,7 @@ class Philosophers(Shared):
 
 @frozen
 class Counter(Shared):
-    """Counts for ever."""
+    """Counts forever."""
 
     fails_at: int = -1
 

@@ -242,7 +242,7 @@ class Tolls(Protocol):
         return {"N": Toll()}
 
 
-def test_an_adversary_may_loop_for_ever():
+def test_an_adversary_may_loop_forever():
     lucky = probability(Tolls(), lambda world: world["N"].luck == "good")
     assert (lucky.least, lucky.most) == (0, pytest.approx(3 / 4))
     decided = probability(Tolls(), lambda world: bool(world["N"].luck))
@@ -307,7 +307,7 @@ def test_a_mid_step_crash_comes_after_the_random_choice():
 # The language.
 
 
-def test_a_check_looks_at_every_step_however_unlikely():
+def test_a_check_explores_every_step_however_unlikely():
     plain = check(Tossing(coins=2), [possible(heads), always(lambda world: not heads(world), name="never")])
     assert plain.statistics.states == 9
     assert [verdict.outcome for verdict in plain.verdicts] == [Outcome.HOLDS, Outcome.VIOLATED]

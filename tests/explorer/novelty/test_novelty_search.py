@@ -26,7 +26,7 @@ def search(system, strategy=STRATEGIES[0], **options):
 
 
 @pytest.mark.slow
-def test_it_finds_figure_8_without_narrowing_parameters():
+def test_figure_8_is_found_without_narrowing_parameters():
     system = System(Figure8(terms=4))
     sample = search(system).advance(3.2).sample
     prop = next(one for one in system.protocol.promises() if one.name == sample.property_name)

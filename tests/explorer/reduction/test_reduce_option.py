@@ -37,6 +37,6 @@ def test_an_ordered_network_is_not_reduced():
     assert statistics.reduction_obstacle == "on an ordered network an ignored message delays those behind it"
 
 
-def test_it_is_refused_with_checkpoints(tmp_path):
+def test_reduction_is_refused_with_checkpoints(tmp_path):
     with pytest.raises(UsageError, match="reduce can neither use checkpoints"):
         check(Raft(), reduce=True, checkpoints=tmp_path)
