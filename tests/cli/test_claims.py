@@ -86,7 +86,7 @@ def test_ctrl_c_keeps_what_was_decided(everyway, monkeypatch):
     ("words", "complaint"),
     [
         (["paxo"], "unknown system or claim 'paxo'. Did you mean 'paxos'?"),
-        (["2pc", "--on", "0"], "there is no place '0': it is dask://host:port, or mpi."),
+        (["2pc", "--on", "0"], "unknown cluster address '0': use dask://host:port or mpi."),
         (
             ["2pc", "--report", "claims.pdf"],
             "the report is an HTML page: name it like claims.html, not claims.pdf.",

@@ -49,7 +49,7 @@ class Instrumentation:
         for function, _, code in self._swaps:
             function.__code__ = code
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, *exception: object) -> None:
         for function, code, _ in self._swaps:
             function.__code__ = code
 
