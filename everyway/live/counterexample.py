@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
@@ -16,6 +17,9 @@ from .shim import SECOND
 from .text import shorten
 
 MAX_REQUEST_CHARACTERS, MAX_ANSWER_CHARACTERS = 600, 300
+MAX_CHIP_CHARACTERS = 22
+_HASH = re.compile(r"\b(?=\d*[a-f])([0-9a-f]{8})[0-9a-f-]{24,}\b")
+"""A hash or UUID. Diagrams show its first digits only, which leaves room for the answer."""
 _KINDS = {Move.STEP: Kind.CHOICE, Move.LOSS: Kind.CHOICE, Move.CRASH: Kind.CRASH, Move.RESTART: Kind.RESTART}
 _PHRASES = {
     Move.CRASH: "crashes",
@@ -25,9 +29,9 @@ _PHRASES = {
     Move.PREMATURE: "{} pass while a request is pending",
 }
 _PROMISES = {
-    "check": "The check passes after every schedule.",
-    "exception": "No actor raises an exception that is not in raises=.",
-    "stuck": "Every actor ends, unless it is in forever=.",
+    "check": "The check must pass after every schedule.",
+    "exception": "No actor may raise an exception that is not in raises=.",
+    "stuck": "Every actor must end, unless it is in forever=.",
 }
 
 
@@ -70,12 +74,13 @@ def make_trace(scenario: Scenario, events: Sequence[Event], failure: Failure) ->
         actor, move = event.option.actor, event.option.move
         node = None if actor == CLOCK else actor
         outcome = "; ".join(_consequences(event))
-        detail = _action(event) + (f" → {outcome}" if outcome else "")
+        detail = _HASH.sub(r"\1…", _action(event) + (f" → {outcome}" if outcome else ""))
         place = f", {event.source}" if event.source else ""
         story = (
             detail if node is None else f"{node} {detail}" if move in _PHRASES else f"{node}{place}: {detail}"
         )
-        chip = "started" if move is Move.RESTART else event.summary or None
+        summary = shorten(_HASH.sub(r"\1…", event.summary), MAX_CHIP_CHARACTERS)
+        chip = "started" if move is Move.RESTART else summary or None
         if chip:
             tones.setdefault(chip, _tone(chip))
         previous = next((step.number for step in reversed(steps) if node and step.node == node), None)

@@ -58,6 +58,7 @@ class LiveReport:
     _moves: frozenset[Move]
     _has_timers: bool
     _has_effects: bool
+    _used_cache: bool
     _packed_outcomes: tuple[bytes, ...]
 
     @property
@@ -96,6 +97,10 @@ class LiveReport:
         gaps = ["races inside one statement or one process"]
         if self._has_timers and not self.scenario.budgets[Move.PREMATURE]:
             gaps.append("timers that fire while a request is pending (see premature=)")
+        if self._used_cache:
+            gaps.append(
+                "other requests after the same answers, since an actor's earlier ones were reused (see cache=)"
+            )
         if self._has_effects:
             gaps.append("races on files")
         return gaps
@@ -126,7 +131,7 @@ class LiveReport:
         lines += ["", *format_listing(self.steps), ""]
         if failure.traceback and failure.exception != "AssertionError":
             lines += [failure.traceback, ""]
-        if failure.kind == "exception":
+        if failure.kind == "exception" and failure.exception:
             lines.append("If an actor may end like this, list the exception in raises=.")
         elif failure.kind == "stuck":
             lines.append("If an actor is a worker loop, list it in forever=.")

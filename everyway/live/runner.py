@@ -99,7 +99,7 @@ class Runner:
             raise
         execution.close()
         self.stores.reset()
-        result.has_effects = self._cache.saw_effects
+        result.has_effects, result.used_cache = self._cache.saw_effects, self._cache.was_used
         return result
 
     def run_branch(self, branch: Branch, give_up: float) -> Result:

@@ -36,6 +36,8 @@ class Result:
     """Whether time passed."""
     has_effects: bool = False
     """Whether an actor has used files or other programs."""
+    used_cache: bool = False
+    """Whether an actor's requests were reused, in this schedule or an earlier one."""
     divergence: str = ""
 
     @property

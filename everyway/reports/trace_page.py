@@ -38,7 +38,7 @@ def trace_page(trace: Trace) -> str:
         "taken": [0] * len(trace.steps),
         "rings": [list(ring) for ring in sorted(trace.rings)],
         "times": ["" if step.time is None else format_time(Fraction(step.time), "s") for step in trace.steps],
-        "exitIsUnknown": True,
+        "exitIsUnknown": False,
         "test": "",
         **dict.fromkeys(("loop", "mistake", "exit")),
         **{key: [] for key in ("folds", "specification", "causes", "needs", "spare", "ways")},

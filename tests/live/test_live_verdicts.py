@@ -1,10 +1,15 @@
 """Verdicts fail closed, and counterexamples show their cause."""
 
+import asyncio
 import json
 import os
+import queue
 import signal
 import socket
+import threading
 import time
+import types
+from contextlib import suppress
 
 import pytest
 from live_support import ACCOUNTS, balance, connect_redis, deposit, outcomes, psycopg, sql
@@ -27,12 +32,17 @@ def check_both_deposits():
 
 
 def test_the_green_verdict_states_what_was_explored(live):
-    report = live.verify({"a": increment, "b": increment}, crashes="1:a", on=1)
+    report = live.verify({"a": increment, "b": increment}, crashes="1:a", on=1, cache=False)
     assert report.outcome is Outcome.HOLDS
     assert str(report) == (
         "Holds for every order of the requests of a and b, from this starting data, with at most 1 crash (a only) "
         "(6 schedules). Not explored: races inside one statement or one process."
     )
+
+
+def test_the_green_verdict_states_that_requests_were_reused(live):
+    report = live.verify({"a": increment, "b": increment}, crashes="1:a", on=1)
+    assert str(report).endswith("since an actor's earlier ones were reused (see cache=).")
 
 
 def test_a_counterexample_shows_lines_values_and_answers(live, tmp_path):
@@ -62,6 +72,14 @@ def test_a_counterexample_shows_lines_values_and_answers(live, tmp_path):
         6,
     )
     assert "UPDATE account" in report.save(tmp_path / "run.svg").read_text()
+
+
+def test_diagrams_abbreviate_hashes_and_the_listing_does_not(live):
+    key = "0123456789abcdef" * 2
+    report = live.explore({"a": lambda: connect_redis().get(key)}, lambda: False)
+    [step] = report.trace.steps
+    assert (step.chip, step.story.partition(": ")[2]) == ("GET 01234567…", "GET 01234567… → nil; returns")
+    assert key in str(report)
 
 
 def test_a_saved_schedule_is_a_regression_test(live, tmp_path):
@@ -176,8 +194,68 @@ def test_a_connection_to_another_server_is_refused_even_if_the_actor_ignores_tha
 
 def test_an_inherited_connection_to_another_server_cannot_be_used(live):
     ours, theirs = socket.socketpair()
-    with ours, theirs, pytest.raises(CounterexampleFound, match="non-socket"):
-        live.verify({"a": lambda: (increment(), theirs.send(b"x"))})
+
+    def actor():
+        with suppress(OSError):
+            theirs.send(b"x")
+            theirs.recv(1)
+        increment()
+
+    with ours, theirs:
+        with pytest.raises(UnsupportedError, match="a used a socket that the test had opened"):
+            live.verify({"a": actor})
+        with pytest.raises(BlockingIOError):
+            ours.recv(1, socket.MSG_DONTWAIT)
+
+
+def fail_in_a_thread():
+    thread = threading.Thread(target=lambda: increment() / 0)
+    thread.start()
+    thread.join()
+
+
+async def fail_in_a_task():
+    async def divide():
+        return increment() / 0
+
+    await asyncio.wait([asyncio.create_task(divide())])
+
+
+@pytest.mark.parametrize("actor", [fail_in_a_thread, fail_in_a_task])
+def test_an_exception_in_the_background_fails_unless_it_is_declared(live, actor):
+    with pytest.raises(CounterexampleFound, match=r"a fails at test_live_verdicts.py:\d+: ZeroDivisionError"):
+        live.verify({"a": actor})
+    with pytest.raises(CounterexampleFound, match=r"the check fails at .*: ZeroDivisionError"):
+        live.verify({"a": increment}, actor)
+    assert live.verify({"a": actor}, raises=ZeroDivisionError).outcome is Outcome.HOLDS
+
+
+def test_a_check_that_is_a_generator_is_an_error(live):
+    def check():
+        yield False
+
+    with pytest.raises(UsageError, match="the check returned a generator"):
+        live.verify({"a": increment}, check)
+
+
+def test_a_variable_that_the_check_reads_indirectly_is_an_error(live):
+    mail, inbox, seen = types.ModuleType("mail"), queue.Queue(), []
+    mail.outbox = []
+
+    class Counter:
+        calls = 0
+
+    def count():
+        return len(seen)
+
+    for name, change, check in [
+        ("mail", lambda: mail.outbox.append(1), lambda: not mail.outbox),
+        ("inbox", lambda: inbox.put(1), lambda: not inbox.queue),
+        ("Counter", lambda: setattr(Counter, "calls", 1), lambda: not Counter.calls),
+        ("seen", lambda: seen.append(1), lambda: not count()),
+    ]:
+        with pytest.raises(UsageError, match=f"a changes '{name}', which the check reads"):
+            live.verify({"a": lambda change=change: (increment(), change())}, check)
 
 
 def test_an_actor_without_requests_is_an_error(live):

@@ -31,7 +31,7 @@ class ReactionCache:
 
     def __init__(self, *, is_enabled: bool) -> None:
         self.is_enabled = is_enabled
-        self.saw_effects = False
+        self.saw_effects = self.was_used = False
         self.size = 0
         self._roots: dict[int, _Node] = {}
 
@@ -86,6 +86,7 @@ class CachedProcess:
             and not self._cache.saw_effects
         ):
             assert node.reaction is not None
+            self._cache.was_used = True
             self._skipped.append((stimulus, node))
             return node.reaction
         while self._skipped:

@@ -19,6 +19,7 @@ from typing import Any, NoReturn
 
 from everyway.language import UsageError
 
+from .. import routes
 from ..http.apps import call_fake
 from ..run import Run, pack, unpack
 from ..scenario import CHECK, Scenario
@@ -49,6 +50,7 @@ class Child:
     Args:
         scenario: the actors, the fakes and the check.
         adopted: the test's open connections, each as descriptor, route and inode.
+        foreign: the descriptors of the test's other sockets.
         guard: watches the variables that the check reads.
         null: a descriptor of ``/dev/null``.
     """
@@ -58,11 +60,16 @@ class Child:
     _page: Page
 
     def __init__(
-        self, scenario: Scenario, adopted: Sequence[tuple[int, int, int]], guard: SharedMemoryGuard, null: int
+        self,
+        scenario: Scenario,
+        adopted: Sequence[tuple[int, int, int]],
+        foreign: Sequence[int],
+        guard: SharedMemoryGuard,
+        null: int,
     ) -> None:
         self._scenario, self._adopted, self._guard, self._null = scenario, adopted, guard, null
         self._on_send = Callback(self._note_request)
-        self._sources = -1
+        self._foreign, self._sources, self._has_ended = foreign, -1, False
 
     def run(self, control: socket.socket) -> NoReturn:
         """Become what the scheduler asks for, report the end, and wait to be killed."""
@@ -73,7 +80,8 @@ class Child:
             self._launch = messages.read(control)
             is_actor = self._launch.name != CHECK
             self._isolate()
-            self._send(self._act() if is_actor else self._serve())
+            self._watch_background_errors()
+            self._end(self._act() if is_actor else self._serve())
             messages.read(control)
         os._exit(0)
 
@@ -87,6 +95,10 @@ class Child:
         os.environ.setdefault("PYTHONHASHSEED", "0")
         for descriptor, route, inode in self._adopted:
             shim.everyway_connect_to_proxy(descriptor, route, inode)
+        if self._foreign:
+            shim.everyway_connect_to_proxy(self._foreign[0], routes.FOREIGN, 0)
+            for descriptor in self._foreign[1:]:
+                os.dup2(self._foreign[0], descriptor, inheritable=False)
         if launch.sources is None:  # only the schedule that is shown may print
             os.dup2(self._null, 1)
             os.dup2(self._null, 2)
@@ -99,6 +111,23 @@ class Child:
         if is_actor and (launch.sources or self._guard.is_needed):
             shim.everyway_watch_sends(self._on_send)
         sys.addaudithook(self._audit)
+
+    def _watch_background_errors(self) -> None:
+        """Fail on an exception that ends a thread, or a task that nobody awaits. Python would only print it."""
+        pid, log = os.getpid(), asyncio.BaseEventLoop.default_exception_handler
+        allowed = (SystemExit, *(self._scenario.raises if is_actor else ()))
+
+        def fail(error: BaseException | None) -> None:
+            if error is not None and not isinstance(error, allowed) and os.getpid() == pid:
+                self._end(_describe_error(error, ()))
+
+        def handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
+            if isinstance(context.get("future"), asyncio.Task):
+                fail(context.get("exception"))
+            log(loop, context)
+
+        threading.excepthook = lambda arguments: fail(arguments.exc_value)
+        asyncio.BaseEventLoop.default_exception_handler = handle  # type: ignore[method-assign, assignment]
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         if event == "open":
@@ -119,7 +148,7 @@ class Child:
         if self._sources >= 0:
             os.write(self._sources, f"{os.fstat(descriptor).st_ino} {source_lines.current_line()}\n".encode())
         if misuse := self._shared_memory_misuse():
-            self._send(misuse)
+            self._end(misuse)
 
     def _shared_memory_misuse(self) -> Ending | None:
         if (name := self._guard.changed()) is None:
@@ -129,6 +158,12 @@ class Child:
             f"{self._launch.name} changes '{name}', which the check reads. Each actor is a process of its own, so the "
             f"check cannot see that. Return the value or pass it to live.record(), and read it in check(run).",
         )
+
+    def _end(self, ending: Ending) -> None:
+        """Report the first ending only: the main thread goes on after another thread has failed."""
+        if not self._has_ended:
+            self._has_ended = True
+            self._send(ending)
 
     def _send(self, message: Any) -> None:
         for stream in (sys.stdout, sys.stderr):
@@ -173,14 +208,14 @@ class Child:
         check = self._scenario.check
         assert check is not None
         if not self._scenario.check_takes_run:
-            return _call(check, ())
+            return _call(lambda: _refuse_generator(check()), ())
         run = Run(
             {name: unpack(value) for name, value in order.results},
             {name: unpack(value) for name, value in order.errors},
             [unpack(value) for value in order.records],
             order.crashed,
         )
-        return _call(lambda: check(run), ())
+        return _call(lambda: _refuse_generator(check(run)), ())
 
 
 def _call(function: Callable[[], Any], declared: tuple[type[BaseException], ...]) -> Ending:
@@ -189,18 +224,30 @@ def _call(function: Callable[[], Any], declared: tuple[type[BaseException], ...]
         result = function()
         if inspect.isawaitable(result):
             result = asyncio.run(_await(result))
-    except UsageError as error:
-        return Ending(Exit.MISUSED, str(error))
     except BaseException as error:
         if isinstance(error, SystemExit) and not error.code:
             return Ending(Exit.RETURNED, "None", pack(None))
-        source = source_lines.innermost_user_line(reversed(list(traceback.walk_tb(error.__traceback__))))
-        is_assertion = type(error) is AssertionError and str(error)
-        text = str(error) if is_assertion else f"{type(error).__name__}: {error}".removesuffix(": ")
-        if isinstance(error, declared):
-            return Ending(Exit.RAISED, text, pack(error), source)
-        return Ending(Exit.FAILED, text, type(error).__name__.encode(), source, _traceback(error))
+        return _describe_error(error, declared)
     return Ending(Exit.RETURNED, shorten(reprlib.repr(result), 80), pack(result))
+
+
+def _describe_error(error: BaseException, declared: tuple[type[BaseException], ...]) -> Ending:
+    if isinstance(error, UsageError):
+        return Ending(Exit.MISUSED, str(error))
+    source = source_lines.innermost_user_line(reversed(list(traceback.walk_tb(error.__traceback__))))
+    is_assertion = type(error) is AssertionError and str(error)
+    text = str(error) if is_assertion else f"{type(error).__name__}: {error}".removesuffix(": ")
+    if isinstance(error, declared):
+        return Ending(Exit.RAISED, text, pack(error), source)
+    return Ending(Exit.FAILED, text, type(error).__name__.encode(), source, _traceback(error))
+
+
+def _refuse_generator(result: Any) -> Any:
+    if inspect.isgenerator(result) or inspect.isasyncgen(result):
+        raise UsageError(
+            "the check returned a generator, so its code never ran. Use assert instead of yield."
+        )
+    return result
 
 
 async def _await(awaitable: Any) -> Any:
@@ -209,8 +256,8 @@ async def _await(awaitable: Any) -> Any:
 
 def _traceback(error: BaseException) -> str:
     """Return the frames of the user's code, and the one that raised."""
-    *outer, last = traceback.extract_tb(error.__traceback__)
-    frames = [frame for frame in outer if source_lines.is_user_code(frame.filename)]
+    stack = traceback.extract_tb(error.__traceback__)
+    frames = [frame for frame in stack[:-1] if source_lines.is_user_code(frame.filename)]
     return "".join(
-        [*traceback.format_list([*frames, last]), *traceback.format_exception_only(error)]
+        [*traceback.format_list([*frames, *stack[-1:]]), *traceback.format_exception_only(error)]
     ).rstrip()

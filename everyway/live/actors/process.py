@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 from attrs import frozen
 
+from .. import routes
 from ..errors import OutOfTimeError, UnsupportedError
 from ..shim import TGKILL, Page, map_page
 from ..sockets import connect
@@ -96,6 +97,7 @@ class ActorProcess:
             self._sources_path.touch()
         self._sockets = {CONTROL: control}
         self._inodes: dict[int, int] = {}
+        self._foreign: list[socket.socket] = []
         launch = messages.Launch(name, seed, page_path, self._sources_path if finds_sources else None)
         self._unsent = {CONTROL: messages.encode(launch)}
 
@@ -122,11 +124,22 @@ class ActorProcess:
                 f"DATABASE_URL, PGHOST and REDIS_URL, and replace other services with live.service(). If the "
                 f"application reads the variables on import, set everyway_live in pytest's configuration."
             )
+        self._refuse_foreign_data()
         sent = tuple((number, bytes(data)) for number, data in sorted(self._received.items()))
         deadline = timer[0] if timer else None
         return Reaction(
             tuple(self._opened), sent, tuple(sorted(self._closed)), deadline, self._family.is_alive
         )
+
+    def _refuse_foreign_data(self) -> None:
+        for connection in self._foreign:
+            with suppress(BlockingIOError, ConnectionError):
+                if connection.recv(1):
+                    raise UnsupportedError(
+                        f"{self._name} used a socket that the test had opened, and that does not lead to a server of "
+                        f"everyway.live. Replace other services with live.service(), and create event loops inside "
+                        f"the actor."
+                    )
 
     def _settle(self, give_up: float) -> set[tuple[int, int]]:
         """Wait until the actor is idle and all its data has been read; return its threads.
@@ -149,8 +162,12 @@ class ActorProcess:
                 connection = self._listener.accept()[0]
                 connection.setblocking(False)
                 has_read, number = True, len(self._inodes) + 1
-                route, inherited, self._inodes[number] = _HEADER.unpack(connection.recv(_HEADER.size))
-                self._sockets[number] = connection
+                route, inherited, inode = _HEADER.unpack(connection.recv(_HEADER.size))
+                if route == routes.FOREIGN:
+                    connection.shutdown(socket.SHUT_WR)  # so that the actor does not wait for an answer
+                    self._foreign.append(connection)
+                    continue
+                self._sockets[number], self._inodes[number] = connection, inode
                 self._opened.append(Opened(number, route, inherited))
         for number, connection in list(self._sockets.items()):
             try:
@@ -198,7 +215,7 @@ class ActorProcess:
     def kill(self) -> None:
         """Kill the process and its descendants, and remove their files."""
         self._family.kill()
-        for connection in (self._listener, *self._sockets.values()):
+        for connection in (self._listener, *self._foreign, *self._sockets.values()):
             connection.close()
         for path in self._files:
             with suppress(FileNotFoundError):

@@ -59,14 +59,15 @@ def _serve(
     signal.set_wakeup_fd(-1)
     sys.dont_write_bytecode = True
     os.environ["no_proxy"] = os.environ["NO_PROXY"] = "127.0.0.1,localhost"
-    null, adopted = os.open(os.devnull, os.O_RDWR), []
+    null, adopted, foreign = os.open(os.devnull, os.O_RDWR), [], []
     os.dup2(null, 0)
     for descriptor, inode in open_sockets().items():
         if inode in inherited:
             adopted.append((descriptor, inherited[inode].route, inode))
         elif descriptor > 2 and descriptor != listener.fileno():
             os.dup2(null, descriptor)  # it would bypass the proxy
-    child = Child(scenario, adopted, SharedMemoryGuard(scenario.check), null)
+            foreign.append(descriptor)
+    child = Child(scenario, adopted, foreign, SharedMemoryGuard(scenario.check), null)
     shim = load_shim()
     shim.everyway_patch()
     gc.freeze()  # a collection would touch, and so copy, every page of the heap
