@@ -32,21 +32,26 @@ class Actor:
         """Seeds the random numbers of the current life."""
         return zlib.crc32(self.name.encode()) << 24 | self.life << 16
 
-    def enabled_steps(self) -> list[tuple[Link, str]]:
+    def enabled_steps(self, *, interleave: bool = False) -> list[tuple[Link, str]]:
         """Return the links whose step can happen now, each with its label.
 
-        The requests of one process are served in the order in which they came. A connection that it has left behind
-        still races with them.
+        Without ``interleave``, the requests of one process are served in the order in which they came. A connection
+        that it has left behind still races with them.
         """
         found, has_open_link = [], False
         for link in sorted((link for link in self.links if link.step), key=lambda link: link.ticket):
             assert link.step is not None
-            if link.is_open and has_open_link:
+            if link.is_open and has_open_link and not interleave:
                 continue
             if label := link.step.enabled_as() if link.step.enabled_as else link.step.label:
                 found.append((link, label))
                 has_open_link |= link.is_open
         return found
+
+    @property
+    def is_concurrent(self) -> bool:
+        """Whether it has requests pending on several open connections."""
+        return sum(link.is_open and link.step is not None for link in self.links) > 1
 
     def waits_for(self) -> set[Access]:
         """Return what can enable or disable its steps."""

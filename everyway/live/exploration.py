@@ -52,7 +52,7 @@ class Exploration:
         self._divergence = ""
         self._moves: set[Move] = set()
         self._outcomes: dict[bytes, None] = {}
-        self._has_timers = self._has_effects = self._used_cache = False
+        self._has_timers = self._has_effects = self._has_concurrency = self._used_cache = False
 
     def explore(self) -> LiveReport:
         """Search all schedules."""
@@ -137,6 +137,7 @@ class Exploration:
         self._moves.update(step.choice.move for step in result.steps)
         self._has_timers |= result.has_timers
         self._has_effects |= result.has_effects
+        self._has_concurrency |= result.has_concurrency
         self._used_cache |= result.used_cache
         self._divergences += bool(result.divergence)
         self._divergence = self._divergence or result.divergence
@@ -193,6 +194,7 @@ class Exploration:
             moves=frozenset(self._moves),
             has_timers=self._has_timers,
             has_effects=self._has_effects,
+            has_concurrency=self._has_concurrency,
             used_cache=self._used_cache,
             packed_outcomes=tuple(self._outcomes),
         )

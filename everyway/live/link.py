@@ -42,6 +42,8 @@ class Step:
         return zlib.crc32(self.content)
 
 
+_ANSWER = Step("receives the answer", "answer")
+
 Job = Iterator[Step]
 """Handles one request. It yields before each step, and the scheduler resumes it to take that step."""
 
@@ -117,11 +119,15 @@ class Link:
         if len(self._jobs) == 1:
             self.advance()
 
-    def advance(self) -> None:
-        """Take the pending step, and run up to the next one."""
+    def advance(self, *, delay_answer: bool = False) -> None:
+        """Take the pending step, and run up to the next one. A delayed answer arrives in a step of its own."""
+        delay_answer &= self.step is not _ANSWER and self.is_open and not self.loses_answer
         self.step = None
         while self._jobs and (step := next(self._jobs[0], None)) is None:
             self._jobs.popleft()
+        if delay_answer and self._output and not self._jobs:
+            step = _ANSWER
+            self._jobs.append(iter(()))  # requests and notifications queue behind it
         if self._jobs:
             self.step, self.ticket = step, self.actor.next_ticket()
         if self.step is None or self.step.enabled_as is not None:  # a pipeline's answers arrive together

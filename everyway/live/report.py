@@ -58,6 +58,7 @@ class LiveReport:
     _moves: frozenset[Move]
     _has_timers: bool
     _has_effects: bool
+    _has_concurrency: bool
     _used_cache: bool
     _packed_outcomes: tuple[bytes, ...]
 
@@ -95,6 +96,8 @@ class LiveReport:
     def not_explored(self) -> list[str]:
         """What even a complete search does not cover."""
         gaps = ["races inside one statement or one process"]
+        if self._has_concurrency and not self.scenario.interleave:
+            gaps.append("other orders of the requests that one actor sent concurrently (see interleave=)")
         if self._has_timers and not self.scenario.budgets[Move.PREMATURE]:
             gaps.append("timers that fire while a request is pending (see premature=)")
         if self._used_cache:

@@ -58,6 +58,8 @@ class LiveOptions(TypedDict, total=False):
     """The limit on the length of one schedule; by default 2,000."""
     on: int
     """The number of worker processes; by default one for each core."""
+    interleave: bool
+    """Whether to reorder the concurrent requests and answers of one actor's threads or tasks; by default false."""
     reduce: bool
     """Whether to use partial-order reduction; by default true."""
     cache: bool
@@ -82,6 +84,7 @@ class Scenario:
     max_schedules: int | None
     max_steps: int
     on: int | None
+    interleave: bool
     reduce: bool
     cache: bool
     check_takes_run: bool
@@ -128,6 +131,7 @@ class Scenario:
             parse_count(options.get("max_schedules"), "max_schedules"),
             parse_count(options.get("max_steps", 2000), "max_steps"),
             on,
+            options.get("interleave", False),
             options.get("reduce", True),
             options.get("cache", True),
             check is not None and not _accepts(check, 0),

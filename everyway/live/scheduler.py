@@ -36,6 +36,8 @@ class Result:
     """Whether time passed."""
     has_effects: bool = False
     """Whether an actor has used files or other programs."""
+    has_concurrency: bool = False
+    """Whether an actor had several requests pending at once."""
     used_cache: bool = False
     """Whether an actor's requests were reused, in this schedule or an earlier one."""
     divergence: str = ""
@@ -104,9 +106,12 @@ class Scheduler:
         may_pause = may_delay = False
         for name, actor in self._execution.actors.items():
             is_between_steps = False
-            for link, label in actor.enabled_steps():
+            self._result.has_concurrency |= actor.is_concurrent
+            for link, label in actor.enabled_steps(interleave=self._scenario.interleave):
                 assert link.step is not None
-                option = Option(name, Move.STEP, label, actor.links.index(link), link.step.digest)
+                # A saved schedule must distinguish tasks that send the same request.
+                place = f" (connection {link.number})" if self._scenario.interleave else ""
+                option = Option(name, Move.STEP, label + place, actor.links.index(link), link.step.digest)
                 options.append(option)
                 is_between_steps |= link.is_open and not link.step.is_server_side
                 if link.is_open and link.step.is_request and self._may(Move.LOSS, name):
@@ -175,7 +180,7 @@ class Scheduler:
                 event.source = link.source if link.is_open else ""
                 execution.note(request=link.step.describe)
             link.loses_answer |= choice.move is Move.LOSS
-            link.advance()
+            link.advance(delay_answer=self._scenario.interleave and actor.is_concurrent)
         execution.settle()
         execution.touch(actor.waits_for())
 

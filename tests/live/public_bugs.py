@@ -79,18 +79,18 @@ def test_arq(live):
 
 
 def test_aiocache(live):
-    """A RedLock that finds no local event for a held lock enters at once (the events of issue 979)."""
+    """Issue 979: a task that releases a RedLock removes the event of the task that has just acquired it."""
     from aiocache import RedisCache
     from aiocache.lock import RedLock
 
     port = live.redis_port
 
-    async def increment():
-        cache = RedisCache(port=port)
+    async def lock(cache):
         async with RedLock(cache, "lock", lease=10):
-            await cache.set("n", await cache.get("n", 0) + 1)
+            pass
 
-    async def check():
-        assert await RedisCache(port=port).get("n") == 2
+    async def serve():
+        cache = RedisCache(port=port)
+        await asyncio.gather(lock(cache), lock(cache))
 
-    live.verify({"a": increment, "b": increment}, check, on=1)
+    live.verify({"server": serve}, interleave=True, on=1)

@@ -19,7 +19,7 @@ import pytest
         ("rq==1.11.1 redis==4.6.0", "Holds for every order"),
         ("arq==0.24.0 redis==4.6.0", "assert 'not_found' != 'not_found'"),
         ("arq==0.26.1 redis==4.6.0", "Holds for every order"),
-        ("aiocache==0.12.3", "assert 1 == 2"),
+        ("aiocache==0.12.3", "KeyError: 'lock-lock'"),
     ],
 )
 def test_release(release, expected, tmp_path):

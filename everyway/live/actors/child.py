@@ -115,10 +115,10 @@ class Child:
     def _watch_background_errors(self) -> None:
         """Fail on an exception that ends a thread, or a task that nobody awaits. Python would only print it."""
         pid, log = os.getpid(), asyncio.BaseEventLoop.default_exception_handler
-        allowed = (SystemExit, *(self._scenario.raises if is_actor else ()))
+        declared = self._scenario.raises if is_actor else ()
 
         def fail(error: BaseException | None) -> None:
-            if error is not None and not isinstance(error, allowed) and os.getpid() == pid:
+            if error is not None and not isinstance(error, (SystemExit, declared)) and os.getpid() == pid:
                 self._end(_describe_error(error, ()))
 
         def handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
