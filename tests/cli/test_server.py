@@ -21,7 +21,7 @@ from everyway.testing import CounterexampleFound
 
 @pytest.fixture
 def served(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[PageBackend, int]]:
-    monkeypatch.setattr(run_page, "MOST_EXPANDED", 1)
+    monkeypatch.setattr(run_page, "MAX_EXPANDED_STATES", 1)
     walker = PageBackend(check(ThreePhaseCommit(), "agreement", partitions=1))
     server = create_server(walker)
     thread = threading.Thread(target=server.serve_forever)

@@ -36,7 +36,9 @@ def test_the_trace_shows_the_times() -> None:
     report = check(AS_NOTED(), agreement, timing=LATE_NO)
     trace = report.trace(report["agreement"])
     assert [step.time for step in trace.steps] == list(report["agreement"].times[1:])
-    assert trace.summary.endswith("early timeouts, bag network; delay 1..10 ms, timeout of participant 29 ms")
+    assert trace.summary.endswith(
+        "timeouts may fire at any time; messages may be reordered; delay 1..10 ms, timeout of participant 29 ms"
+    )
 
 
 @pytest.mark.slow
