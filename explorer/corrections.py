@@ -84,11 +84,17 @@ def _has_shared_constraint(subject: Subject) -> bool:
     return isinstance(subject.system, Shared) and subject.defines("state_constraint")
 
 
+def _observes_histories(subject: Subject) -> bool:
+    observers = subject.system.protocol.observers().values() if isinstance(subject.system, System) else ()
+    return any(type(one).__module__ == "everyway.invariants.consistency.observers" for one in observers)
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
     Correction(2, "the model's state_constraint was ignored", _has_shared_constraint),
     Correction(2, "the states and timers of production code have been corrected", _uses("everyway.code")),
+    Correction(2, "a write that echoed its value counted as inconsistent", _observes_histories, False),
     Correction(2, "the Raft model has been corrected", _uses("everyway.models.raft"), False),
     Correction(2, "the cluster model has been corrected", _uses("everyway.models.cluster")),
     Correction(2, "the Redlock model has been corrected", _uses("everyway.models.redlock")),

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Sequence
+import math
+import time
+from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from everyway.language.naming import shown
 
@@ -32,46 +34,53 @@ class Judgement:
     """The operations that cannot follow it. For linearizability this is one operation: the history up to its end is
     linearizable without it, but not with it."""
     explanation: str = ""
+    answers: tuple[Any, ...] = field(default=(), eq=False)
+    """For linearizability, the results that the stuck operation could have had after ``order``."""
 
     def __bool__(self) -> bool:
         return self.ok
 
 
-def linearizable(history: History, kind: SequentialObject) -> Judgement:
+def linearizable(history: History, kind: SequentialObject, *, max_seconds: float = math.inf) -> Judgement:
     """Decide whether a history is linearizable (Herlihy & Wing, "Linearizability", TOPLAS 1990).
 
     Each operation must take effect at one moment between its invocation and its return. Incomplete operations may take
-    effect at any time after their invocation, or never.
+    effect at any time after their invocation, or never. Raises ``TimeoutError`` after ``max_seconds``.
 
     >>> from everyway.invariants.consistency import Call, Invoked, Register, Returned
     >>> stale = [Invoked(Call("A", "write", 1)), Returned("A"), Invoked(Call("B", "read")), Returned("B", 0)]
     >>> linearizable(History.of(stale), Register(0)).explanation
     'after A: write(1) → none nothing explains B: read() → 0; one copy could have answered 1'
     """
+    deadline = time.monotonic() + max_seconds
     part: Callable[[Any], Hashable] = getattr(kind, "part", lambda call: None)
     parts: dict[Hashable, list[Operation]] = {}
     for one in history:
         parts.setdefault(part(one.call), []).append(one)
     order: list[Operation] = []
     for operations in parts.values():
-        search, found = _search_linearization(operations, kind)
+        search, found = _search_linearization(operations, kind, deadline)
         if not found.is_done:
             completed = [end.pending[0].operation for end in search.ends]
-            return _first_unexplained(operations, kind, completed, found.last[0])
+            return _first_unexplained(operations, kind, completed, found.last[0], deadline)
         order += [operations[k] for k in found.order]
     # Independent parts are searched separately, so there is no single order of the whole history.
     return Judgement(True, tuple(order) if len(parts) <= 1 else ())
 
 
 def _search_linearization(
-    operations: Sequence[Operation], kind: SequentialObject
+    operations: Sequence[Operation], kind: SequentialObject, deadline: float
 ) -> tuple[JustInTime, SearchResult[just_in_time.Configuration]]:
-    search = JustInTime(StateSets(kind, operations))
-    return search, depth_first(search.begin(), search.successors, search.progress, len(search.ends))
+    search = JustInTime(StateSets(kind, operations), deadline)
+    return search, depth_first(search.begin(), search.successors, search.progress, len(search.ends), deadline)
 
 
 def _first_unexplained(
-    operations: Sequence[Operation], kind: SequentialObject, completed: Sequence[int], passed: int
+    operations: Sequence[Operation],
+    kind: SequentialObject,
+    completed: Sequence[int],
+    passed: int,
+    deadline: float,
 ) -> Judgement:
     """Find the first operation at whose return the history stops being linearizable, by galloping search.
 
@@ -80,11 +89,12 @@ def _first_unexplained(
         kind: the object.
         completed: the completed operations in order of return.
         passed: how many returns the failed search got past; a lower bound, as its lookahead may reject early.
+        deadline: the value of ``time.monotonic()`` at which to raise ``TimeoutError``.
     """
     first, last, step = passed, len(completed) - 1, 1
     while first < last:
         middle = min(first + step, last) - 1
-        if _search_linearization(_prefix(operations, completed, middle + 1), kind)[1].is_done:
+        if _search_linearization(_prefix(operations, completed, middle + 1), kind, deadline)[1].is_done:
             first, step = middle + 1, 2 * step
         else:
             last, step = middle, 1
@@ -92,11 +102,11 @@ def _first_unexplained(
     stuck = operations[completed[first]]
     rest = _prefix(operations, completed, first, also=stuck.returned)
     place = sum(one.invoked <= stuck.returned for one in operations[: completed[first]])  # type: ignore[operator]
-    possible, found = _search_linearization(rest, kind)
+    possible, found = _search_linearization(rest, kind, deadline)
     is_taken = place in found.order
     answers = () if is_taken else possible.state_sets.answers(found.last[2], place)
-    text = {shown(one) for one in answers if one is not OVERWRITTEN and one != stuck.result}
-    return _unexplained(tuple(rest[k] for k in found.order), [stuck], text)
+    others = [one for one in answers if one is not OVERWRITTEN and one != stuck.result]
+    return _unexplained(tuple(rest[k] for k in found.order), [stuck], others)
 
 
 def _prefix(
@@ -104,26 +114,30 @@ def _prefix(
 ) -> list[Operation]:
     """Return the history up to a number of returns, or up to time ``also``; later returns are removed."""
     ended = set(completed[:ends])
-    time = also if also is not None else operations[completed[ends - 1]].returned
-    assert time is not None
+    until = also if also is not None else operations[completed[ends - 1]].returned
+    assert until is not None
     return [
         one if k in ended else evolve(one, result=None, returned=None)
         for k, one in enumerate(operations)
-        if one.invoked <= time
+        if one.invoked <= until
     ]
 
 
-def sequentially_consistent(history: History, kind: SequentialObject) -> Judgement:
+def sequentially_consistent(
+    history: History, kind: SequentialObject, *, max_seconds: float = math.inf
+) -> Judgement:
     """Decide whether a history is sequentially consistent (Lamport, IEEE ToC 1979).
 
-    Some total order of the operations must explain all results and respect each client's program order.
+    Some total order of the operations must explain all results and respect each client's program order. Raises
+    ``TimeoutError`` after ``max_seconds``.
     """
+    deadline = time.monotonic() + max_seconds
     operations = list(history)
     own: dict[str, list[int]] = {}
     for k, one in enumerate(operations):
         own.setdefault(one.call.client, []).append(k)
     search = ProgramOrder(StateSets(kind, operations), own.values())
-    found = depth_first(search.begin(), search.successors, search.progress, search.end)
+    found = depth_first(search.begin(), search.successors, search.progress, search.end, deadline)
     order = tuple(operations[k] for k in found.order)
     if found.is_done:
         return Judgement(True, order)
@@ -132,13 +146,15 @@ def sequentially_consistent(history: History, kind: SequentialObject) -> Judgeme
 
 
 def _unexplained(
-    order: tuple[Operation, ...], stuck: Sequence[Operation], answers: Iterable[str] = ()
+    order: tuple[Operation, ...], stuck: Sequence[Operation], answers: Sequence[Any] = ()
 ) -> Judgement:
     """Return the judgement that ``stuck`` cannot follow the operations in ``order``."""
     text = ", ".join(map(str, order[-MAX_LISTED:]))
     if len(order) > MAX_LISTED:
         text = f"{len(order):,} operations, the last of them {text},"
     lead = f"after {text} " if order else ""
-    could = f"; one copy could have answered {' or '.join(sorted(answers))}" if answers else ""
+    could = (
+        f"; one copy could have answered {' or '.join(sorted(set(map(shown, answers))))}" if answers else ""
+    )
     which = " or ".join(map(str, stuck))
-    return Judgement(False, order, tuple(stuck), f"{lead}nothing explains {which}{could}")
+    return Judgement(False, order, tuple(stuck), f"{lead}nothing explains {which}{could}", tuple(answers))

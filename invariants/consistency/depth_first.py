@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Sequence
+import math
+import time
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Generic, TypeVar
 
 from attrs import frozen
@@ -10,6 +12,8 @@ from attrs import frozen
 Configuration = TypeVar("Configuration", bound=Hashable)
 Taken = tuple[int, ...]
 """The indices of the operations that take effect in one step, in order."""
+_Path = tuple[Taken, "_Path"] | None
+"""The steps taken so far as a linked list, last step first, so that keeping the best path needs no copy."""
 
 
 @frozen
@@ -28,6 +32,7 @@ def depth_first(
     successors: Callable[[Configuration], Sequence[tuple[Taken, Configuration]]],
     progress: Callable[[Configuration], int],
     end: int,
+    deadline: float = math.inf,
 ) -> SearchResult[Configuration]:
     """Search for a configuration whose progress is ``end``.
 
@@ -36,32 +41,43 @@ def depth_first(
         successors: returns the successors of a configuration, most promising first.
         progress: measures the progress of a configuration.
         end: the progress to reach.
+        deadline: the value of ``time.monotonic()`` at which to raise ``TimeoutError``.
     """
     visited = {initial}
-    order: list[Taken] = []
-    best, best_order, last = progress(initial), list(order), initial
+    best_path: _Path = None
+    best, last = progress(initial), initial
     if best >= end:
         return SearchResult(True, (), initial)
-    stack = [iter(successors(initial))]
+    stack: list[tuple[Iterator[tuple[Taken, Configuration]], _Path]] = [(iter(successors(initial)), None)]
     while stack:
-        for taken, after in stack[-1]:
+        check_deadline(deadline)
+        steps, parent = stack[-1]
+        for taken, after in steps:
             if after in visited:
                 continue
             visited.add(after)
-            order.append(taken)
+            path = (taken, parent)
             now = progress(after)
             if now >= end:
-                return SearchResult(True, _flatten(order), after)
+                return SearchResult(True, _flatten(path), after)
             if now > best:
-                best, best_order, last = now, list(order), after
-            stack.append(iter(successors(after)))
+                best, best_path, last = now, path, after
+            stack.append((iter(successors(after)), path))
             break
         else:
             stack.pop()
-            if order:
-                order.pop()
-    return SearchResult(False, _flatten(best_order), last)
+    return SearchResult(False, _flatten(best_path), last)
 
 
-def _flatten(order: Sequence[Taken]) -> Taken:
-    return tuple(one for some in order for one in some)
+def check_deadline(deadline: float) -> None:
+    """Raise ``TimeoutError`` if ``time.monotonic()`` has reached the deadline."""
+    if time.monotonic() >= deadline:
+        raise TimeoutError("the consistency check reached its time limit")
+
+
+def _flatten(path: _Path) -> Taken:
+    steps = []
+    while path is not None:
+        taken, path = path
+        steps.append(taken)
+    return tuple(one for taken in reversed(steps) for one in taken)

@@ -11,13 +11,14 @@ order; the returning operation must have taken effect by then, possibly after ot
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from heapq import heappop, heappush
 
 from attrs import frozen
 
-from .depth_first import Taken
+from .depth_first import Taken, check_deadline
 from .history import Operation
 from .state_sets import IMPOSSIBLE, StateSets
 
@@ -54,11 +55,12 @@ class JustInTime:
 
     Args:
         state_sets: the operations, ordered by invocation, and their effects on the object.
+        deadline: the value of ``time.monotonic()`` at which to raise ``TimeoutError``.
     """
 
-    def __init__(self, state_sets: StateSets) -> None:
+    def __init__(self, state_sets: StateSets, deadline: float = math.inf) -> None:
         self.state_sets = state_sets
-        self.ends = _ends(state_sets.operations, state_sets.classes)
+        self.ends = _ends(state_sets.operations, state_sets.classes, deadline)
         reads = state_sets.reads
         self._reading_places = [k for k, end in enumerate(self.ends) if reads[end.pending[0].operation]]
         self._readings = [self.ends[k].pending[0].operation for k in self._reading_places]
@@ -143,7 +145,7 @@ class JustInTime:
         return found
 
 
-def _ends(operations: Sequence[Operation], classes: Sequence[int]) -> list[End]:
+def _ends(operations: Sequence[Operation], classes: Sequence[int], deadline: float) -> list[End]:
     """Return the returns of the operations in order."""
     begins = [(one.invoked, 0, k) for k, one in enumerate(operations)]
     returns = [(one.returned, 1, k) for k, one in enumerate(operations) if one.returned is not None]
@@ -170,6 +172,7 @@ def _ends(operations: Sequence[Operation], classes: Sequence[int]) -> list[End]:
                 bits[k] = 1 << bit_count
                 bit_count += 1
             continue
+        check_deadline(deadline)
         pending = sorted(bits, key=lambda one: (order.get(one, len(order)), one))
         ends.append(
             End(

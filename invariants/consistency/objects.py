@@ -11,6 +11,7 @@ from everyway.language.errors import UsageError
 from everyway.language.naming import enumerated
 
 from .history import Call, Operation
+from .values import freeze, normalize
 
 
 class SequentialObject(Protocol):
@@ -67,7 +68,8 @@ class Register:
 
     def begin(self) -> Hashable:
         """Return the initial value."""
-        return self.value
+        value: Hashable = freeze(self.value)
+        return value
 
     def is_reading(self, call: Call, result: Any) -> bool:
         """Return whether an operation with this result has changed nothing."""
@@ -143,7 +145,8 @@ class KeyValue:
 
     def part(self, call: Call) -> Hashable:
         """Return the key."""
-        return call.key
+        key: Hashable = freeze(call.key)
+        return key
 
 
 def _leads_to(value: Any, result: Any, grows: bool) -> bool:
@@ -201,3 +204,8 @@ class Lock:
             case "release":
                 return [(None, None)] if state == call.client else []
         raise _unknown(self, call, "acquire", "try", "release")
+
+
+def normalize_for(kind: SequentialObject, operation: Operation) -> Operation:
+    """Let the built-in objects accept lists and echoed arguments. Other objects get the operation as recorded."""
+    return normalize(operation) if type(kind) in (Register, KeyValue, Queue) else operation

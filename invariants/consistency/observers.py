@@ -26,7 +26,7 @@ from everyway.language.world import World
 
 from .checker import Judgement, sequentially_consistent
 from .history import Call, Gone, Happening, History, Invoked, Operation, Returned
-from .objects import SequentialObject
+from .objects import SequentialObject, normalize_for
 
 Calls = Callable[[Event], Iterable[Happening]]
 Configuration = tuple[Hashable, frozenset[tuple[str, Any]]]
@@ -83,10 +83,9 @@ class Linearizability(Observer):
         call = self._call_of(client)
         if call is None:
             raise ModelError(f"client {client} got the result {shown(result)}, but has no operation pending.")
+        entry = (client, normalize_for(self.kind, Operation(call, result)).result)
         explained = frozenset(
-            (state, taken - {(client, result)})
-            for state, taken in self._until(client)
-            if (client, result) in taken
+            (state, taken - {entry}) for state, taken in self._until(client) if entry in taken
         )
         pending = self.pending - {call}
         if not explained:

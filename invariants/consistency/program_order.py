@@ -50,7 +50,9 @@ class ProgramOrder:
             if self.state_sets.is_enabled_read(number, operation):
                 return [step]
             found.append(step)
-        return found
+        # Real histories are nearly linearizable, so try the order of invocation first, and incomplete operations last.
+        operations = self.state_sets.operations
+        return sorted(found, key=lambda step: (not operations[step[0][0]].is_complete, step[0]))
 
     def _after(self, before: Configuration, client: int, operation: int, then: int) -> Configuration:
         count, places, _ = before

@@ -10,7 +10,7 @@ from collections.abc import Hashable, Sequence
 from typing import Any
 
 from .history import Operation
-from .objects import HOPELESS, SequentialObject
+from .objects import HOPELESS, SequentialObject, normalize_for
 
 States = frozenset[Hashable]
 IMPOSSIBLE = -1
@@ -26,7 +26,7 @@ class StateSets:
     """
 
     def __init__(self, kind: SequentialObject, operations: Sequence[Operation]) -> None:
-        self.operations = operations
+        self.operations = [normalize_for(kind, one) for one in operations]
         self._kind = kind
         knows_clients: bool = getattr(kind, "knows_clients", True)
         is_reading = getattr(kind, "is_reading", lambda call, result: False)
@@ -35,7 +35,7 @@ class StateSets:
         """The equivalence class of each operation: same call, same result."""
         self.reads: list[bool] = []
         """Whether each operation is complete and read-only."""
-        for one in operations:
+        for one in self.operations:
             call, client = one.call, one.call.client if knows_clients else None
             # 1 == True in Python, but an object may distinguish them.
             answer = (one.is_complete, type(one.result), one.result) if one.is_complete else False

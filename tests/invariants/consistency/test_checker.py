@@ -3,6 +3,7 @@
 from itertools import permutations
 
 import pytest
+from consistency_oracle import is_result_of
 from hypothesis import strategies as st
 from random_cases import tried
 
@@ -217,7 +218,7 @@ def explained(kind, order):
             after
             for state in states
             for answer, after in kind.apply(state, one.call)
-            if one.returned is None or answer == one.result
+            if one.returned is None or is_result_of(kind, one, answer)
         }
     return bool(states)
 

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from consistency_oracle import is_result_of
 from hypothesis import strategies as st
 from random_cases import tried
 
@@ -16,6 +17,7 @@ from everyway.invariants.consistency import (
     linearizable,
     sequentially_consistent,
 )
+from everyway.invariants.consistency.objects import normalize_for
 
 
 @frozen
@@ -118,7 +120,7 @@ def naive(history, kind, *, in_time):
         for k in left:
             if is_enabled(k, left):
                 for answer, after in kind.apply(state, operations[k].call):
-                    if operations[k].returned is None or answer == operations[k].result:
+                    if operations[k].returned is None or is_result_of(kind, operations[k], answer):
                         ahead = (left - {k}, after)
                         if ahead not in seen:
                             seen.add(ahead)
@@ -133,7 +135,7 @@ def explains(kind, order):
             after
             for state in states
             for answer, after in kind.apply(state, one.call)
-            if one.returned is None or answer == one.result
+            if one.returned is None or is_result_of(kind, one, answer)
         }
     return bool(states)
 
@@ -144,7 +146,7 @@ def test_linearizability_agrees_with_the_naive_search(name, data):
     kind, drawn = CALLS[name][0], data.draw(histories(name))
     judgement = linearizable(drawn, kind)
     assert judgement.ok is naive(drawn, kind, in_time=True)
-    assert linearizable(drawn, Opaque(kind)).ok is judgement.ok
+    assert linearizable(History([normalize_for(kind, one) for one in drawn]), Opaque(kind)).ok is judgement.ok
     if judgement.ok:
         return
     # The checker must blame the first return that cannot be explained, and give a valid order of the rest.
