@@ -16,6 +16,7 @@ COMMANDS = {
     "strength": "everyway.cli.commands.strength:strength",
     "conform": "everyway.cli.commands.conform:conform",
     "explain": "everyway.cli.commands.explain:explain",
+    "history": "everyway.cli.commands.history:history",
     "explore": "everyway.cli.commands.explore:explore",
     "simulate": "everyway.cli.commands.simulate:simulate",
     "resume": "everyway.cli.commands.resume:resume",

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from everyway.api.histories.errors import HistoryError
 from everyway.language import EverywayError, Model, Node
 from everyway.language.errors import place_in_model
 
@@ -45,6 +46,8 @@ def _location(error: Exception, message: str) -> tuple[str | None, int | None]:
 
     A message names either a line, or a method of one of the model's classes, such as ``Player.hit``.
     """
+    if isinstance(error, HistoryError):
+        return error.file, error.line
     if found := _LINE.search(message) or _LINE.search(place_in_model(error)):
         return found[1], int(found[2])
     kinds = {kind.__name__: kind for base in (Node, Model) for kind in _all_subclasses(base)}

@@ -22,6 +22,8 @@ _, *_PARTS = re.split(r"^## `?(.+?)`?\n", PAGE, flags=re.M)
 SECTIONS = dict(zip(_PARTS[::2], _PARTS[1::2], strict=True))
 CHECK = "everyway-check/2"
 STORAGE_FORMATS = ("everyway-checkpoint/", "everyway-climb/")
+TESTED_ELSEWHERE = {"everyway-live/1"}
+"""It needs servers; see tests/live/test_live_verdicts.py."""
 
 COMMANDS = {
     CHECK: [
@@ -44,6 +46,7 @@ COMMANDS = {
     "everyway-error/1": ["check no-such-model --json"],
     "everyway-tests/1": ["conform 2pc --role participant --crashes 1 --restarts 1"],
     "everyway-logs/1": ["explain 2pc {tmp}/C.jsonl --json", "explain 2pc {tmp}/P1.jsonl --json"],
+    "everyway-history/1": ["history {tmp}/history.txt --object register --json"],
     "everyway-claims/1": ["claims 2pc.blocking --on 1 --json"],
     "everyway-timing/1": ["timing {root}/examples/leader_lease/leader_lease.py -p one-leader --json"],
     "everyway-prove/1": ["prove 2pc --json", "prove 2pc --variant abort-after-yes --json"],
@@ -98,6 +101,7 @@ def items(value: Any) -> Iterator[tuple[str, Any]]:
 def test_a_schema_has_the_documented_keys_and_values(schema: str, tmp_path: Path) -> None:
     (tmp_path / "C.jsonl").write_text('{"event": "ask_for_votes"}\n')
     (tmp_path / "P1.jsonl").write_text('{"event": "receive", "message": "commit", "from": "P2"}\n')
+    (tmp_path / "history.txt").write_text("0 :invoke :read nil\n0 :ok :read 1\n")
     emitted = []
     for command in COMMANDS[schema]:
         words = [word.format(tmp=tmp_path, root=ROOT) for word in command.split()]
@@ -123,7 +127,7 @@ def test_every_schema_of_the_source_is_documented_and_tested() -> None:
         for name in re.findall(r'"(everyway-[a-z-]+/\d+)"', source)
         if not name.startswith(STORAGE_FORMATS)
     }
-    assert {*schemas, "Lists without a schema"} == set(SECTIONS) == set(COMMANDS)
+    assert {*schemas, "Lists without a schema"} == set(SECTIONS) == {*COMMANDS, *TESTED_ELSEWHERE}
 
 
 @pytest.mark.parametrize("enumeration", [Kind, Network, PropertyKind, StopReason, Timeouts])
