@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+from functools import lru_cache
 from typing import Any
 
 from attrs import frozen
@@ -74,6 +75,7 @@ def _read_collection(opener: str, text: str, position: int, depth: int) -> tuple
     return mapping, position + 1
 
 
+@lru_cache(maxsize=4096)  # most tokens are the same few keywords
 def _scalar(token: str) -> Any:
     if token[0] == '"':
         return json.loads(token, strict=False) if "\\" in token else token[1:-1]

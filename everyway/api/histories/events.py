@@ -127,7 +127,7 @@ class EventReader:
 
 def _name(value: Any) -> str:
     """Return a keyword, string or number as text without the leading colon."""
-    return (value if isinstance(value, str) else to_edn(value)).removeprefix(":")
+    return (str(value) if isinstance(value, (Atom, str, int)) else to_edn(value)).removeprefix(":")
 
 
 def _unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
