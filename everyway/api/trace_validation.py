@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -14,16 +15,17 @@ from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Outcome, Statistics, Verdict, Visit
 from everyway.explorer.frontier.axes import axes_of
-from everyway.explorer.implementations.log_search import LogSearch, Obstacle
+from everyway.explorer.implementations.log_search import Line, LogSearch, Obstacle
+from everyway.explorer.memory import reduced_gc
 from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.naming import counted, enumerated, hyphenated, spaced
 from everyway.language.quantity import Duration, parse_duration
 
-from .logs.records import read_records
+from .logs.records import CUT_OFF, read_records
 from .logs.sources import read_sources
-from .logs.steps import KEYS, StepReader, apply_fields, node_names
+from .logs.steps import StepReader, apply_fields, node_names
 from .report import Report
 
 MAX_QUOTED_CHARS = 160
@@ -33,8 +35,27 @@ MAX_LOST_STEPS = 2
 """Number of steps that may be missing from a log before each crash."""
 MAX_GUESSED_STEPS, HINT_SECONDS = 2, 2.0
 """Limits of the search for unlogged steps that would explain rejected logs."""
+GRACE_SECONDS = 0.5
+"""Time after the limit in which the best partial run may still be extended."""
 MAX_ADDED_NODES = 30
 """Maximum increase of a size parameter to fit the nodes in the logs."""
+
+
+class _ResumedSystem(System):
+    """A copy of a system that starts in a given state, so that the end of a long run can be replayed alone."""
+
+    def __init__(self, system: System, start: World) -> None:
+        super().__init__(system.protocol, system.faults, timeouts=system.timeouts, network=system.network)
+        self.allows_resending = system.allows_resending
+        self._resumed_at = start
+
+    def again(self) -> System:
+        """Return a new system with empty caches and the same start."""
+        return _ResumedSystem(super().again(), self._resumed_at)
+
+    def initial(self) -> Iterator[World]:
+        """Yield the given state."""
+        yield self._resumed_at
 
 
 @frozen
@@ -81,11 +102,14 @@ class LogReport:
             },
         }
 
+    def _drawn_run(self) -> tuple[tuple[Action | None, World], ...]:
+        """Return the end of the run, in the same form as ``run``."""
+        run = self.run[-MAX_DRAWN_STEPS - 1 :]
+        return (None, run[0][1]), *run[1:]
+
     def trace(self) -> Trace:
         """Return the run, to be drawn; it ends where the logs do, or before the line that nothing explains."""
-        run = self.run[-MAX_DRAWN_STEPS - 1 :]
-        if any(action and action.kind.value == "suspicion" for action, _ in run):
-            run = self.run  # a suspicion is drawn with the crash that caused it, which may be earlier
+        run = self._drawn_run()
         recording = record(self.system, run)
         headline, promise = "The logs are explained", ""
         if self.obstacle is None and self.outcome is Outcome.UNKNOWN:
@@ -132,11 +156,14 @@ class LogReport:
             name = f"the last state before {self.obstacle.line.place}"
             name += ", which nothing explains" if self.outcome is Outcome.VIOLATED else ""
         goal = possible(lambda world: world == end, name=name)
-        path = tuple(Visit(action, world) for action, world in self.run)
+        run = self._drawn_run()
+        system = self.system if len(run) == len(self.run) else _ResumedSystem(self.system, run[0][1])
+        path = tuple(Visit(action, world) for action, world in run)
         verdict = Verdict(goal, Outcome.HOLDS, path, is_shortest=False)
-        return Report(Check(self.system, (goal,)), (verdict,), Statistics(), is_complete=False)
+        return Report(Check(system, (goal,)), (verdict,), Statistics(), is_complete=False)
 
 
+@reduced_gc()
 def explain_logs(
     protocol: Protocol,
     paths: Iterable[Path | str],
@@ -165,14 +192,11 @@ def explain_logs(
     """
     max_seconds = parse_duration(max_seconds, "max_seconds")
     until = time.monotonic() + max_seconds
-    for key in (fields or {}).keys() - set(KEYS):
-        raise UsageError(f"--field: unknown key '{key}'. The keys are {', '.join(KEYS)}.")
     spans: set[Any] = set()
     records = [one for file, text in read_sources(paths) for one in read_records(text, file, spans)]
-    for one in records if fields else ():
-        apply_fields(one, fields or {})
     if not records:
         raise UsageError("the logs are empty: there is nothing to explain.")
+    apply_fields(records, fields or {})
     told = {str(name) for one in records for name in (*node_names(one), one.values.get("from") or "")}
     protocol = _with_nodes(protocol, {(names or {}).get(name, name) for name in told} - {""})
     reader = StepReader(System(protocol, network=network), names or {})
@@ -181,38 +205,56 @@ def explain_logs(
     crashes = any(line.is_crash for lines in logs.values() for line in lines)
     tries = [(protocol, 0)] if raised == protocol else [(protocol, 0), (raised, 0)]
     tries += [(raised, lost) for lost in range(1, MAX_LOST_STEPS + 1) if crashes]
-    searches: list[LogSearch] = []
-    for tried, lost in tries:
-        seconds = max(until - time.monotonic(), 0.0) / (len(tries) - len(searches))
-        search = LogSearch(
-            tried,
-            logs,
-            network=network,
-            lost=lost,
-            max_states=200_000 + 10 * len(records),
-            max_seconds=seconds,
-        ).run()
-        searches.append(search)
-        if search.is_explained:
-            break
-    else:
-        search = searches[
-            len(tries) - 1 - MAX_LOST_STEPS * crashes
-        ]  # the plainest of those with room is shown
-    outcome = Outcome.HOLDS
-    if not search.is_explained:
-        # What a smaller bound leaves out is no fault of the system; only searches with room can tell.
-        with_room = searches[searches.index(search) :]
-        outcome = Outcome.UNKNOWN if any(one.gave_up for one in with_room) else Outcome.VIOLATED
+
+    def search_all(logs: Mapping[NodeId, list[Line]]) -> tuple[LogSearch, Outcome]:
+        searches: list[LogSearch] = []
+        for tried, lost in tries:
+            remaining = max(until - time.monotonic(), 0.0)
+            seconds = remaining / (len(tries) - len(searches))
+            search = LogSearch(
+                tried,
+                logs,
+                network=network,
+                lost=lost,
+                max_states=200_000 + 10 * len(records),
+                max_seconds=seconds,
+                grace_seconds=remaining - seconds + GRACE_SECONDS,
+            ).run()
+            if search.is_explained:
+                return search, Outcome.HOLDS
+            searches.append(search)
+        # Only searches with raised bounds can show a violation. The one without lost steps is reported.
+        decisive = searches[raised != protocol :]
+        return decisive[0], Outcome.UNKNOWN if any(one.gave_up for one in decisive) else Outcome.VIOLATED
+
+    search, outcome = search_all(logs)
+    obstacle = search.obstacle()
+    if obstacle is not None and outcome is Outcome.VIOLATED and not (reader.doubts or reader.unreadable):
+        if any(search_all(other)[1] is not Outcome.VIOLATED for other in reader.other_orders):
+            reader.doubts.append("the times allow another order of the lines, which may be a correct run")
+        elif CUT_OFF in reader.left_out and obstacle.is_waiting:
+            lost, seconds = reader.left_out[CUT_OFF], until - time.monotonic()
+            retry = LogSearch(
+                raised, logs, network=network, lost=lost, at_end=True, max_seconds=seconds
+            ).run()
+            if retry.is_explained or retry.gave_up:
+                reader.doubts.append("the cut-off last line may be the step that sent the missing message")
     if reader.unreadable or (reader.doubts and outcome is Outcome.VIOLATED):
         outcome = Outcome.UNKNOWN  # the missing lines, or another order, could change the verdict
 
+    @cache
     def guess() -> list[Action]:
         until = time.monotonic() + HINT_SECONDS
         for missing in range(1, MAX_GUESSED_STEPS + 1):
             seconds = until - time.monotonic()
             guessed = LogSearch(
-                raised, logs, network=network, lost=missing, anywhere=True, max_seconds=seconds
+                raised,
+                logs,
+                network=network,
+                lost=missing,
+                anywhere=True,
+                max_seconds=seconds,
+                grace_seconds=0,
             )
             if guessed.run().is_explained:
                 return guessed.unlogged()
@@ -225,7 +267,7 @@ def explain_logs(
         search.total,
         search.done,
         tuple(run),
-        search.obstacle(),
+        obstacle,
         search.unlogged if search.is_explained else guess,
         len(search.vague),
         dict(reader.left_out),

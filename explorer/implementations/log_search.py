@@ -171,8 +171,10 @@ class LogSearch:
         network: the kind of network; by default the protocol's.
         lost: how many steps may be missing from a node's log right before each crash.
         anywhere: whether as many may be missing from all logs together, wherever that is.
+        at_end: like ``anywhere``, but steps may only be missing after a node's last line.
         max_states: when to give up.
         max_seconds: likewise.
+        grace_seconds: additional time in which the best partial run is extended without backtracking.
     """
 
     def __init__(
@@ -183,8 +185,10 @@ class LogSearch:
         network: Network | str | None = None,
         lost: int = 0,
         anywhere: bool = False,
+        at_end: bool = False,
         max_states: int = 200_000,
         max_seconds: float = 60.0,
+        grace_seconds: float = 1.0,
     ) -> None:
         most = 1 + sum(map(len, logs.values()))
         crashes = sum(line.is_crash for lines in logs.values() for line in lines)
@@ -198,7 +202,8 @@ class LogSearch:
         self.logs = [tuple(logs.get(name, ())) for name in self.names]
         self.total = sum(map(len, self.logs))
         self._is_timed = any(line.when for lines in self.logs for line in lines)
-        self._anywhere = anywhere
+        self._anywhere, self._grace_seconds = anywhere or at_end, grace_seconds
+        self._at_end = at_end
         self.lost, self._max_states, self._deadline = lost, max_states, time.monotonic() + max_seconds
         kinds = [type(self.system.start[name]) for name in self.names]
         self._can_fail = [kind.can_fail for kind in kinds]
@@ -239,7 +244,7 @@ class LogSearch:
         """Explain what can still be explained behind the line at which the search gave up."""
         assert self._best is not None
         place, trail, start = self._best
-        while True:
+        while time.monotonic() < self._deadline + self._grace_seconds:
             waiting = [(i, line) for i, at in enumerate(place.at) if (line := self.next_line(i, at))]
             moves = (self._matching_moves(place, i, line) for i, line in waiting)
             move = next(itertools.chain.from_iterable(moves), None)
@@ -348,7 +353,7 @@ class LogSearch:
     def _may_miss_steps(self, place: _State, i: int, line: Line) -> bool:
         """Return whether steps may be missing from a node's log before a line."""
         if self._anywhere:
-            return sum(place.lost) < self.lost
+            return not self._at_end and sum(place.lost) < self.lost
         return line.is_crash and place.lost[i] < self.lost
 
     def _matching_moves(self, place: _State, i: int, line: Line) -> Iterator[_Move]:

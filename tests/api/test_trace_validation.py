@@ -8,10 +8,11 @@ import pytest
 from attrs import frozen
 from recorded import random_run, write
 
-from everyway import Message, Node, Outcome, Protocol, UsageError, choice, on, volatile
+from everyway import Message, Node, Outcome, Protocol, UsageError, choice, on, suspect, volatile
 from everyway.api.trace_validation import explain_logs
 from everyway.models.catalogue import model
 from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.reports.run_page import page_data
 
 LOGS = {
     "C": [
@@ -124,6 +125,41 @@ def test_a_connection_breaks_off_between_two_messages(tmp_path):
     heard = {"event": "receive", "message": {"type": "Tick", "number": 2}}
     paths = written(tmp_path, {"clock": [{"event": "tick"}, {"event": "tick"}], "listener": [heard]})
     assert explain_logs(Ticking(), paths, network="connection").outcome is Outcome.HOLDS
+
+
+def test_only_the_end_of_a_long_run_is_drawn(tmp_path, monkeypatch):
+    monkeypatch.setattr("everyway.api.trace_validation.MAX_DRAWN_STEPS", 5)
+    heard = [{"event": "receive", "message": {"type": "Tick", "number": number}} for number in range(1, 12)]
+    result = explain_logs(
+        Ticking(), written(tmp_path, {"clock": [{"event": "tick"}] * 10, "listener": heard})
+    )
+    assert (result.outcome, result.explained) == (Outcome.VIOLATED, 20)
+    assert len(result.trace().steps) == 5
+    assert len(page_data(result.report())[0]["tabs"][0]["taken"]) == 5
+
+
+def test_a_suspicion_is_drawn_without_its_earlier_crash(tmp_path, monkeypatch):
+    @frozen
+    class Watcher(Listener):
+        @suspect
+        def give_up(self):
+            return self.become(last=-1)
+
+    class Watched(Protocol):
+        def nodes(self):
+            return {"clock": Clock(), "listener": Watcher()}
+
+    monkeypatch.setattr("everyway.api.trace_validation.MAX_DRAWN_STEPS", 1)
+    logs = {"clock": [{"event": "crash"}], "listener": [{"event": "suspect", "about": "clock"}]}
+    (step,) = explain_logs(Watched(), written(tmp_path, logs)).trace().steps
+    assert (step.kind.value, step.action.is_false) == ("suspicion", False)
+
+
+def test_the_time_limit_also_ends_the_greedy_extension(tmp_path, monkeypatch):
+    monkeypatch.setattr("everyway.api.trace_validation.GRACE_SECONDS", 0)
+    result = explain_logs(Ticking(), written(tmp_path, {"clock": [{"event": "tick"}] * 10}), max_seconds=0)
+    assert result.outcome is Outcome.UNKNOWN
+    assert result.explained < 10
 
 
 def test_steps_that_nobody_logged_are_guessed(tmp_path):

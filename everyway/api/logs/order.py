@@ -1,36 +1,85 @@
-"""Puts the records of one node in order, across rotated files and newest-first exports."""
+"""Puts the records of each node in order, across rotated files and newest-first exports."""
 
 from __future__ import annotations
 
 import itertools
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
+
+from attrs import frozen
 
 from .record import Record
 
 
-def order_records(records: Sequence[Record]) -> tuple[list[Record], str]:
-    """Return one node's records in order, and a description of the doubt if that order is uncertain."""
-    files: dict[str, list[Record]] = {}
-    for record in sorted(records, key=lambda record: -_rotation(record.file)):
-        files.setdefault(record.file, []).append(record)
-    doubt = ""
-    for lines in files.values():
-        pairs = list(itertools.pairwise(line for line in lines if line.time is not None))
-        backwards = [second for first, second in pairs if _time(second) < _time(first)]
-        if all(line.is_unordered for line in lines):
-            lines.sort(key=_time)
-        elif backwards and all(_time(second) <= _time(first) for first, second in pairs):
-            lines.reverse()
-        elif backwards:
-            doubt = f"{backwards[0].place}: the time goes backwards; the order of the lines was used"
-    ordered = [record for lines in files.values() for record in lines]
-    if len(files) > 1 and not doubt:
+@frozen
+class Order:
+    """The order of one node's records."""
+
+    records: list[Record]
+    """The most likely order."""
+    alternatives: tuple[list[Record], list[Record]]
+    """Two less likely readings, with ties reversed and as written; either may equal ``records``."""
+    doubt: str
+    """Why the order is unknown; empty if it is known."""
+
+
+def order_records(by_node: Mapping[str, Sequence[Record]]) -> dict[str, Order]:
+    """Return the order of each node's records."""
+    files: dict[str, dict[str, list[Record]]] = {node: {} for node in by_node}
+    for node, records in by_node.items():
+        for record in records:
+            files[node].setdefault(record.file, []).append(record)
+    trends: dict[str, set[bool]] = {}
+    for file in {file for own in files.values() for file in own}:
+        parts = [own[file] for own in files.values() if file in own]
+        # Clocks of different nodes are compared only if no node's own clock shows a direction.
+        trends[file] = set().union(*map(_trend, parts)) or _trend(
+            sorted(itertools.chain(*parts), key=lambda record: record.number)
+        )
+    return {node: _order(own, trends) for node, own in files.items()}
+
+
+def _order(files: Mapping[str, list[Record]], trends: Mapping[str, set[bool]]) -> Order:
+    """Order one node's records, given by file."""
+    parts, doubt, has_uncertain_ties = [], "", False
+    by_age = sorted(files, key=lambda file: -_rotation(file))
+    for file in by_age:
+        lines = files[file]
+        is_unordered = all(line.is_unordered for line in lines)
+        has_uncertain_ties |= is_unordered or True not in trends[file]
+        if is_unordered:
+            lines = sorted(lines, key=_time)
+        elif trends[file] == {False}:
+            lines = lines[::-1]
+        elif False in _trend(lines):
+            line = next(second for first, second in _timed_pairs(lines) if _time(second) < _time(first))
+            doubt = f"{line.place}: the time goes backwards; the order of the lines was used"
+        parts.append(lines)
+    ordered = list(itertools.chain(*parts))
+    if len(parts) > 1 and not doubt:
         if all(record.time is not None for record in ordered):
-            ordered.sort(key=_time)
+            parts.sort(key=lambda lines: (_time(lines[0]), _time(lines[-1])))
+            ordered = sorted(itertools.chain(*parts), key=_time)
+            has_uncertain_ties = True
         elif len(set(map(_rotation, files))) < len(files):
             doubt = f"{ordered[0].file}: a node's steps are in several files without times; the given order was used"
-    return ordered, doubt
+    is_reversed = any(trends[file] == {False} for file in files)
+    as_written = [record for file in by_age for record in files[file]] if is_reversed else ordered
+    return Order(ordered, (_reverse_ties(ordered) if has_uncertain_ties else ordered, as_written), doubt)
+
+
+def _reverse_ties(records: list[Record]) -> list[Record]:
+    groups = ((time, list(group)) for time, group in itertools.groupby(records, lambda record: record.time))
+    return [record for time, group in groups for record in (group if time is None else group[::-1])]
+
+
+def _timed_pairs(records: Iterable[Record]) -> Iterable[tuple[Record, Record]]:
+    return itertools.pairwise(record for record in records if record.time is not None)
+
+
+def _trend(records: Iterable[Record]) -> set[bool]:
+    """Return a set that contains True if the time ever rises, and False if it ever falls."""
+    return {_time(one) < _time(other) for one, other in _timed_pairs(records) if one.time != other.time}
 
 
 def _time(record: Record) -> int:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import difflib
 import json
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -19,8 +20,8 @@ from everyway.language.node import is_managed_field
 from everyway.language.plain import TYPE
 
 from .order import order_records
-from .record import TIME_KEYS, Record
-from .records import parse_literal
+from .record import TIME_KEYS, Record, parse_time
+from .records import CONTAINERS, parse_structured
 
 EVENTS = {
     "receive": Kind.DELIVERY,
@@ -33,6 +34,11 @@ EVENTS = {
 }
 """The events of every node. A ``start`` before a node's first step is not a step."""
 KEYS = ("node", "event", "name", "message", "from", "about", "sends", "state")
+LOGGER_KEYS = ("level", "log", "process", "pid", "service")
+"""Keys that loggers add. They are never read as fields of a node."""
+RECEIVE_WORDS = ("received", "receives", "receiving", "recv", "got")
+MIN_TYPO_SIMILARITY = 0.8
+"""How similar an unknown event must be to a known one to count as a typo, as a ratio of ``difflib``."""
 
 
 @lru_cache(maxsize=1 << 12)
@@ -40,30 +46,74 @@ def _key(name: str) -> str:
     return re.sub(r"[\W_]+", "", name).lower()
 
 
-def apply_fields(record: Record, fields: Mapping[str, str]) -> None:
-    """Copy values to the standard keys, as ``--field event=msg.action`` requests."""
-    found = {}
-    for key, path in fields.items():
-        value: Any = record.values
-        for part in path.lower().split("."):
-            value = {k.lower(): v for k, v in value.items()}.get(part) if isinstance(value, dict) else None
-        if value is not None:
-            found[key] = value
-    for key in found:
-        if "." not in fields[key]:
-            record.values.pop(fields[key].lower(), None)
-    record.values |= found
+@lru_cache(maxsize=1 << 12)
+def _resembles_event(text: str, events: frozenset[str]) -> bool:
+    """Return whether an unknown event is a misspelled event, or one with a qualifier such as ``tx.commit``."""
+    words = re.findall(r"[^\W_]+", text.lower())
+    if len(words) == 2 and any(word in events and (word != words[0] or " " not in text) for word in words):
+        return True
+    return bool(difflib.get_close_matches(_key(text), events, n=1, cutoff=MIN_TYPO_SIMILARITY))
+
+
+def apply_fields(records: Iterable[Record], fields: Mapping[str, str]) -> None:
+    """Move values to the standard keys, as ``--field event=msg.action`` requests.
+
+    Raises ``UsageError`` for an unknown key, or a path that no record has.
+    """
+    for key in sorted(fields.keys() - {*KEYS, "time"}):
+        raise UsageError(f"--field: unknown key '{key}'. The keys are {', '.join(KEYS)}, time.")
+    unused = dict(fields)
+    for record in records if fields else ():
+        found = {key: value for key, path in fields.items() if (value := _take(record, path)) is not None}
+        record.values |= found
+        if "time" in found:
+            record.time = parse_time(found["time"])
+        for key in found:
+            unused.pop(key, None)
+    for key, path in unused.items():
+        raise UsageError(f"--field {key}={path}: no line has the key '{path}'. Check its spelling.")
+
+
+def _take(record: Record, path: str) -> Any:
+    """Remove and return the value at a dotted path; None if there is none."""
+    parts = path.lower().split(".")
+    while len(parts) > 1 and parts[0] in ("record", *CONTAINERS) and parts[0] not in record.values:
+        del parts[0]  # the parser has already unwrapped this level
+    value: Any = record.values
+    for part in parts:
+        parent = value
+        key = next((k for k in parent if k.lower() == part), None) if isinstance(parent, dict) else None
+        if key is None:
+            return None
+        value = parent[key]
+    return parent.pop(key)
 
 
 def node_names(record: Record) -> tuple[str, ...]:
     """Return the names that may identify a record's node, best first."""
     node = record.values.get("node")
+    if isinstance(node, dict):
+        node = node.get("name", node.get("id", node))
     return (str(node),) if node not in (None, "") else (*record.sources, _stem(record.file))
 
 
 @lru_cache(maxsize=1 << 10)
 def _stem(file: str) -> str:
     return Path(file).name.partition(".")[0]
+
+
+@lru_cache(maxsize=1 << 10)
+def _message_fields(classes: tuple[type, ...]) -> dict[str, str]:
+    return {_key(f.name): f.name for kind in classes if attrs.has(kind) for f in attrs.fields(kind)}
+
+
+def _pop_type(message: dict[str, Any]) -> Any:
+    """Remove and return the class name of a logged message; None if it has none."""
+    return message.pop(next((key for key in message if key.lower() == TYPE), TYPE), None)
+
+
+def _without_first_start(records: list[Record]) -> list[Record]:
+    return records[1:] if _key(str(records[0].values.get("event"))) == "start" else records
 
 
 class StepReader:
@@ -96,6 +146,7 @@ class StepReader:
             *self._messages,
             *(name for each in self._handlers.values() for name in each),
         }
+        self._step_events = frozenset(self._events - {"start", "restart", "timeout"})
         self._step_keys = {"state", "sends", *(name for each in self._fields.values() for name in each)}
         self.left_out: Counter[str] = Counter()
         """The number of ignored lines, by reason."""
@@ -103,6 +154,8 @@ class StepReader:
         """The lines that look like steps but could not be read completely, each with the reason."""
         self.doubts: list[str] = []
         """The places where the order of a node's lines is uncertain."""
+        self.other_orders: list[dict[NodeId, list[Line]]] = [{}, {}]
+        """The same lines in less likely orders that the files also allow."""
         self.keys: Counter[str] = Counter()
         """The top-level keys of the lines that were read as steps."""
         self.readings: list[tuple[Record, str]] = []
@@ -121,12 +174,16 @@ class StepReader:
             else:
                 self._ignore(record, "omitted by --node")
         logs: dict[NodeId, list[Line]] = {}
-        for node, own in by_node.items():
-            ordered, doubt = order_records(own)
-            self.doubts += [doubt] if doubt else []
-            if _key(str(ordered[0].values.get("event"))) == "start":
-                self._ignore(ordered.pop(0), "first start")
-            logs[node] = [line for record in ordered if (line := self._line(record, node))]
+        for node, order in order_records(by_node).items():
+            self.doubts += [order.doubt] if order.doubt else []
+            ordered = _without_first_start(order.records)
+            if len(ordered) < len(order.records):
+                self._ignore(order.records[0], "first start")
+            lines = {id(record): line for record in ordered if (line := self._line(record, node))}
+            logs[node] = list(lines.values())
+            for other, own in zip(self.other_orders, order.alternatives, strict=True):
+                other[node] = [lines[id(one)] for one in _without_first_start(own) if id(one) in lines]
+        self.other_orders = [other for other in self.other_orders if other != logs]
         if not any(logs.values()):
             reasons = [*self.unreadable, *(reason for reason, _ in self.left_out.most_common(2))][:2]
             raise UsageError(
@@ -164,10 +221,9 @@ class StepReader:
             if is_bare and not self._resembles_step({k: v for k, v in values.items() if k not in KEYS}):
                 return True
         if self._resembles_step(values):
-            near = did_you_mean(str(event), self._events) if event else ""
-            self._reject(
-                record, f"{record.problem or f'unknown event {str(event)[:40]!r}'}.{near}".rstrip(".")
-            )
+            near = did_you_mean(str(event)[:40], self._events) if event else ""
+            reason = f"unknown event {str(event)[:40]!r}" if event else "no event; see --field"
+            self._reject(record, f"{record.problem or reason}.{near}".rstrip("."))
         else:
             self._ignore(record, record.problem or (f"no event '{str(event)[:40]}'" if event else "no event"))
         return False
@@ -175,7 +231,11 @@ class StepReader:
     def _resembles_step(self, value: Any, key: str = "") -> bool:
         """Return whether a value mentions a node's field, a message or a handler."""
         if isinstance(value, dict):
-            return any(_key(k) in self._step_keys or self._resembles_step(v, k) for k, v in value.items())
+            return any(
+                _key(k) in self._step_keys or self._resembles_step(v, k)
+                for k, v in value.items()
+                if k not in LOGGER_KEYS
+            )
         if isinstance(value, list):
             return any(self._resembles_step(item, key) for item in value)
         if not isinstance(value, str) or key in ("name", "logger", "function", "module"):
@@ -183,10 +243,12 @@ class StepReader:
         words = {_key(word) for word in re.findall(r"[\w-]+", value)}
         if re.search(r"""["']\s*:""", value):  # damaged or embedded JSON
             return bool(words & (self._events | self._step_keys | {"event"}))
-        if key == "event" and did_you_mean(_key(value), self._events - {"start", "restart"}):
+        if key in ("event", "msg") and len(value) < 100 and _resembles_event(value, self._step_events):
             return True
-        names_node = any(word in self._nodes for word in words)
-        return _key(value) in self._events or (names_node and bool(words & self._events - {"start"}))
+        if key in ("from", "about") and value.lower() in self._nodes:
+            return True
+        has_context = any(word in self._nodes or word in RECEIVE_WORDS for word in words)
+        return _key(value) in self._events or (has_context and bool(words & self._events - {"start"}))
 
     def _node(self, record: Record, name: str) -> NodeId:
         """Return the node for a name in a record; empty if it is omitted."""
@@ -216,18 +278,18 @@ class StepReader:
         elif event:
             self._reject(record, f"{node} has no handler '{values['event']}'")
             return None
-        message = _structured(values.get("message"))
+        message = parse_structured(values.get("message"))
         if message is not None and Kind.DELIVERY in step["kinds"]:
-            content = (
-                {k.lower() if k.lower() == TYPE else k: v for k, v in message.items()}
-                if isinstance(message, dict)
-                else {}
-            )
-            name = content.pop(TYPE, None) if isinstance(message, dict) else str(message)
+            content = dict(message) if isinstance(message, dict) else {}
+            name = _pop_type(content) if isinstance(message, dict) else str(message)
             known = (messages or self._all_messages) if name is None else self._message_classes(str(name))
+            if messages and known and not set(known) & set(messages):
+                if _key(str(name)) in self._messages:
+                    self._reject(record, f"the event is '{values['event']}', but the message is '{name}'")
+                    return None
+                known = ()  # free text that ends in the name of another message
             if known:
-                declared = {_key(f.name): f.name for c in known if attrs.has(c) for f in attrs.fields(c)}
-                content = {declared.get(_key(k), k): v for k, v in content.items()}
+                content = self._content(record, content, known)
                 step |= {"kinds": frozenset({Kind.DELIVERY}), "messages": known, "content": content}
             elif event == "receive":
                 self._reject(record, f"unknown message '{str(name)[:40]}'")
@@ -255,13 +317,29 @@ class StepReader:
         """Look up a message by name, or by its last word: winston appends it to the log text."""
         return self._messages.get(_key(name)) or self._messages.get(_key(name.rpartition(" ")[2]), ())
 
+    def _content(self, record: Record, content: Mapping[str, Any], classes: Sequence[type]) -> dict[str, Any]:
+        """Return the logged fields of a message that the model has, under their names in the model."""
+        declared, found = _message_fields(tuple(classes)), {}
+        for key, value in content.items():
+            if name := declared.get(_key(key)):
+                found[name] = value
+            elif any(hasattr(kind, key) for kind in classes):
+                found[key] = value
+            elif declared.keys() - set(map(_key, content)) or isinstance(value, dict):
+                # It may be another name for a field that the line lacks.
+                near = did_you_mean(key, declared.values())
+                self._reject(record, f"the message has no field '{key}'.{near}".rstrip("."))
+            else:
+                self.left_out[f"the message has no field '{key}'"] += 1
+        return found
+
     def _state(self, record: Record, values: Mapping[str, Any], kind: Any) -> Any:
-        fields, state = self._fields[kind], _structured(values.get("state"))
+        fields, state = self._fields[kind], parse_structured(values.get("state"))
         if state is not None and not isinstance(state, dict):
             return str(state)
         found = {}
         for key, value in values.items():
-            if key in KEYS or key in TIME_KEYS or key in ("level", "msg", "log", "process", "pid"):
+            if key in KEYS or key in TIME_KEYS or key in LOGGER_KEYS or key == "msg":
                 continue
             if name := fields.get(_key(key).removeprefix("state")):
                 found[name] = value
@@ -280,7 +358,7 @@ class StepReader:
 
     def _sends(self, record: Record) -> tuple[tuple[NodeId | None, Any], ...]:
         """Return the sent messages with their receivers, except those to omitted nodes."""
-        sent = _structured(record.values.get("sends")) or []
+        sent = parse_structured(record.values.get("sends")) or []
         if not isinstance(sent, list) or not all(isinstance(item, dict) for item in sent):
             raise UsageError(
                 f'{record.place}: sends is a list of objects, such as [{{"to": "P1", "message": "commit"}}].'
@@ -289,8 +367,14 @@ class StepReader:
         for item in sent:
             item = {key.lower(): value for key, value in item.items()}
             to = None if item.get("to") is None else self._node(record, str(item["to"]))
+            message = self._renamed(parse_structured(item.get("message")))
+            if message is None:
+                self._reject(record, "an entry of sends has no message")
+            elif isinstance(message, dict) and (name := _pop_type(message)) is not None:
+                known = self._message_classes(str(name))
+                message = {TYPE: name, **(self._content(record, message, known) if known else message)}
             if to != "":
-                pairs.append((to, self._renamed(item.get("message"))))
+                pairs.append((to, message))
         return tuple(pairs)
 
     def _renamed(self, value: Any) -> Any:
@@ -300,8 +384,3 @@ class StepReader:
         if isinstance(value, list):
             return [self._renamed(item) for item in value]
         return self._names.get(value, value) if isinstance(value, str) else value
-
-
-def _structured(value: Any) -> Any:
-    """Parse an object or list that was logged as a string."""
-    return parse_literal(value) if isinstance(value, str) and value.startswith(("{", "[")) else value
