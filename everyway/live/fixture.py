@@ -46,7 +46,7 @@ class Live:
     def for_test(cls, session: Session) -> Iterator[Live]:
         """Start the virtual clock, and afterwards undo what the test did to the default database and to Redis."""
         if find_spec("h11") is None:
-            raise UsageError("everyway.live needs its extra: pip install 'everyway[live]'.")
+            raise UsageError("everyway.live needs its extra: pip install 'path/to/everyway[live]'.")
         load_shim().everyway_patch()
         session.log.update()
         session.page.now, session.page.sleep_advances = EPOCH, True
