@@ -68,24 +68,24 @@ class LogReport:
     """Whether it explains the logs; unknown after a limit, or if a line is unreadable."""
     lines: int
     explained: int
-    """How many of the lines the run explains: all, or as many as any run that was tried."""
+    """The number of lines that ``run`` matches, which is the maximum over all explored runs."""
     run: tuple[tuple[Action | None, World], ...] = field(repr=False)
     obstacle: Obstacle | None
-    """The line that nothing explains, if there is one."""
+    """The first unmatched line, if there is one."""
     unlogged: Callable[[], list[Action]] = field(repr=False)
     """Searches for unlogged steps that would explain the logs; the result may be empty."""
     vague: int
-    """How many lines fitted several steps or messages."""
+    """The number of lines that matched several steps."""
     left_out: Mapping[str, int]
     """The number of ignored lines and fields, by reason."""
     reader: StepReader = field(repr=False)
     """How the lines were read."""
 
     def reached(self) -> dict[str, dict[str, bool]]:
-        """Return for each handler and each kind of message whether the run has it."""
+        """Return the coverage: for each handler and each message type, whether it occurs in the run."""
         actions = [action for action, _ in self.run if action is not None]
         taken = {(self.system.roles[action.node], action.handler) for action in actions if action.node}
-        heard = tuple(
+        received = tuple(
             type(action.envelope.message) for action in actions if action.envelope and action.handler
         )
         handlers = [
@@ -96,7 +96,7 @@ class LogReport:
         return {
             "handlers": {f"{role}: {spaced(name)}": (role, name) in taken for role, name in handlers},
             "messages": {
-                hyphenated(one.__name__): any(issubclass(kind, one) for kind in heard)
+                hyphenated(one.__name__): any(issubclass(kind, one) for kind in received)
                 for one in message_types(self.system.node_classes)
                 if one is not Message
             },
@@ -108,7 +108,7 @@ class LogReport:
         return (None, run[0][1]), *run[1:]
 
     def trace(self) -> Trace:
-        """Return the run, to be drawn; it ends where the logs do, or before the line that nothing explains."""
+        """Return the end of the run for drawing. It stops before the first unmatched line, if there is one."""
         run = self._drawn_run()
         recording = record(self.system, run)
         headline, promise = "The logs are explained", ""
@@ -128,14 +128,14 @@ class LogReport:
                     enumerated([hyphenated(one.__name__) for one in line.messages or ()], "or") or "message"
                 )
                 promise += (
-                    f" There is no {what} on its way to it{f' from {line.sender}' if line.sender else ''}."
+                    f" No {what}{f' from {line.sender}' if line.sender else ''} is in flight to {line.node}."
                 )
         steps = counted(len(self.run) - 1, "step")
         shown = f"; the last {len(run) - 1} steps are drawn" if len(run) < len(self.run) else ""
         return Trace(
             headline=headline,
             subject=str(self.system),
-            summary=f"{steps} explain {self.explained:,} of {self.lines:,} lines{shown}",
+            summary=f"{self.explained:,} of {counted(self.lines, 'line')} explained by {steps}{shown}",
             sentence=headline,
             promise=promise,
             property="logs",
@@ -149,7 +149,7 @@ class LogReport:
         )
 
     def report(self) -> Report:
-        """Return the run as the report of a check, whose page shows all that could have happened instead."""
+        """Return the end of the run as a ``Report``, from which the run page is built."""
         end = self.run[-1][1]
         name = "the logs"
         if self.obstacle is not None:
@@ -173,17 +173,17 @@ def explain_logs(
     max_seconds: Duration = 60.0,
     fields: Mapping[str, str] | None = None,
 ) -> LogReport:
-    """Look for a run of a protocol that explains what its nodes have logged.
+    """Search for a run of a protocol that matches its nodes' logs.
 
-    Crashes, losses and timeouts happen as the logs need them. Of the protocol's parameters, those that still have their
-    defaults are raised as far as the logs ask for.
+    Any number of crashes, losses and timeouts is allowed. Size and bound parameters that have their default values are
+    raised to fit the logs.
 
     Args:
         protocol: the protocol.
-        paths: the files, for each node one or for all.
-        names: which node a name in the logs means, if it is called otherwise there; an empty one leaves it out.
+        paths: files or folders; ``-`` is standard input. A file may contain lines of several nodes.
+        names: maps names in the logs to nodes. A name that maps to an empty string is omitted.
         network: the kind of network; by default the protocol's.
-        max_seconds: how long to search.
+        max_seconds: the time limit of the search.
         fields: maps standard keys, such as ``event``, to dotted paths in the records.
 
     Raises:
@@ -191,26 +191,26 @@ def explain_logs(
         UsageError: if a log cannot be read, or names nodes that the protocol does not have.
     """
     max_seconds = parse_duration(max_seconds, "max_seconds")
-    until = time.monotonic() + max_seconds
+    deadline = time.monotonic() + max_seconds
     spans: set[Any] = set()
     records = [one for file, text in read_sources(paths) for one in read_records(text, file, spans)]
     if not records:
-        raise UsageError("the logs are empty: there is nothing to explain.")
+        raise UsageError("the logs are empty. Check the paths, and that the nodes flush their logs.")
     apply_fields(records, fields or {})
-    told = {str(name) for one in records for name in (*node_names(one), one.values.get("from") or "")}
-    protocol = _with_nodes(protocol, {(names or {}).get(name, name) for name in told} - {""})
+    logged_names = {str(name) for one in records for name in (*node_names(one), one.values.get("from") or "")}
+    protocol = _with_nodes(protocol, {(names or {}).get(name, name) for name in logged_names} - {""})
     reader = StepReader(System(protocol, network=network), names or {})
     logs = reader.lines(records)
     raised = _with_raised_bounds(protocol, sum(map(len, logs.values())))
     crashes = any(line.is_crash for lines in logs.values() for line in lines)
-    tries = [(protocol, 0)] if raised == protocol else [(protocol, 0), (raised, 0)]
-    tries += [(raised, lost) for lost in range(1, MAX_LOST_STEPS + 1) if crashes]
+    attempts = [(protocol, 0)] if raised == protocol else [(protocol, 0), (raised, 0)]
+    attempts += [(raised, lost) for lost in range(1, MAX_LOST_STEPS + 1) if crashes]
 
     def search_all(logs: Mapping[NodeId, list[Line]]) -> tuple[LogSearch, Outcome]:
         searches: list[LogSearch] = []
-        for tried, lost in tries:
-            remaining = max(until - time.monotonic(), 0.0)
-            seconds = remaining / (len(tries) - len(searches))
+        for tried, lost in attempts:
+            remaining = max(deadline - time.monotonic(), 0.0)
+            seconds = remaining / (len(attempts) - len(searches))
             search = LogSearch(
                 tried,
                 logs,
@@ -233,7 +233,7 @@ def explain_logs(
         if any(search_all(other)[1] is not Outcome.VIOLATED for other in reader.other_orders):
             reader.doubts.append("the times allow another order of the lines, which may be a correct run")
         elif CUT_OFF in reader.left_out and obstacle.is_waiting:
-            lost, seconds = reader.left_out[CUT_OFF], until - time.monotonic()
+            lost, seconds = reader.left_out[CUT_OFF], deadline - time.monotonic()
             retry = LogSearch(
                 raised, logs, network=network, lost=lost, at_end=True, max_seconds=seconds
             ).run()
@@ -243,11 +243,11 @@ def explain_logs(
         outcome = Outcome.UNKNOWN  # the missing lines, or another order, could change the verdict
 
     @cache
-    def guess() -> list[Action]:
-        until = time.monotonic() + HINT_SECONDS
+    def find_unlogged_steps() -> list[Action]:
+        deadline = time.monotonic() + HINT_SECONDS
         for missing in range(1, MAX_GUESSED_STEPS + 1):
-            seconds = until - time.monotonic()
-            guessed = LogSearch(
+            seconds = deadline - time.monotonic()
+            relaxed = LogSearch(
                 raised,
                 logs,
                 network=network,
@@ -256,8 +256,8 @@ def explain_logs(
                 max_seconds=seconds,
                 grace_seconds=0,
             )
-            if guessed.run().is_explained:
-                return guessed.unlogged()
+            if relaxed.run().is_explained:
+                return relaxed.unlogged()
         return []
 
     system, run = search.path()
@@ -268,7 +268,7 @@ def explain_logs(
         search.done,
         tuple(run),
         obstacle,
-        search.unlogged if search.is_explained else guess,
+        search.unlogged if search.is_explained else find_unlogged_steps,
         len(search.vague),
         dict(reader.left_out),
         reader,
@@ -276,15 +276,15 @@ def explain_logs(
 
 
 def _with_nodes(protocol: Protocol, names: set[NodeId]) -> Protocol:
-    """Return the protocol in the size that has the nodes of the logs, if its defaults are too small."""
+    """Return the protocol with its default size parameters raised until it has the named nodes."""
     kind = type(protocol)
     sizes = [axis.name for axis in axes_of(System(protocol)) if axis.kind == "size"]
     defaults = {one.name: one.default for one in kind.parameters()}
     for name in sizes:
-        usual = getattr(protocol, name)
-        if usual != defaults[name]:
+        current = getattr(protocol, name)
+        if current != defaults[name]:
             continue
-        for count in range(usual, usual + MAX_ADDED_NODES):
+        for count in range(current, current + MAX_ADDED_NODES):
             missing = names - set(System(protocol).roster.names)
             if not missing:
                 return protocol
@@ -292,19 +292,19 @@ def _with_nodes(protocol: Protocol, names: set[NodeId]) -> Protocol:
                 larger = evolve(protocol, **{name: count})
                 if len(names - set(System(larger).roster.names)) < len(missing):
                     protocol = larger
-            except UsageError:  # there may be a most
+            except UsageError:  # the parameter's maximum is exceeded
                 break
     return protocol
 
 
 def _with_raised_bounds(protocol: Protocol, lines: int) -> Protocol:
-    """Return the protocol with its bounds, such as on terms, as the logs may need them, if these are defaults."""
+    """Return the protocol with each default bound, such as on terms, raised by the number of lines."""
     parameters = {one.name: one for one in type(protocol).parameters()}
     for axis in axes_of(System(protocol)):
         if axis.kind not in ("wider", "helps"):
             continue
-        usual, most = getattr(protocol, axis.name), parameters[axis.name].bounds[1]
-        if type(usual) is int and usual == parameters[axis.name].default:
-            more = usual + lines if most is None else min(usual + lines, int(most))
+        current, maximum = getattr(protocol, axis.name), parameters[axis.name].bounds[1]
+        if type(current) is int and current == parameters[axis.name].default:
+            more = current + lines if maximum is None else min(current + lines, int(maximum))
             protocol = evolve(protocol, **{axis.name: more})
     return protocol

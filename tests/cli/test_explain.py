@@ -9,7 +9,7 @@ import zlib
 
 import pytest
 
-RIGHT = {
+CORRECT = {
     "C": '{"event": "ask_for_votes"}\n{"event": "no", "from": "P1"}\n',
     "P1": '{"event": "prepare", "from": "C", "state": {"phase": "aborted"}}\n',
     "P2": '{"event": "prepare", "from": "C"}\n{"event": "abort", "from": "C"}\n',
@@ -19,26 +19,26 @@ RIGHT = {
 @pytest.fixture
 def logs(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    for name, text in RIGHT.items():
+    for name, text in CORRECT.items():
         (tmp_path / f"{name}.jsonl").write_text(text)
-    return [f"{name}.jsonl" for name in RIGHT]
+    return [f"{name}.jsonl" for name in CORRECT]
 
 
-def test_right_logs_are_explained(everyway, logs):
+def test_correct_logs_are_explained(everyway, logs):
     result = everyway("explain", "2pc", *logs)
     assert result.exit_code == 0, result.output
     assert "✓ all 5 lines explained by a run of 5 steps" in result.stdout
     assert "3 of 6 messages; never: yes, inquire, commit" in result.stdout
 
 
-def test_a_line_that_nothing_explains(everyway, logs, tmp_path):
+def test_an_unmatched_line_is_reported_and_drawn(everyway, logs, tmp_path):
     (tmp_path / "P2.jsonl").write_text(
         '{"event": "prepare", "from": "C"}\n{"event": "commit", "from": "C"}\n'
     )
     result = everyway("explain", "2pc", *logs, "--report", "run.html", "--diagram", "run.svg")
     assert result.exit_code == 1
     assert "✗ Nothing explains P2.jsonl, line 2" in result.stdout
-    assert "There is no commit on its way to it from C." in result.stdout.replace("\n  ", " ")
+    assert "No commit from C is in flight to P2." in result.stdout.replace("\n  ", " ")
     assert "instead   P2 receives abort from C" in result.stdout
     assert max(map(len, result.stdout.splitlines())) <= 80
     page = (tmp_path / "run.html").read_text()
@@ -48,12 +48,12 @@ def test_a_line_that_nothing_explains(everyway, logs, tmp_path):
     assert "Nothing explains" in (tmp_path / "run.svg").read_text()
 
 
-def test_the_same_as_json(everyway, logs, tmp_path):
+def test_an_unmatched_line_is_reported_as_json(everyway, logs, tmp_path):
     (tmp_path / "P1.jsonl").write_text('{"event": "restart", "state": {"phase": "committed"}}\n')
-    told = json.loads(everyway("explain", "2pc", *logs, "--json").stdout)
-    assert (told["schema"], told["outcome"], told["exit_code"]) == ("everyway-logs/1", "unexplained", 1)
-    assert told["line"]["place"] == "P1.jsonl, line 1"
-    assert told["instead"] == ["P1 restarts, but phase is initial then, not committed"]
+    data = json.loads(everyway("explain", "2pc", *logs, "--json").stdout)
+    assert (data["schema"], data["outcome"], data["exit_code"]) == ("everyway-logs/1", "unexplained", 1)
+    assert data["line"]["place"] == "P1.jsonl, line 1"
+    assert data["instead"] == ["P1 restarts, but phase would be initial, not committed"]
 
 
 @pytest.mark.parametrize(
@@ -66,12 +66,12 @@ def test_the_same_as_json(everyway, logs, tmp_path):
         ('{"resourceSpans": 3}\n', "P2.jsonl, line 1: this is not a valid OpenTelemetry"),
     ],
 )
-def test_a_mistake_in_a_log_is_explained(everyway, logs, tmp_path, text, complaint):
+def test_an_invalid_line_is_a_usage_error(everyway, logs, tmp_path, text, complaint):
     (tmp_path / "P2.jsonl").write_text(text)
     assert complaint in everyway.complaint("explain", "2pc", *logs)
 
 
-def test_logs_that_tell_nothing_are_refused(everyway, logs, tmp_path):
+def test_logs_without_steps_are_refused(everyway, logs, tmp_path):
     (tmp_path / "all.jsonl").write_text('{"event": "GET /health", "node": "C"}\n')
     complaint = everyway.complaint("explain", "2pc", "all.jsonl")
     assert "no line is a step of 2pc; no event 'GET /health'" in complaint
@@ -85,7 +85,7 @@ def test_a_damaged_step_makes_the_answer_unknown(everyway, logs, tmp_path):
     assert "P2.jsonl, line 2: not JSON or logfmt" in result.stdout
 
 
-def test_parameters_of_the_model_stand_among_the_logs(everyway, logs):
+def test_model_parameters_can_be_mixed_with_log_files(everyway, logs):
     result = everyway("explain", "2pc", "--participants", "3", *logs)
     assert result.exit_code == 0, result.output
     assert "2pc, 3 participants" in result.stdout

@@ -1,4 +1,4 @@
-"""The command ``everyway explain``: recorded logs against a model."""
+"""The command ``everyway explain``, which checks recorded logs against a model."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from everyway.reports.exit_codes import exit_code_of
 SCHEMA = "everyway-logs/1"
 DEFAULT_MAX_SECONDS = 60.0
 MAX_ALTERNATIVES = 6
-"""So many things that the model could have done instead are listed."""
+"""The maximum number of alternative steps listed for an unmatched line."""
 
 
 @command(
@@ -49,7 +49,8 @@ MAX_ALTERNATIVES = 6
         'A log has one JSON object for each step of a node, such as {"node": "P1", "event": "receive", '
         '"message": "commit", "from": "C"}; or it is a file of OpenTelemetry spans. docs/logs.md '
         "describes both.",
-        "Exit codes: 0 explained, 1 nothing explains a line, 2 bad input, 3 unknown (time limit or unreadable lines).",
+        "Exit codes: 0 explained, 1 no run matches, 2 bad input, 3 unknown (time limit, unreadable lines or unclear "
+        "order).",
     ],
 )
 def explain(
@@ -61,9 +62,7 @@ def explain(
     ],
     node: Annotated[
         list[str],
-        typer.Option(
-            "--node", help="Which node a name in the logs means, as NAME=NODE.", metavar="NAME=NODE"
-        ),
+        typer.Option("--node", help="Map a name in the logs to a node.", metavar="NAME=NODE"),
     ] = [],  # noqa: B006
     field: Annotated[
         list[str],
@@ -79,25 +78,27 @@ def explain(
     theme: ThemeOption = "light",
     output: FormatOptions,
 ) -> int:
-    """Tell whether a real system did what the model allows, by the logs of its nodes.
+    """Check that a real system's logs match a run of the model.
 
-    Each node's log counts in its own order; clocks do not matter. If no run of the model explains the logs, you see the
-    first line that nothing explains, what the model could have done instead, and the run up to there.
+    Only the order within each node's log matters, so clocks need not agree. If no run matches, the output shows the
+    first unmatched line, the run up to it, and the steps that the model allows there.
     """
     validate_picture_paths(PictureOptions(diagram=diagram))
     validate_page_path(page)
     files = [word for word in logs if _is_log(word)]
     if not files:
-        raise UsageError("no log is named, as in `everyway explain 2pc C.jsonl P1.jsonl P2.jsonl`.")
+        raise UsageError(
+            "no log file found. Pass existing files, as in `everyway explain 2pc C.jsonl P1.jsonl`."
+        )
     context.args = [*context.args, *(word for word in logs if word not in files)]  # parameters of the model
     protocol = subject_of(context, model)
     if not isinstance(protocol, Protocol):
-        raise UsageError("logs are of the nodes of a protocol; this model has none.")
+        raise UsageError("this model has no nodes. Logs can only be checked against a Protocol.")
     result = explain_logs(
         protocol,
         files,
-        names=dict(map(_pair, node)),
-        fields=dict(map(_pair, field)),
+        names=dict(map(_parse_pair, node)),
+        fields=dict(map(_parse_pair, field)),
         network=network or None,
         max_seconds=DEFAULT_MAX_SECONDS if max_seconds is None else max_seconds,
     )
@@ -139,7 +140,7 @@ def _is_log(word: str) -> bool:
     )
 
 
-def _pair(words: str) -> tuple[str, str]:
+def _parse_pair(words: str) -> tuple[str, str]:
     name, equals, node = words.partition("=")
     if not equals:
         raise UsageError(f"--node and --field need NAME=VALUE, such as orders-7f9c=S1, not '{words}'.")
@@ -171,8 +172,8 @@ def _print(result: LogReport, *, ascii_only: bool) -> None:
             say(out, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
 
 
-def _instead(result: LogReport) -> list[str]:
-    """Return what the model could have done instead of what a line tells, the nearest first."""
+def _describe_alternatives(result: LogReport) -> list[str]:
+    """Describe the steps that are enabled at the unmatched line, starting with those that have its input."""
     if result.obstacle is None:
         return []
     line = result.obstacle.line
@@ -184,16 +185,16 @@ def _instead(result: LogReport) -> list[str]:
 
 
 def _sections(result: LogReport) -> Iterator[tuple[str, list[str]]]:
-    """Yield what the model could have done instead, how much of it the logs reached, and what they lack."""
+    """Yield the heading and lines of each section: alternatives, coverage, and how the logs were read."""
     if result.obstacle is not None:
-        ways = _instead(result) or [f"{result.obstacle.line.node} can do nothing"]
-        more = [f"and {len(ways) - MAX_ALTERNATIVES} other things"] if len(ways) > MAX_ALTERNATIVES else []
+        ways = _describe_alternatives(result) or [f"{result.obstacle.line.node} has no enabled step"]
+        more = [f"and {len(ways) - MAX_ALTERNATIVES} more"] if len(ways) > MAX_ALTERNATIVES else []
         yield "instead", [*ways[:MAX_ALTERNATIVES], *more]
     unlogged = result.unlogged()
     if unlogged:
         steps = "; ".join(map(told, unlogged))
         lead = "unless" if result.obstacle else "if"
-        yield lead, [f"the logs lack what happened as well: {steps}"]
+        yield lead, [f"these steps happened but were not logged: {steps}"]
     reached = []
     for what, are_reached in result.reached().items():
         missing = [name for name, is_reached in are_reached.items() if not is_reached]
@@ -204,7 +205,7 @@ def _sections(result: LogReport) -> Iterator[tuple[str, list[str]]]:
         yield (
             "vague",
             [
-                f"{counted(result.vague, 'line')} fitted several steps. To be surer, log which message was received, "
+                f"{counted(result.vague, 'line')} matched several steps. For a stricter check, log the message "
                 f"with its content and its sender (message, from), and the node's state after it (state)"
             ],
         )
@@ -238,7 +239,7 @@ def _as_json(result: LogReport) -> dict[str, Any]:
         "line": None
         if obstacle is None
         else {"place": obstacle.line.place, "node": obstacle.line.node, "text": obstacle.line.text},
-        "instead": _instead(result),
+        "instead": _describe_alternatives(result),
         "unlogged": list(map(told, result.unlogged())),
         "vague": result.vague,
         "left_out": dict(result.left_out),
