@@ -179,7 +179,7 @@ def _step(
     causes = {last[action.node]} if action.node is not None and action.node in last else set()
     if message is not None and log.messages[message].sent_by:
         causes.add(log.messages[message].sent_by)
-    if action.kind is Kind.SUSPICION and action.about in last and not action.is_false:
+    if action.kind is Kind.SUSPICION and action.about and action.about in last and not action.is_false:
         causes.add(last[action.about])  # the crash of the suspected node, unless it precedes the recording
     chip = _chip(system, action, before, after)
     return TraceStep(

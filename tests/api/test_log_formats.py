@@ -382,6 +382,16 @@ def traceback_and_cut_off_line(steps):
 
 
 @log_format
+def banner_and_cut_off_cri_line(steps):
+    return "Starting two-phase commit participant P1\n" + cri(steps) + f'{stamp(9)} stdout F {{"event": "rec'
+
+
+@log_format
+def message_under_msg(steps):
+    return json_lines(without(step, "message") | {"msg": step.get("message")} for step in steps)
+
+
+@log_format
 def utf16_gzip_crlf(steps):
     return gzip.compress(json_lines(steps).replace("\n", "\r\n").encode("utf-16"))
 
@@ -425,11 +435,9 @@ def newest_first_with_tied_times(steps):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", FORMATS)
 def test_a_correct_run_is_explained_and_a_faulty_run_is_not(name, tmp_path):
-    correct = explain(save(FORMATS[name](CORRECT), tmp_path))
-    assert correct.exit_code == 0, correct.output
-    assert "all 7 lines" in correct.output
-    faulty = explain(save(FORMATS[name](FAULTY), tmp_path))
-    assert faulty.exit_code == 1, faulty.output
+    for steps, expected in ((CORRECT, (Outcome.HOLDS, 7, 7)), (FAULTY, (Outcome.VIOLATED, 6, 7))):
+        report = explain_logs(TwoPhaseCommit(), [save(FORMATS[name](steps), tmp_path)])
+        assert (report.outcome, report.explained, report.lines) == expected
 
 
 def outcome_of(content, folder, **options):
@@ -463,6 +471,10 @@ def test_field_maps_nested_keys(container, tmp_path):
         '{"node": "P2", "msg": "received abort"}',
         '{"node": "P2", "event": "tx.abort"}',
         '{"node": "P2", "event": "aborted"}',
+        '{"node": "P2", "event": "commit", "new_state": "aborted"}',
+        '{"node": "P2", "event": "commit", "context": {"tx": {"phase": "aborted"}}}',
+        json.dumps({"node": "P2", "event": "commit", "data": json.dumps({"phase": "aborted"})}),
+        '{"node": "P2", "event": "receive", "type": "abort"}',
         '{"node": "P2", "event": "decision", "from": "C"}',
         '{"node": "P2", "event": "commit", "message": "abort"}',
     ],
@@ -492,8 +504,14 @@ def test_details_that_the_model_lacks_are_no_violation(change, tmp_path):
         json_lines(timed(CORRECT, per_second=10)[::-1]),
         json_lines(sorted(timed(CORRECT, per_second=4), key=lambda step: step["time"], reverse=True)),
         json_lines([*CORRECT[:4], *CORRECT[5:], CORRECT[4]])[:-20],
+        {"a.log": json_lines(timed(CORRECT)[3:]), "a.log.1": json_lines(timed(CORRECT)[:4])},
     ],
-    ids=["newest first, all tied", "newest first, ties oldest first", "the sender's line is cut off"],
+    ids=[
+        "newest first, all tied",
+        "newest first, ties oldest first",
+        "the sender's line is cut off",
+        "files overlap",
+    ],
 )
 def test_a_correct_run_with_an_ambiguous_log_is_unknown(log, tmp_path):
     assert outcome_of(log, tmp_path) is Outcome.UNKNOWN

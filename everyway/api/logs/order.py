@@ -61,6 +61,9 @@ def _order(files: Mapping[str, list[Record]], trends: Mapping[str, set[bool]]) -
             parts.sort(key=lambda lines: (_time(lines[0]), _time(lines[-1])))
             ordered = sorted(itertools.chain(*parts), key=_time)
             has_uncertain_ties = True
+            for one, other in itertools.pairwise(ordered):
+                if one.file != other.file and (one.time, one.values) == (other.time, other.values):
+                    doubt = f"{other.place}: repeats {one.place}; remove the overlap of the files"
         elif len(set(map(_rotation, files))) < len(files):
             doubt = f"{ordered[0].file}: a node's steps are in several files without times; the given order was used"
     is_reversed = any(trends[file] == {False} for file in files)

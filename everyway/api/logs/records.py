@@ -75,7 +75,7 @@ def read_records(text: str, file: str, seen_spans: set[Any]) -> Iterator[Record]
         end = text.find("\n", position)
         line = text[position:] if end < 0 else text[position:end]
         position += len(line)
-        if opening and end < 0 and line.count("{") > line.count("}"):
+        if end < 0 and _JSON_START.search(line) and line.count("{") > line.count("}"):
             yield Record({}, file, number, problem=CUT_OFF)
         else:
             yield from _read_line(line, Record({}, file, number), context)

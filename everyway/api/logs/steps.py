@@ -6,7 +6,8 @@ import difflib
 import json
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
+from enum import Enum
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -112,6 +113,19 @@ def _pop_type(message: dict[str, Any]) -> Any:
     return message.pop(next((key for key in message if key.lower() == TYPE), TYPE), None)
 
 
+def _find_state(path: str, value: Any, fields: Mapping[str, str]) -> str:
+    """Return the dotted path of a nested object that holds a node's fields; empty if there is none."""
+    value = parse_structured(value)
+    for key, inner in value.items() if isinstance(value, dict) else ():
+        if _key(key) in fields:
+            return path
+        if _key(key) == "state":
+            return f"{path}.{key}"
+        if found := _find_state(f"{path}.{key}", inner, fields):
+            return found
+    return ""
+
+
 def _without_first_start(records: list[Record]) -> list[Record]:
     return records[1:] if _key(str(records[0].values.get("event"))) == "start" else records
 
@@ -140,6 +154,15 @@ class StepReader:
         self._fields = {
             kind: {_key(f.name): f.name for f in attrs.fields(kind) if not is_managed_field(f)}
             for kind in system.node_classes
+        }
+        self._labels = {
+            name: {
+                _key(member.name)
+                for field in self._fields[type(node)].values()
+                if isinstance(value := getattr(node, field), Enum)
+                for member in type(value)
+            }
+            for name, node in system.start.items()
         }
         self._events = {
             *EVENTS,
@@ -243,6 +266,8 @@ class StepReader:
         words = {_key(word) for word in re.findall(r"[\w-]+", value)}
         if re.search(r"""["']\s*:""", value):  # damaged or embedded JSON
             return bool(words & (self._events | self._step_keys | {"event"}))
+        if value.lower().startswith(("starting ", "listening ", "/")):  # a banner or a URL path
+            return False
         if key in ("event", "msg") and len(value) < 100 and _resembles_event(value, self._step_events):
             return True
         if key in ("from", "about") and value.lower() in self._nodes:
@@ -279,6 +304,8 @@ class StepReader:
             self._reject(record, f"{node} has no handler '{values['event']}'")
             return None
         message = parse_structured(values.get("message"))
+        if message is None and event == "receive" and _key(str(values.get("msg"))) in self._messages:
+            message = values["msg"]
         if message is not None and Kind.DELIVERY in step["kinds"]:
             content = dict(message) if isinstance(message, dict) else {}
             name = _pop_type(content) if isinstance(message, dict) else str(message)
@@ -300,6 +327,10 @@ class StepReader:
             if record.values.get(key) is not None:
                 step[field] = self._node(record, str(record.values[key])) or None
         state = self._state(record, values, kind)
+        if "messages" not in step and Kind.DELIVERY in step["kinds"]:
+            self._reject_misplaced(record, "message", self._messages)
+        if not state:
+            self._reject_misplaced(record, "state", self._labels[node])
         shown = {key: values[key] for key in KEYS[1:] if key in values} | ({"state": state} if state else {})
         text = json.dumps(shown, ensure_ascii=False)
         self.keys.update(key for key, value in values.items() if value is not None)
@@ -308,6 +339,18 @@ class StepReader:
         return Line(
             node, sends=self._sends(record), state=state, when=when, place=record.place, text=text, **step
         )
+
+    def _reject_misplaced(self, record: Record, key: str, names: Container[str]) -> None:
+        """Reject a record that lacks ``key`` but has one of its possible values under an ignored key."""
+        for other, value in record.values.items():
+            is_ignored = not self.is_used(other) and other not in (
+                *LOGGER_KEYS,
+                "logger",
+                "module",
+                "function",
+            )
+            if is_ignored and isinstance(value, str) and _key(value) in names:
+                self._reject(record, f"the {key} seems to be under '{other}'; use --field {key}={other}")
 
     def is_used(self, key: str) -> bool:
         """Return whether a top-level key contributes to a step."""
@@ -343,8 +386,8 @@ class StepReader:
                 continue
             if name := fields.get(_key(key).removeprefix("state")):
                 found[name] = value
-            elif isinstance(value, dict) and any(_key(k) in fields or k == "state" for k in value):
-                self._reject(record, f"the state seems to be under '{key}'; use --field state={key}")
+            elif path := _find_state(key, value, fields):
+                self._reject(record, f"the state seems to be under '{path}'; use --field state={path}")
         for key, value in (state or {}).items():
             if name := fields.get(_key(key)):
                 found[name] = value
