@@ -52,6 +52,10 @@ FORMATS = {
     "json lines": lambda rows: "\n".join(map(json.dumps, rows)),
     "history.txt": as_log(""),
     "old log": as_log("INFO  jepsen.util - "),
+    "coloured log": lambda rows: as_log("\x1b[32mINFO\x1b[0m jepsen.util - \x1b[1m")(rows).replace(
+        "\n", "\x1b[0m\n"
+    ),
+    "upper-case log": lambda rows: as_log("INFO jepsen.util - ")(rows).upper().replace("NIL", "nil"),
     "new log": lambda rows: (
         "INFO [2024-01-01 10:00:00,000] main - jepsen.core Running test\n"
         + as_log("2024-01-01 10:00:01,000{GMT}\tINFO\t[jepsen worker 0] jepsen.print: ")(rows)
@@ -113,6 +117,19 @@ def test_every_format_and_encoding_gives_the_same_verdict(everyway, tmp_path, fo
         ("key-value", "0 append [:x 1]; 0 append [:x 2]; 1 get [:x [1 2]]", 0),
         ("key-value", "0 append [:x 1]; 0 append [:x 2]; 1 get [:x [2 1]]", 1),
         ("queue", "0 enqueue 1; 0 enqueue 2; 1 dequeue 1; 1 dequeue 2; 1 dequeue nil", 0),
+        ("key-value", '0 append [:x "a"]; 0 append [:x "b"]; 1 get [:x ["a" "b"]]', 0),
+        ("key-value", '0 append [:x "a"]; 0 append [:x "b"]; 1 get [:x ["b" "a"]]', 1),
+        ("key-value", '0 append [:x "a"]; 1 get [:x "a"]; 1 get [:x ["a"]]', 1),
+        (
+            "cas-register",
+            "0 write [7 1]; 0 write [8 3]; 0 cas [7 [1 2]]; 1 read [7 2]; 2 :invoke :read nil",
+            0,
+        ),
+        ("cas-register", "0 write [7 1]; 0 write [8 3]; 0 cas [7 [1 2]]; 1 read [8 2]", 1),
+        ("cas-register", "0 cas [nil [1 2]]; 0 write [3 4]; 1 read [3 4]", 0),
+        ("cas-register", "0 cas [nil [1 2]]; 0 write [3 4]; 1 read [1 2]", 1),
+        ("cas-register --initial 0", "0 cas [0 [1 2]]; 1 read [1 2]", 0),
+        ("lock", "0 acquire [:a nil]; 1 acquire [:b nil]", 0),
         ("queue", "0 enqueue 1; 0 enqueue 2; 1 dequeue 2", 1),
         ("queue", "0 enqueue 1; 0 enqueue 2; 2 :invoke :dequeue nil; 1 dequeue 2", 0),
         ("lock", "0 acquire nil; 0 release nil; 1 acquire nil", 0),
@@ -176,6 +193,61 @@ def test_events_out_of_order_are_reported():
     assert "line 3" in read_history("h", history("time"), "cas-register").notices[0]
     with pytest.raises(UsageError, match="line 3: the index decreases"):
         read_history("h", history("index"), "cas-register")
+
+
+def test_times_that_reverse_two_operations_are_an_error(everyway):
+    def run(times, *options):
+        rows = [
+            (1, "invoke", "read", None),
+            (1, "ok", "read", None),
+            (0, "invoke", "write", 1),
+            (0, "ok", "write", 1),
+        ]
+        keys = ("process", "type", "f", "value", "time")
+        text = "\n".join(
+            json.dumps(dict(zip(keys, (*row, time), strict=True)))
+            for row, time in zip(rows, times, strict=True)
+        )
+        result = everyway("history", "-", "--object", "register", "--json", *options, typed=text)
+        return result.exit_code, json.loads(result.stdout).get("message")
+
+    assert run([3, 4, 1, 2]) == (
+        2,
+        "stdin, line 3: by its times, this operation ends before that of line 1 starts.",
+    )
+    assert run([3, 4, 1, 2], "--sequential") == (0, None)
+    assert run([1, 3, 2, 4]) == (0, None)
+
+
+def test_a_last_value_that_may_be_cut_off_causes_a_notice():
+    text = script("0 write 1; 1 read 1")
+    assert "line 4 has no line end" in read_history("h", text, "register").notices[0]
+    for complete in (text + "\n", script("1 read nil"), script("0 write [1]")):
+        assert read_history("h", complete, "register").notices == ()
+
+
+def test_values_that_may_name_several_locks_cause_a_notice():
+    def notices(steps):
+        return read_history("h", script(steps) + "\n", "lock").notices
+
+    assert "different locks" in notices("0 acquire :a; 1 acquire :b")[0]
+    assert notices("0 acquire :a; 0 release nil") == notices("0 acquire [:a nil]; 1 acquire [:b nil]") == ()
+
+
+@pytest.mark.parametrize(
+    "header",
+    [
+        "jepsen.core Running test:",
+        "jepsen.core Test crashed!",
+        "jepsen.generator.interpreter Process 3 crashed",
+    ],
+)
+def test_events_quoted_in_a_report_are_ignored(header):
+    text = f"{script('0 write 1')}\nWARN main - {header}\n{{:op {{:process 3, :type :invoke}}}}\n"
+    history = read_history("h", text, "register")
+    assert (len(history.operations), history.other_lines) == (1, 2)
+    with pytest.raises(UsageError, match="line 5: cannot read this event"):
+        read_history("h", text + "INFO jepsen.util - 0 :o", "register")
 
 
 def test_edn_as_clojure_prints_it():

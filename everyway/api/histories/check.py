@@ -52,6 +52,10 @@ def check_history(
     """Check a history for linearizability or sequential consistency; ``initial`` is a register's first value."""
     if initial is not None and not history.object_name.endswith("register"):
         raise UsageError(f"--initial applies to registers; a {history.object_name} starts empty.")
+    if history.reversed_lines and not sequential:
+        first, second = history.reversed_lines
+        problem = f"by its times, this operation ends before that of line {first} starts"
+        raise HistoryError(history.file, second, f"{problem}. Sort the events by time, or remove the times.")
     started = time.monotonic()
     judgement, stopped_by = None, None
     try:

@@ -15,12 +15,18 @@ from .errors import HistoryError
 TYPES = ("invoke", "ok", "fail", "info")
 _FIRST_MAP = re.compile(r'[\[(]?(?:[\s,]++|;[^\n]*+)*+(?:\#[\w.]++\s*+)?\{\s*+(?P<json>")?')
 _TEXT_START = r"(?:^|\bjepsen\.(?:util|print)\b[\s:-]*+)\s*+"
-_TEXT_EVENT = re.compile(_TEXT_START + r"(\d++|:?nemesis)\s++(:\S++)\s++(\S++)\s*+(.*)")
+_TEXT_EVENT = re.compile(_TEXT_START + r"(\d++|:?nemesis)\s++(:\S++)\s++(\S++)\s*+(.*)", re.I)
 _RESEMBLES_EVENT = re.compile(
     r"\bjepsen\.(?:util|print)\b[\s:-]*+\d|^\s*+\d++(?:\s++:|\s*+$)"
-    r'|(?<!:type )(?<!\S):(?:invoke|ok|fail|info)(?!\S)|:process\s++\d|"process"\s*+:'
+    r'|(?<!:type )(?<!\S):(?:invoke|ok|fail|info)(?!\S)|:process\s++\d|"process"\s*+:',
+    re.I,
 )
-_ANALYSIS = re.compile(r"\bjepsen\.core\b[\s:-]*+(?:Analyzing|Analysis|Run complete|\{)")
+_COLOUR = re.compile(r"\x1b\[[\d;]*m")
+_EVENT_LOGGER = re.compile(r"\bjepsen\.(?:util|print)[\s:]", re.I)
+_REPORT = re.compile(
+    r"\bjepsen\.(?:core|generator\.interpreter)\b[\s:-]*+"
+    r"(?:Analyzing|Analysis|Run complete|Running test|(?:Test|Process \S++) crashed|\{)"
+)
 
 
 @frozen
@@ -43,6 +49,7 @@ class EventReader:
         self.nemesis_events = 0
         self.other_lines = 0
         """The lines of a text log that are not events."""
+        self.notices: list[str] = []
 
     def read(self, text: str) -> Iterator[Event]:
         """Yield the clients' events in the order of the file. Raises ``HistoryError`` for a malformed one."""
@@ -55,7 +62,7 @@ class EventReader:
             if not isinstance(record, dict):
                 raise HistoryError(self.file, line, "expected a map with process, type, f and value.")
             fields = {_name(key): value for key, value in record.items()}
-            if _name(fields.get("process")) == "nemesis":
+            if _name(fields.get("process")).lower() == "nemesis":
                 self.nemesis_events += 1
             else:
                 yield self._event(line, fields)
@@ -91,24 +98,29 @@ class EventReader:
             raise HistoryError(self.file, line, f"the closing '{closer}' is missing. Is the file cut off?")
 
     def _text_records(self, text: str) -> Iterator[tuple[int, Any]]:
-        is_analysis = False  # the results at the end of jepsen.log quote events
-        for line, content in enumerate(text.split("\n"), 1):
+        in_report = False  # the options, exceptions and results in jepsen.log quote events
+        lines = _COLOUR.sub("", text).split("\n")
+        for line, content in enumerate(lines, 1):
             if match := _TEXT_EVENT.search(content):
                 process, kind, function, rest = match.groups()
                 record = {"process": process, "type": kind, "f": function}
-                if process.isdigit() and kind not in (":fail", ":info"):
+                if process.isdigit() and kind.lower() not in (":fail", ":info"):
                     record["value"], end = self._parse(read_value, rest, 0, line)
                     if rest[end:].partition("\t")[0].strip():  # a tab starts the error column
                         raise HistoryError(self.file, line, "text follows the value. Put strings in quotes.")
-                is_analysis = False
+                    if line == len(lines) and kind.lower() == ":ok" and _may_continue(rest):
+                        self.notices.append(
+                            f"line {line} has no line end; if its value is cut off, the verdict may be wrong"
+                        )
+                in_report = False
                 yield line, record
-            elif not is_analysis and _RESEMBLES_EVENT.search(content):
+            elif (not in_report or _EVENT_LOGGER.search(content)) and _RESEMBLES_EVENT.search(content):
                 problem = (
                     "cannot read this event. Expected process, type, f and value, as in '3 :ok :read 1'."
                 )
                 raise HistoryError(self.file, line, problem)
             elif content.strip():
-                is_analysis = is_analysis or bool(_ANALYSIS.search(content))
+                in_report = in_report or bool(_REPORT.search(content))
                 self.other_lines += 1
 
     def _parse(
@@ -123,6 +135,11 @@ class EventReader:
         except RecursionError:
             problem = "a value is nested too deeply"
         raise HistoryError(self.file, line, f"cannot read this event ({problem}). Correct or remove it.")
+
+
+def _may_continue(text: str) -> bool:
+    """Return whether the text of a value may be the start of a longer value, as ``1`` is of ``12``."""
+    return text[-1].isalnum() and text not in ("nil", "true", "false")
 
 
 def _name(value: Any) -> str:

@@ -40,6 +40,8 @@ class RecordedHistory:
     nemesis_events: int
     other_lines: int
     notices: tuple[str, ...]
+    reversed_lines: tuple[int, int] | None
+    """The lines of two operations that the file puts in one order and their times in the other."""
 
     @property
     def keys(self) -> int:
@@ -93,7 +95,12 @@ def read_history(file: str, text: str, object_name: str, has_keys: bool | None =
         len(last_event),
         reader.nemesis_events,
         reader.other_lines,
-        _check_order(file, events),
+        (
+            *reader.notices,
+            *_check_order(file, events),
+            *_ignored_lock_values(object_name, events, operations),
+        ),
+        _find_reversal(events),
     )
 
 
@@ -133,6 +140,40 @@ def _first_decrease(events: Sequence[Event], key: str) -> Event | None:
     return next((b for a, b in pairwise(numbered) if b.fields[key] < a.fields[key]), None)
 
 
+def _find_reversal(events: Sequence[Event]) -> tuple[int, int] | None:
+    """Return the lines of two successful operations that follow each other in the file, and in reverse by time.
+
+    Threads that race to log their events cannot cause this. Indices, if present, take precedence over times.
+    """
+    if any(
+        "index" in event.fields or not isinstance(event.fields.get("time"), int | float) for event in events
+    ):
+        return None
+    latest: Event | None = None  # the last invocation by time, among the operations completed so far
+    pending: dict[str, tuple[Event, Event | None]] = {}
+    for event in events:
+        if event.type == "invoke":
+            pending[event.process] = event, latest
+        elif event.type == "ok":
+            invocation, predecessor = pending[event.process]
+            if predecessor is not None and event.fields["time"] < predecessor.fields["time"]:
+                return predecessor.line, invocation.line
+            if latest is None or latest.fields["time"] < invocation.fields["time"]:
+                latest = invocation
+    return None
+
+
+def _ignored_lock_values(
+    name: str, events: Sequence[Event], operations: Sequence[Operation]
+) -> tuple[str, ...]:
+    """Return a notice if the values may be the names of several locks. They may also be tokens or client ids."""
+    if name not in ("lock", "mutex") or any(one.call.key is not None for one in operations):
+        return ()
+    if len({event.fields.get("value") for event in events if event.type == "invoke"} - {None}) < 2:
+        return ()
+    return ("the values are ignored; if they name different locks, use a key field or [name nil]",)
+
+
 def _is_pair(value: Any) -> TypeGuard[tuple[Any, Any]]:
     return isinstance(value, tuple) and len(value) == 2
 
@@ -153,11 +194,26 @@ class _Translator:
             has_keys = object_name == "key-value" or self._values_have_keys(events)
         self._has_pairs = has_keys and not self._has_key_field
         self._strings: dict[Any, bool] = {}
-        """For each key with appends, whether they append strings."""
+        """For each key with appends, whether it holds a string rather than a list."""
         for event in events:
             if event.type == "invoke" and event.function == "append":
                 key, value = self._key_and_value(event)
                 self._strings.setdefault(key, isinstance(value, str))
+        if self._strings:
+            for key in self._keys_read_as_lists(events) & self._strings.keys():
+                self._strings[key] = False
+
+    def _keys_read_as_lists(self, events: Sequence[Event]) -> set[Any]:
+        """Return the keys for which some read returns a list and none returns a string."""
+        lists, strings = set(), set()
+        for start, end in _pair_events(self._file, events):
+            if end and events[end].type == "ok" and self._names[events[end].function] in READS:
+                call, result = self.translate(events[start], events[end])
+                if isinstance(result, tuple):
+                    lists.add(call.key)
+                elif isinstance(result, str):
+                    strings.add(call.key)
+        return lists - strings
 
     def _values_have_keys(self, events: Sequence[Event]) -> bool:
         """Detect ``jepsen.independent``: a read with ``[key nil]``, or every cas with ``[key [old new]]``."""
@@ -166,14 +222,15 @@ class _Translator:
         ]
         if any(name not in TAKE_A_VALUE and _is_pair(value) and value[1] is None for name, value in calls):
             return True
-        swaps = [value for name, value in calls if name == "cas"]
-        return (
-            bool(swaps)
-            and all(_is_pair(value) for _, value in calls)
-            and all(
-                _is_pair(value) and _is_pair(value[1]) and not isinstance(value[0], tuple) for value in swaps
-            )
-        )
+        values = [(name, value) for name, value in calls if name not in READS or value is not None]
+        pairs = [(name, *value) for name, value in values if _is_pair(value)]
+        swaps = {first for name, first, second in pairs if name == "cas" and _is_pair(second)}
+        if not swaps or len(pairs) < len(values) or any(isinstance(key, tuple | None) for key in swaps):
+            return False
+        if any(name == "cas" and not _is_pair(second) for name, _, second in pairs):
+            return False
+        # If reads name no key, a cas may instead replace a scalar by a list, so a write must confirm a key.
+        return len(values) == len(calls) or any(name != "cas" and key in swaps for name, key, _ in pairs)
 
     def _error(self, event: Event, problem: str) -> HistoryError:
         return HistoryError(self._file, event.line, problem)
@@ -197,7 +254,11 @@ class _Translator:
     def translate(self, invocation: Event, success: Event | None) -> tuple[Call, Any]:
         """Return the call of an invocation, and the result if it succeeded."""
         name = self._names[invocation.function]
-        key, value = self._key_and_value(invocation)
+        if self._has_pairs and name in READS and invocation.fields.get("value") is None:
+            # Only the completion of this read has the key.
+            key, value = (None, None) if success is None else self._key_and_value(success)
+        else:
+            key, value = self._key_and_value(invocation)
         call = Call(invocation.process, name, self._argument(invocation, name, key, value), key)
         if success is None:
             return call, None
