@@ -445,7 +445,8 @@ KEPT_BY_RESTING_IN_3 = {
 def test_a_terminated_walk_is_a_complete_run(name):
     report = simulate(Graph({0: [1], 1: [2], 2: [3], 3: [3]}), BROKEN_BY_RESTING_IN_3[name], walks=1)
     (verdict,) = report.verdicts
-    assert (verdict.outcome, [visit.state for visit in verdict.path]) == (Outcome.VIOLATED, [0, 1, 2, 3])
+    path = [0] if name == "recoverable" else [0, 1, 2, 3]  # shrunk: the initial state is a trap already
+    assert (verdict.outcome, [visit.state for visit in verdict.path]) == (Outcome.VIOLATED, path)
     assert report.trace(verdict).is_violation
     assert report.findings == ()
 
@@ -472,7 +473,7 @@ def test_whole_runs_on_tables(engine):
     assert [(verdict.outcome, verdict.length, verdict.loop) for verdict in report.verdicts] == [
         (Outcome.VIOLATED, 18, 18),
         (Outcome.VIOLATED, 18, 18),
-        (Outcome.VIOLATED, 18, None),
+        (Outcome.VIOLATED, 6, None),  # shrunk to one step of A and five of B
     ]
     assert dict(report.statistics.premises) == {"ahead": 196, "back": 177}
 

@@ -397,7 +397,7 @@ def test_the_digest_of_the_answers_does_not_depend_on_how_they_are_stored(tmp_pa
 def test_a_folder_that_is_not_empty_is_refused(tmp_path, kept):
     (tmp_path / "notes").mkdir()
     (tmp_path / "notes" / "notes.txt").write_text("mine")
-    with pytest.raises(UsageError, match="holds something else"):
+    with pytest.raises(UsageError, match="contains other files"):
         commit(tmp_path / "notes")
     assert [path.name for path in (tmp_path / "notes").iterdir()] == ["notes.txt"]
     with pytest.raises(UsageError, match="holds a checkpoint already"):

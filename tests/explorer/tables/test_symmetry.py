@@ -130,11 +130,16 @@ class Friends(Protocol):
 
 
 @pytest.mark.slow
-def test_ties_that_matter_are_resolved():
+@pytest.mark.parametrize("in_kernel", [True, False])
+def test_ties_that_matter_are_resolved(monkeypatch, in_kernel):
+    if not in_kernel:
+        monkeypatch.setattr("everyway.explorer.tables.canonical.MAX_TIED_ORDERS", 0)
     everyone_has_chosen = possible(lambda world: all(node.likes for node in world), name="all chose")
     found = searched(Friends(), properties=[everyone_has_chosen])
     plain = Exploration(System(Friends()), limits=Everything).run()
-    assert found.symmetry.canonicalizer._exact, "no row had ties that matter; the test shows nothing"
+    assert in_kernel or found.symmetry.canonicalizer._exact, (
+        "no row had ties that matter; the test shows nothing"
+    )
     assert found.statistics.states == orbits(plain.states, found.symmetry)
     assert found.verdicts()[0].length == 4
 
