@@ -75,7 +75,7 @@ def _verb_phrase(label: str, *, first: bool = False) -> str:
 def conjugate(phrase: str) -> str:
     """Put the leading verb of a phrase into the third person; return other phrases unchanged.
 
-    >>> conjugated("count vote"), conjugated("try again"), conjugated("be free"), conjugated("it is there already")
+    >>> conjugate("count vote"), conjugate("try again"), conjugate("be free"), conjugate("it is there already")
     ('counts vote', 'tries again', 'is free', 'it is there already')
     """
     found = re.fullmatch(r"([a-z]+)((?:[ :].*)?)", phrase)
