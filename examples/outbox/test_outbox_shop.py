@@ -6,7 +6,7 @@ import pytest
 
 pytest.importorskip("psycopg")
 pytest.importorskip("redis")
-import shop
+import outbox_shop as shop
 
 from everyway.testing import CounterexampleFound
 

@@ -64,7 +64,7 @@ def test_a_hasty_participant_takes_a_step_that_has_no_counterpart(engine):
     text = to_text(trace, 80)
     assert "= specification: P1 prepared, P2 working" in text
     assert "✗ specification: P1 committed, P2 working" in text
-    assert "what it must look like" in to_svg(trace)
+    assert "its state after the step" in to_svg(trace)
 
 
 def test_three_phase_commit_with_wrong_timeouts_does_not_refine_the_specification():
