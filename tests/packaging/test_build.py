@@ -19,12 +19,18 @@ def run_setup(monkeypatch):
     arguments = {}
     setuptools = types.SimpleNamespace(
         setup=arguments.update,
-        Extension=slice,
+        Extension=lambda *arguments, **options: arguments,
+        CompileError=Exception,
         find_packages=lambda _: [],
         bdist_wheel=object,
         build_ext=object,
     )
-    for name in ("setuptools", "setuptools.command.bdist_wheel", "setuptools.command.build_ext"):
+    for name in (
+        "setuptools",
+        "setuptools.command.bdist_wheel",
+        "setuptools.command.build_ext",
+        "setuptools.errors",
+    ):
         monkeypatch.setitem(sys.modules, name, setuptools)
     runpy.run_path(str(ROOT / "setup.py"))
     return arguments
