@@ -73,8 +73,9 @@ def compare(case, properties, setting):
     try:
         diagrams = saturated(case.system(), properties, setting)
     except UnsupportedError as error:
-        assert "livelock" in str(error)  # noqa: PT017
-        event("livelock")
+        # The only two reasons for which a generated system may be left to the table engine.
+        assert "livelock" in str(error) or "without having read it" in str(error)  # noqa: PT017
+        event("left to the table engine")
         return
     assert_same(reference, diagrams)
 
