@@ -245,7 +245,10 @@ def test_a_promise_describes_itself():
         """A node that has received the message eventually settles."""
         return True
 
-    assert (settled.name, settled.promise) == ("settled", "Who has heard settles at last.")
+    assert (settled.name, settled.promise) == (
+        "settled",
+        "A node that has received the message eventually settles.",
+    )
     assert eventually(heard).promise == "On every fair run 'heard' is eventually true."
 
 
