@@ -17,6 +17,11 @@ from .world import World
 
 MAX_LOOKAHEAD_WORLDS = 100_000
 """Maximum number of states in the look-ahead. It is needed for systems that count their polls and never cycle."""
+MAX_PATH_STEPS = 500
+"""Maximum length of the single path that is tried before a full look-ahead. It affects speed, not results.
+
+If a node can send forever, the messages in flight grow along the path, so its cost is quadratic in its length.
+"""
 
 
 @frozen(eq=False)
@@ -91,7 +96,7 @@ class BottomComponents:
         path: dict[World, None] = {}
         after: World | None = world
         while after is not None and after not in self._known:
-            if after in path or len(path) == MAX_LOOKAHEAD_WORLDS:
+            if after in path or len(path) >= min(MAX_PATH_STEPS, MAX_LOOKAHEAD_WORLDS):
                 return False
             path[after] = None
             steps = [target for _, target in self._steps(after)]

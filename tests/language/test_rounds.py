@@ -340,3 +340,13 @@ def test_a_timeout_is_due_in_a_livelock_longer_than_the_depth_limit(engine):
         engine=engine,
     )
     assert (report["waits"].outcome, report["waits"].length) == (Outcome.VIOLATED, 1)
+
+
+@pytest.mark.parametrize("path_steps", [1, 3])
+def test_the_length_of_the_first_path_does_not_change_the_states(monkeypatch, path_steps):
+    def count_states():
+        return check(Jobs(), faults=Faults(crashes=1), engine="reference").statistics.states
+
+    expected = count_states()
+    monkeypatch.setattr("everyway.language.rounds.MAX_PATH_STEPS", path_steps)
+    assert count_states() == expected
