@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
 from enum import Enum
 from functools import partial
 from typing import Any, NamedTuple, cast
@@ -96,13 +96,20 @@ class Source(NamedTuple):
 
 
 class _ProtocolTables(ProtocolTables):
-    """Computes the crashes during a step once, rather than once for every combination of remaining faults."""
+    """The tables of a protocol, arranged so that many values can share a branch."""
 
     def __init__(self, system: System, time_limit: TimeLimit) -> None:
-        super().__init__(system, time_limit)
+        self.status_tests: set[int] = set()
+        """The lookups that only test whether a node is up."""
         self._known_cuts: dict[Hashable, int] = {}
+        super().__init__(system, time_limit)
+
+    def _if_node(self, i: int, *, is_up: bool, then: int) -> int:
+        self.status_tests.add(lookup := super()._if_node(i, is_up=is_up, then=then))
+        return lookup
 
     def _cuts(self, i: int, value: int, outcome: Any, spends: Sequence[int], awaits: int, left: int) -> int:
+        """Compute the crashes during a step once, rather than once for every combination of remaining faults."""
         can_crash = self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")] > 0
         key = i, value, id(outcome), tuple(spends), awaits, can_crash  # its lookup keeps the outcome alive
         if key not in self._known_cuts:
@@ -139,6 +146,8 @@ class ModelAdapter:
         self._owners: dict[tuple[int, Hashable], int] = {}
         """The node that added each value to a split observer."""
         self._is_specific = frozenset([*self.nodes, *self.cells])
+        """The parts whose values the model's code reads. A later branch may change them, so it needs the exact value."""
+        self._status_tests: Container[int] = tables.status_tests if isinstance(system, System) else ()
         self._branches: dict[tuple[int, int], Branches] = {}
         self._operations: dict[Hashable, Operation] = {}
         self._move_branches: dict[tuple[int, int], list[tuple[Branch, int | None]]] = {}
@@ -197,7 +206,11 @@ class ModelAdapter:
         if isinstance(self.system, Shared):
             # The tables begin every action at cell 0, which would put all events at one level.
             answers = [tables._answer(act, {}) for act in acts(self.system)]
-            return [Source(Origin.ORDINARY, branch) for one in answers for branch, _ in self._decode(one, -1)]
+            return [
+                Source(Origin.ORDINARY, branch)
+                for one in answers
+                for branch, _ in self._decode(one, -1, False)
+            ]
         tables._arrange()
         origins = {
             Origin.ORDINARY: tables.ordinary,
@@ -219,20 +232,16 @@ class ModelAdapter:
         """Return the answer to a lookup. Raises ``ModelError`` if the model fails."""
         found = self._branches.get((lookup, value))
         if found is None:
-            part, known_lookups = self._model._part_of[lookup], len(self._model._evaluators)
-            answer = self._model._evaluators[lookup](value)
+            part, answer = self._model._part_of[lookup], self._model._evaluators[lookup](value)
+            is_common = part not in self._is_specific or lookup in self._status_tests
             branches: dict[Branch, list[int]] = {}
-            if -known_lookups < answer < 0:  # the next lookup was not made for this value
-                branches[Branch(-answer, is_common=True)] = [value]
-            else:
-                for branch, after in self._decode(answer, part):
-                    branches.setdefault(branch, []).append(value if after is None else after)
+            for branch, after in self._decode(answer, part, is_common):
+                branches.setdefault(branch, []).append(value if after is None else after)
             found = self._branches[lookup, value] = branches
         return found
 
-    def _decode(self, answer: int, part: int) -> list[tuple[Branch, int | None]]:
+    def _decode(self, answer: int, part: int, is_common: bool) -> list[tuple[Branch, int | None]]:
         """Return the branches of a table entry, each with the part's new value if it changes."""
-        is_common = part not in self._is_specific
         if answer <= 0:
             return [(Branch(-answer, is_common=is_common), None)] if answer else []
         if (answer, part) not in self._move_branches:

@@ -149,9 +149,10 @@ class Events:
 
     def _follow(self, source: Source, branch: Branch, effects: dict[int, Effect]) -> None:
         for part, before, after in branch.changes:
-            earlier = effects.get(part)
-            if not isinstance(earlier, Assignment) or earlier.after != before:
-                raise UnsupportedError(f"a step changes {self.model.name(part)} without having read it")
+            # A write to a part that the step has not read is one of ``branch.updates``, not a change.
+            earlier = effects[part]
+            assert isinstance(earlier, Assignment)
+            assert earlier.after == before
             effects[part] = Assignment(earlier.before, after)
         if branch.then:
             self._add_probe(_Probe(source, branch.then, effects, set()))

@@ -73,9 +73,8 @@ def compare(case, properties, setting):
     try:
         diagrams = saturated(case.system(), properties, setting)
     except UnsupportedError as error:
-        # The only two reasons for which a generated system may be left to the table engine.
-        assert "livelock" in str(error) or "without having read it" in str(error)  # noqa: PT017
-        event("left to the table engine")
+        assert str(error) == "late timeouts are armed in a livelock"  # noqa: PT017
+        event("livelock")
         return
     assert_same(reference, diagrams)
 

@@ -23,6 +23,7 @@ from everyway.cli.program import app
 from everyway.explorer.diagrams import events, mdd, search, selection
 from everyway.explorer.diagrams.search import DiagramSearch
 from everyway.invariants.atomic_commit import agreement
+from everyway.invariants.consistency import EverSeen
 from everyway.language import Message, Node, Protocol, System, action, choice, each, on, timeout
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.termination import Termination
@@ -148,6 +149,69 @@ def test_the_report_equals_that_of_the_table_engine():
         assert diagrams.dangers.of(diagrams[verdict.property.name], worlds) == tables.dangers.of(
             verdict, worlds
         )
+
+
+class Pong(Message):
+    pass
+
+
+@frozen
+class Resender(Node):
+    @choice
+    def repeat(self):
+        return self.send("Q", Ping())
+
+    @on(Pong)
+    def ignore(self):
+        return None
+
+
+@frozen
+class Responder(Node):
+    @on(Ping)
+    def answer(self):
+        return self.send("P", Pong())
+
+
+def acted(event):
+    return ["somebody"] if event.after else []
+
+
+@frozen
+class Resending(Protocol):
+    name: ClassVar[str] = "resending"
+
+    def nodes(self):
+        return {"P": Resender(), "Q": Responder()}
+
+    def observers(self):
+        return {"acted": EverSeen(acted)}
+
+
+def test_a_step_that_only_resends_is_learned_again_after_an_observer_is_merged():
+    tables, diagrams = (check(Resending(), [], engine=engine).statistics for engine in ("auto", "diagrams"))
+    assert (diagrams.engine, diagrams.engine_note) == ("diagrams", "")
+    assert (diagrams.states, diagrams.action_counts) == (tables.states, tables.action_counts)
+
+
+@frozen
+class Overwriting(Shared):
+    def variables(self):
+        return {"x": 0, "y": 0}
+
+    @action
+    def reset(self, now):
+        now.x, now.y = 0, 7
+
+    @action
+    def copy(self, now):
+        now.x = now.y + 1
+
+
+def test_a_variable_may_be_written_without_being_read():
+    report = check(Overwriting(), always(lambda state: state.x < 8, name="small"), engine="diagrams")
+    assert (report.statistics.engine, report.statistics.states) == ("diagrams", 4)
+    assert [str(visit.action) for visit in report["small"].path[1:]] == ["reset", "copy"]
 
 
 def test_a_path_that_may_not_be_the_shortest_says_so(monkeypatch):
