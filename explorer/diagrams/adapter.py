@@ -11,6 +11,7 @@ import math
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
 from enum import Enum
 from functools import partial
+from operator import getitem
 from typing import Any, NamedTuple, cast
 
 import numpy as np
@@ -145,8 +146,9 @@ class ModelAdapter:
         """For each ``EverSeen`` observer that is split, the parts for what each node's steps have added to it."""
         self._owners: dict[tuple[int, Hashable], int] = {}
         """The node that added each value to a split observer."""
+        self._wholes: dict[tuple[int, tuple[int, ...]], int] = {}
         self._is_specific = frozenset([*self.nodes, *self.cells])
-        """The parts whose values the model's code reads. A later branch may change them, so it needs the exact value."""
+        """The parts that the model's code reads. A later branch may change them, and needs their exact values."""
         self._status_tests: Container[int] = tables.status_tests if isinstance(system, System) else ()
         self._branches: dict[tuple[int, int], Branches] = {}
         self._operations: dict[Hashable, Operation] = {}
@@ -393,31 +395,26 @@ class ModelAdapter:
                 )
         return numbers
 
-    def _rows(self, parts: Sequence[int], numbers: NDArray[np.int64]) -> NDArray[np.int64]:
-        """Return the table engine's rows, given a column of values for each of some parts."""
-        model = self._model
-        columns = np.zeros((len(numbers), len(model.parts)), np.int64)
-        columns[:, parts] = numbers
-        for observer, pieces in self.pieces.items():
-            initial, values = self.values(observer)[0], [self.values(piece) for piece in pieces]
-            distinct, which = np.unique(columns[:, pieces], axis=0, return_inverse=True)
-            unions = [initial.values.union(*map(list.__getitem__, values, row)) for row in distinct.tolist()]
-            whole = [model.number(observer, evolve(initial, values=union)) for union in unions]
-            columns[:, observer] = np.take(whole, which.ravel())
-        sizes, mask = [len(part.values) for part in model.parts], model.layout.mask
-        if len(sizes) > len(mask) or (mask + 1 < sizes).any():
-            model.change_layout(model.wider())
-        word, shift, _, words = model.layout
-        return np.stack([(columns << shift)[:, word == at].sum(1) for at in range(words)], 1)
-
     def world(self, parts: Sequence[int], numbers: Sequence[int]) -> Any:
         """Return the world in which some parts have these values."""
-        return self._tables.world(self._rows(parts, np.array([numbers]))[0])
+        return self._tables.decode(self.recordable_worlds(parts, np.array([numbers]))[0])
 
     def recordable_worlds(self, parts: Sequence[int], numbers: NDArray[np.int64]) -> Sequence[Any]:
-        """Return one world for each row of values, in the form that a recorder takes."""
-        worlds: Sequence[Any] = self._tables.worlds_of(self._rows(parts, numbers))
+        """Return one world for each row of values of some parts, in the form that a recorder takes."""
+        rows = np.zeros((len(numbers), len(self._model.parts)), np.int64)
+        rows[:, parts] = numbers
+        for observer, pieces in self.pieces.items():
+            rows[:, observer] = [self._whole(observer, tuple(row)) for row in rows[:, pieces].tolist()]
+        worlds: Sequence[Any] = self._tables.worlds_from(rows.tolist())
         return worlds
+
+    def _whole(self, observer: int, numbers: tuple[int, ...]) -> int:
+        """Return the value of a split observer, given those of its pieces."""
+        if (observer, numbers) not in self._wholes:
+            initial, values = self.values(observer)[0], map(self.values, self.pieces[observer])
+            union = initial.values.union(*map(getitem, values, numbers))
+            self._wholes[observer, numbers] = self._model.number(observer, EverSeen(initial.of, union))
+        return self._wholes[observer, numbers]
 
     def recorder(self) -> Any:
         """Return an object that evaluates predicates by ``ask``, and collects what they read in ``reads``."""

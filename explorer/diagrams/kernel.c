@@ -35,7 +35,7 @@ typedef uint64_t u64;
 enum Request { APPLY, EXPAND, POLL };
 enum Learned { EVENTS, PROBES };
 enum Change { IGNORED, COUNTS, FORBIDDEN };
-enum Tag { UNION = 1, INTERSECTION, DIFFERENCE, IMAGE, FIRE, SATURATE, PREIMAGE, FIRE_BACK, SATURATE_BACK, ENABLED,
+enum Tag { UNION = 1, INTERSECTION, DIFFERENCE, IMAGE, FIRE, SATURATE, PREIMAGE, FIRE_BACK, SATURATE_BACK, DISABLED,
            SATISFIABLE, PROBED, MERGE };
 
 /* The checksum of this file, by which a stale library is detected. */
@@ -62,6 +62,7 @@ typedef struct {
   Vector places; /* For each value its slot plus 1, or 0. */
   Vector slots, queue;
   u32 held[2]; /* Operands that garbage collection must keep. */
+  u32 has_learned[2]; /* Whether any event, and any probe, begins at this level. */
   u32 backward; /* The relation of a backward saturation, from this level down. */
 } Level;
 
@@ -278,22 +279,29 @@ static u32 child_for(const Manager *m, u32 node, u32 value) {
   return low < edge_count(m, node) && value_at(m, node, low) == value ? child_at(m, node, low) : EMPTY;
 }
 
+/* Combine two sets that are equal, or of which one is empty. */
+static inline u32 combine_trivially(enum Tag tag, u32 a, u32 b) {
+  return tag == UNION ? a | b : a == b ? (tag == DIFFERENCE ? EMPTY : a) : tag == DIFFERENCE ? a : EMPTY;
+}
+
 /* Return the union, intersection or difference. It always runs to its end. */
 static u32 combine(Manager *m, enum Tag tag, u32 a, u32 b) {
-  if (a == b) return tag == DIFFERENCE ? EMPTY : a;
-  if (!a || !b) return tag == UNION ? a | b : tag == DIFFERENCE ? a : EMPTY;
+  if (a == b || !a || !b) return combine_trivially(tag, a, b);
   if (a > b && tag != DIFFERENCE) return combine(m, tag, b, a);
   u32 result = recall(m, tag, a, b, 0);
   if (result != MISSING) return result;
   m->work++;
   u64 base = m->stack.count;
+  int is_a = 1, is_b = 1; /* The result is often an operand, and then need not be looked up. */
   for (u32 i = 0, j = 0, a_count = edge_count(m, a), b_count = edge_count(m, b); i < a_count || j < b_count;) {
     u32 x = i < a_count ? value_at(m, a, i) : ANY, y = j < b_count ? value_at(m, b, j) : ANY;
     u32 one = x <= y ? child_at(m, a, i++) : EMPTY, other = y <= x ? child_at(m, b, j++) : EMPTY;
-    u32 child = combine(m, tag, one, other);
+    u32 child = one && other && one != other ? combine(m, tag, one, other) : combine_trivially(tag, one, other);
+    is_a &= child == one, is_b &= child == other;
     if (child) push_pair(m, x < y ? x : y, child);
   }
-  result = intern(m, &m->nodes, base);
+  result = is_a ? a : is_b ? b : intern(m, &m->nodes, base);
+  m->stack.count = base;
   int64_t is_stopped = m->is_stopped;
   m->is_stopped = 0; /* The result is exact, and without the cache the callers would take exponential time. */
   remember(m, tag, a, b, 0, result);
@@ -364,7 +372,8 @@ static void sort_pairs(Manager *m, u64 base) {
   }
 }
 
-static u32 finish(Manager *m, u32 at) {
+/* Return the node that was built at a level. `likely` is a node that it may well equal, or EMPTY. */
+static u32 finish(Manager *m, u32 at, u32 likely) {
   Level *level = m->levels + at;
   u64 base = m->stack.count;
   for (u32 i = 0; i < slot_count(level); i++) {
@@ -374,7 +383,11 @@ static u32 finish(Manager *m, u32 at) {
   }
   level->slots.count = level->queue.count = level->held[0] = level->held[1] = 0;
   sort_pairs(m, base);
-  return intern(m, &m->nodes, base);
+  u64 size = m->stack.count - base;
+  if (size != size_of(&m->nodes, likely) || memcmp(m->stack.items + base, items_of(&m->nodes, likely), 4 * size))
+    return intern(m, &m->nodes, base);
+  m->stack.count = base;
+  return likely;
 }
 
 /* Relations. */
@@ -491,7 +504,7 @@ static inline u32 learned(const Manager *m, enum Learned kind, u32 level, u32 va
 /* Run `body` for each learned `relation` that may apply to a value. Chains that are learned meanwhile only move others
    to higher tiers, so none is missed. */
 #define FOR_LEARNED(kind, level, value, body)                                                                      \
-  for (u32 is_any = 0, from = value; is_any < 2; is_any++, from = ANY)                                             \
+  for (u32 is_any = 0, from = value; is_any < 2 && m->levels[level].has_learned[kind]; is_any++, from = ANY)       \
     for (u32 tier = 0; (u64)learned(m, kind, level, from, COUNT_TIER) >> TIER_BITS * tier; tier++) {               \
       u32 relation = learned(m, kind, level, from, tier);                                                          \
       body                                                                                                         \
@@ -501,6 +514,7 @@ static u32 learn(Manager *m, enum Learned kind, u32 relation) {
   u32 level = top_of(m, relation), value = entry_at(m, relation, 0)[0];
   u32 count = learned(m, kind, level, value, COUNT_TIER) + 1;
   put(m, &m->learned, tier_key(kind, level, COUNT_TIER), value, count);
+  m->levels[level].has_learned[kind] = 1;
   for (u32 tier = 0; relation; tier++, count >>= TIER_BITS) {
     u32 merged = merge(m, learned(m, kind, level, value, tier), relation);
     relation = count % (1 << TIER_BITS) ? EMPTY : merged;
@@ -548,7 +562,7 @@ static void probe(Manager *m, u32 node, u32 level, u32 probes) {
 static u32 image(Manager *m, enum Tag tag, u32 node, u32 level, u32 relation);
 
 /* Finish the node at a level, after firing all events that begin there until nothing changes. */
-static u32 finish_saturated(Manager *m, u32 at) {
+static u32 finish_saturated(Manager *m, u32 at, u32 likely) {
   Level *level = m->levels + at;
   for (u64 head = 0; head < level->queue.count && !must_stop(m); head++) {
     u32 value = level->queue.items[head], child = level->held[0] = slot_for(level, value)->child;
@@ -559,7 +573,7 @@ static u32 finish_saturated(Manager *m, u32 at) {
     }
     FOR_LEARNED(EVENTS, at, value, FOR_ARCS(relation, at, value, add(m, at, to, image(m, FIRE, child, at + 1, next));))
   }
-  return finish(m, at);
+  return finish(m, at, likely);
 }
 
 /* Return the successors of a set. With FIRE the set must be saturated, and so is the result. */
@@ -573,7 +587,7 @@ static u32 image(Manager *m, enum Tag tag, u32 node, u32 level, u32 relation) {
     if (skip) add(m, level, value, image(m, tag, child, level + 1, skip));
     FOR_ARCS(relation, level, value, add(m, level, to, image(m, tag, child, level + 1, next));)
   }
-  return remember(m, tag, node, relation, 0, tag == FIRE ? finish_saturated(m, level) : finish(m, level));
+  return remember(m, tag, node, relation, 0, tag == FIRE ? finish_saturated(m, level, node) : finish(m, level, node));
 }
 
 static u32 saturate(Manager *m, u32 node, u32 level) {
@@ -584,7 +598,7 @@ static u32 saturate(Manager *m, u32 node, u32 level) {
     u32 child = saturate(m, child_at(m, node, i), level + 1);
     add(m, level, value_at(m, node, i), child);
   }
-  return remember(m, SATURATE, node, 0, 0, finish_saturated(m, level));
+  return remember(m, SATURATE, node, 0, 0, finish_saturated(m, level, node));
 }
 
 /* Preimages and backward saturation, both within a constraint (Zhao and Ciardo, ATVA 2009). */
@@ -594,7 +608,7 @@ static u32 preimage(Manager *m, enum Tag tag, u32 within, u32 target, u32 level,
 /* Finish the node at a level, after firing backwards all events that begin there until nothing changes. */
 static u32 finish_saturated_back(Manager *m, u32 within, u32 at) {
   Level *level = m->levels + at;
-  if (!slot_count(level)) return finish(m, at);
+  if (!slot_count(level)) return finish(m, at, EMPTY);
   u64 base = m->stack.count;
   /* Each arc as (edge, new value, next relation, the version of the target that it was last fired on). Most steps lead
      to greater values, so these come first. */
@@ -612,7 +626,7 @@ static u32 finish_saturated_back(Manager *m, u32 within, u32 at) {
     }
   }
   m->stack.count = base;
-  return finish(m, at);
+  return finish(m, at, within);
 }
 
 /* Return the states of `within` that reach its subset `target` without leaving it. */
@@ -644,29 +658,30 @@ static u32 preimage(Manager *m, enum Tag tag, u32 within, u32 target, u32 level,
     FOR_ARCS(relation, level, value,
              add(m, level, value, preimage(m, tag, child, child_for(m, target, to), level + 1, next));)
   }
-  result = tag == FIRE_BACK ? finish_saturated_back(m, within, level) : finish(m, level);
+  result = tag == FIRE_BACK ? finish_saturated_back(m, within, level) : finish(m, level, within);
   return remember(m, tag, within, target, relation, result);
 }
 
-/* Return the states that have a step. `mode` is twice the number of m->changes, plus 1 while the step has yet to change
-   a level that COUNTS. It must never change a FORBIDDEN one. */
-static u32 enabled(Manager *m, u32 node, u32 level, u32 relation, u32 mode) {
-  if (relation <= IDENTITY) return relation && !(mode & 1) ? node : EMPTY;
-  u32 result = recall(m, ENABLED, node, relation, mode);
+/* Return the states that have no step. `mode` is twice the number of m->changes, plus 1 while the step has yet to change
+   a level that COUNTS. It must never change a FORBIDDEN one.
+
+   Each arc filters what the earlier ones have left, which is soon little or nothing. */
+static u32 disabled(Manager *m, u32 node, u32 level, u32 relation, u32 mode) {
+  if (relation <= IDENTITY) return relation && !(mode & 1) ? EMPTY : node;
+  u32 result = recall(m, DISABLED, node, relation, mode);
   if (result != MISSING) return result;
   if (must_stop(m)) return EMPTY;
   for (u32 i = 0; i < edge_count(m, node); i++) {
-    u32 value = value_at(m, node, i), child = child_at(m, node, i);
-    add(m, level, value, enabled(m, child, level + 1, below(m, relation, level), mode));
+    u32 value = value_at(m, node, i), *rest = m->levels[level].held;
+    *rest = disabled(m, child_at(m, node, i), level + 1, below(m, relation, level), mode);
     FOR_ARCS(relation, level, value, {
-      const Slot *slot = slot_for(m->levels + level, value);
-      if (slot && slot->child == child) break;
+      if (!*rest) break;
       enum Change change = to == value ? IGNORED : m->changes[level];
-      if (change != FORBIDDEN)
-        add(m, level, value, enabled(m, child, level + 1, next, change == COUNTS ? mode & ~1u : mode));
+      if (change != FORBIDDEN) *rest = disabled(m, *rest, level + 1, next, change == COUNTS ? mode & ~1u : mode);
     })
+    add(m, level, value, *rest);
   }
-  return remember(m, ENABLED, node, relation, mode, finish(m, level));
+  return remember(m, DISABLED, node, relation, mode, finish(m, level, node));
 }
 
 /* Garbage collection and counting. */
@@ -826,9 +841,9 @@ int64_t everyway_saturate_back(Manager *m, int64_t within, int64_t target, int64
   GUARDED(begin_saturate_back(m, within, target, relation));
 }
 
-int64_t everyway_enabled(Manager *m, int64_t node, int64_t relation, const uint8_t *changes, int64_t mode) {
+int64_t everyway_disabled(Manager *m, int64_t node, int64_t relation, const uint8_t *changes, int64_t mode) {
   m->changes = changes;
-  GUARDED(enabled(m, node, 0, relation, mode));
+  GUARDED(disabled(m, node, 0, relation, mode));
 }
 
 int64_t everyway_collect(Manager *m, const u32 *roots, int64_t count) { GUARDED(collect(m, roots, count)); }

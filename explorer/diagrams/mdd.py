@@ -34,6 +34,8 @@ WORK_PER_POLL = 1 << 15
 MIN_COLLECTED_BYTES = 256 << 20
 """Garbage is not collected below this size unless memory is short, since collecting also discards cached results."""
 MAX_CACHE_BYTES = 1 << 30
+MAX_LEVELS = 2_000
+"""The kernel recurses once per level, with up to 0.5 KB of stack. Some platforms give a thread only 1 MB."""
 _EVENTS, _PROBES = 0, 1
 _APPLY, _EXPAND = 0, 1
 _UNION, _INTERSECTION, _DIFFERENCE = 1, 2, 3
@@ -71,7 +73,7 @@ _Callback = ctypes.CFUNCTYPE(None, ctypes.c_int64, ctypes.c_int64, ctypes.c_int6
 _library = load_library(Path(__file__).parent)
 _ARGUMENT_COUNTS = {
     "new": 2, "free": 1, "results": 3, "chain": 3, "add": 3, "merge": 3, "from_rows": 3, "combine": 4, "saturate": 2,
-    "image": 3, "preimage": 4, "saturate_back": 4, "enabled": 5, "collect": 3, "estimate": 2,
+    "image": 3, "preimage": 4, "saturate_back": 4, "disabled": 5, "collect": 3, "estimate": 2,
 }  # fmt: skip
 _kernel: dict[str, Any] = {name: getattr(_library, f"everyway_{name}") for name in _ARGUMENT_COUNTS}
 for _name, _function in _kernel.items():
@@ -304,10 +306,14 @@ class StateSet:
 
         With ``changes``, one for each level, the step must change a level that ``COUNTS`` and no ``FORBIDDEN`` one.
         """
+        return self - self.disabling(relation, changes)
+
+    def disabling(self, relation: Relation, changes: Sequence[Change] | None = None) -> StateSet:
+        """Return those of these states that are not ``enabling``."""
         manager = self.manager
         levels = bytes(manager.depth if changes is None else changes)
         mode = 2 * manager._modes.setdefault(levels, len(manager._modes)) + (changes is not None)
-        return manager._compute("enabled", self.node, relation, levels, mode) if self else self
+        return manager._compute("disabled", self.node, relation, levels, mode) if self else self
 
     def first(self) -> Vector:
         """Return the lexicographically smallest vector of a non-empty set."""

@@ -31,9 +31,9 @@ class LateTimeouts:
     def add(self, states: StateSet) -> None:
         """Classify a saturated set that includes all earlier ones."""
         steps = self.uninterrupted_steps()
-        busy = states.enabling(self._events.relation(steps), self._changes())
-        busy |= states.enabling(self._events.relation(step for step in steps if step.action.writes))
-        quiet, due = states - busy, dict(self.due)
+        quiet = states.disabling(self._events.relation(steps), self._changes())
+        quiet = quiet.disabling(self._events.relation(step for step in steps if step.action.writes))
+        busy, due = states - quiet, dict(self.due)
         for awaits, allowed in self._due_in(quiet - self.quiet).items():
             due[awaits] = due.get(awaits, self._manager.empty) | allowed
         self.quiet, self.busy, self.due = quiet, busy, due

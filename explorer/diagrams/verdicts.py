@@ -83,7 +83,7 @@ class Decider:
         if self._ends is None:
             ends, changes = self._space.reached, [Change.COUNTS] * self._space.manager.depth
             for states, relation in self._space.transitions(lambda event: not event.action.is_fault).all:
-                ends -= states.enabling(relation, changes)
+                ends = (ends - states) | (ends & states).disabling(relation, changes)
             self._ends = ends
         return self._ends
 
