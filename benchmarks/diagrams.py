@@ -7,6 +7,7 @@ purity check but not the imports. SPIN's time is the CPU time of its compiled ve
 from __future__ import annotations
 
 import argparse
+import importlib
 import json
 import resource
 import subprocess
@@ -56,6 +57,8 @@ def run_check(request: dict[str, Any]) -> Result:
     from everyway import Limits, Outcome, check
     from everyway.models import catalogue
 
+    for engine in ("tables", "diagrams"):  # ``check`` would import them on demand
+        importlib.import_module(f"everyway.explorer.{engine}.search")
     model = catalogue.model(request.pop("model"))(**request.pop("parameters", {}))
     limits = Limits(max_states=None, max_seconds=request.pop("max_seconds", None))
     begun = time.process_time()

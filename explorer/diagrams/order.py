@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import random
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 
 import numpy as np
@@ -26,13 +26,15 @@ State = dict[int, int]
 """The value of each part."""
 Supports = NDArray[np.bool_]
 """For each action which cells it reads or writes."""
+Poll = Callable[[], object]
+"""Called often; it may raise an exception to stop."""
 
 
-def choose_order(model: ModelAdapter, starts: Sequence[State]) -> list[int]:
+def choose_order(model: ModelAdapter, starts: Sequence[State], poll: Poll) -> list[int]:
     """Return the parts from the top level down."""
     if model.nodes:
         return _order_protocol(model)
-    return _order_cells(_sample_supports(model, starts), model.cell_keys())
+    return _order_cells(_sample_supports(model, starts, poll), model.cell_keys(), poll)
 
 
 def _order_protocol(model: ModelAdapter) -> list[int]:
@@ -55,7 +57,7 @@ def _order_protocol(model: ModelAdapter) -> list[int]:
     return sorted(model.parts, key=lambda part: place.get(part, (count, part, 0)))
 
 
-def _sample_supports(model: ModelAdapter, starts: Sequence[State]) -> Supports:
+def _sample_supports(model: ModelAdapter, starts: Sequence[State], poll: Poll) -> Supports:
     """Return the cells that each action reads or writes on some random walks."""
     sources, rng = model.sources(), random.Random(0)
     supports = np.zeros((len(sources), len(model.cells)), np.bool_)
@@ -63,6 +65,7 @@ def _sample_supports(model: ModelAdapter, starts: Sequence[State]) -> Supports:
     successors: list[State] = []
     with suppress(ModelError):  # the search reports it, with a schedule
         for step in range(SAMPLED_STATES):
+            poll()
             state = rng.choice(successors if successors and step % WALK_LENGTH else starts)
             successors = [
                 after
@@ -92,7 +95,7 @@ def _successors(model: ModelAdapter, branch: Branch, state: State, touched: set[
             )
 
 
-def _order_cells(supports: Supports, keys: Sequence[Hashable | None]) -> list[int]:
+def _order_cells(supports: Supports, keys: Sequence[Hashable | None], poll: Poll) -> list[int]:
     """Return an order of cells in which the actions span few levels.
 
     Cells with the same key, which mostly belong to one process, stay together: their values are correlated in ways that
@@ -104,32 +107,36 @@ def _order_cells(supports: Supports, keys: Sequence[Hashable | None]) -> list[in
     blocks = list(by_key.values())
     touches = np.stack([supports[:, block].any(1) for block in blocks], 1)
     is_keyed = np.array([keys[block[0]] is not None for block in blocks])
-    is_global = ~is_keyed & (2 * (touches.T @ touches)[:, is_keyed].sum(1) > is_keyed.sum())
+    is_global = ~is_keyed
+    together = touches[:, ~is_keyed].T @ touches[:, is_keyed]
+    is_global[~is_keyed] = 2 * together.sum(1) > is_keyed.sum()
     local = np.flatnonzero(~is_global)
     # Actions that are declared first tend to happen first, and saturation works from the bottom up.
-    order = [*np.flatnonzero(is_global), *local[_minimize_spans(touches[:, local])][::-1]]
+    order = [*np.flatnonzero(is_global), *local[_minimize_spans(touches[:, local], poll)][::-1]]
     return [cell for block in order for cell in blocks[block]]
 
 
-def _minimize_spans(supports: Supports) -> list[int]:
+def _minimize_spans(supports: Supports, poll: Poll) -> list[int]:
     """Return an order of the columns in which the rows span few positions, by sifting (Rudell, ICCAD 1993)."""
     supports = supports[supports.sum(1) > 1]
     rows, columns = supports.shape
-    order = list(dict.fromkeys([*_neighbourhood_order(supports), *range(columns)]))
+    order = list(dict.fromkeys([*_neighbourhood_order(supports, poll), *range(columns)]))
     for _ in range(min(MAX_SIFTING_PASSES, MAX_SIFTING_WORK // max(rows * columns * columns, 1))):
         before = order
         for column in before:
+            poll()
             order = _sift(supports, order, column)
         if order == before:
             break
     return order
 
 
-def _neighbourhood_order(supports: Supports) -> list[int]:
+def _neighbourhood_order(supports: Supports, poll: Poll) -> list[int]:
     """Return a greedy order: next come the cells of the connected action that adds the fewest."""
     remaining = sorted((np.flatnonzero(support).tolist() for support in supports), key=len)
     order: dict[int, None] = {}
     while remaining:
+        poll()
         best = min(
             remaining, key=lambda cells: (order.keys().isdisjoint(cells), len(set(cells) - order.keys()))
         )

@@ -25,7 +25,7 @@ from everyway.language.system import System
 
 from .adapter import ModelAdapter, PartsChangedError, UnsupportedError
 from .counting import Census, count
-from .mdd import Manager, WorkLimitError
+from .mdd import MAX_LEVELS, Manager, WorkLimitError
 from .order import choose_order
 from .space import StateSpace
 from .verdicts import Decider
@@ -37,8 +37,8 @@ LAST_STAGE_SHARE = 0.4
 """Saturation also pauses when only this share of a time limit is left."""
 MIN_PATH_WORK, PATH_WORK_SHARE = 2_000_000, 0.25
 """The search for shortest paths may take this much work, plus this share of the work of saturation."""
-ESTIMATE_TIME_FACTOR = 30
-"""Between two estimates of the number of states, this many times the duration of one passes."""
+ESTIMATE_TIME_FACTOR, MIN_ESTIMATE_SECONDS = 30, 0.25
+"""Between two estimates of the number of states pass this many times the duration of one, and at least this long."""
 MIN_FREED_SHARE = 0.1
 """At the memory limit, the search continues only if this share of the diagrams' size can be freed."""
 
@@ -112,7 +112,9 @@ class DiagramSearch(BoundedSearch):
         """Search and decide. Raises ``PartsChangedError`` if a step needs a new part, such as a channel."""
         self._abandoned_work, self.space, self._decider = self.work, None, None
         starts = [model.numbers_of(world) or {} for world in self._starts]
-        order = choose_order(model, starts)
+        if len(model.parts) > MAX_LEVELS:
+            raise UnsupportedError(f"the state has more than {MAX_LEVELS:,} parts")
+        order = choose_order(model, starts, self._poll)
         manager = Manager(len(order) + 1, self._poll, max(self.memory.left, 0))
         self.space = space = StateSpace(model, order, manager, starts)
         self._decider = decider = Decider(space, self._starts, self.statistics.premises, self._poll)
@@ -176,7 +178,9 @@ class DiagramSearch(BoundedSearch):
         space, begun = self.space, time.monotonic()
         if space is not None and not self._is_counted and begun > self._next_estimate:
             self.statistics.states = max(self.statistics.states, space.manager.estimate(space.reached))
-            self._next_estimate = begun + ESTIMATE_TIME_FACTOR * (time.monotonic() - begun)
+            self._next_estimate = begun + max(
+                ESTIMATE_TIME_FACTOR * (time.monotonic() - begun), MIN_ESTIMATE_SECONDS
+            )
             self.statistics.memory = space.manager.nbytes
         if self._must_stop(0) and space is not None and self.stopped_by == StopReason.MAX_MEMORY:
             self._free_memory(space.manager)

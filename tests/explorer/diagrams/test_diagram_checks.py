@@ -240,11 +240,13 @@ def test_json_names_the_engine_and_has_neither_depth_nor_state_limit():
         (Plain(), {}, "the states of a plain transition system have no parts"),
         (TwoPhase(), {"limits": Limits(max_depth=2)}, "saturation does not keep track of depth"),
         (Counter(), {"limits": Limits(max_states=80)}, "count takes more than 50 values"),
+        (Philosophers(3), {}, "the state has more than 5 parts"),
         (Termination(processes=2), {"properties": "the end is detected"}, "they do not decide liveness"),
     ],
 )
 def test_what_diagrams_cannot_decide_is_enumerated_with_a_note(model, options, reason, monkeypatch):
     monkeypatch.setattr(events, "MAX_VALUES", 50)
+    monkeypatch.setattr(search, "MAX_LEVELS", 5)
     tables, diagrams = (check(model, engine=engine, **options) for engine in ("auto", "diagrams"))
     assert diagrams.statistics.engine_note == f"decision diagrams were not used: {reason}"
     assert (diagrams.statistics.states, diagrams.outcome) == (tables.statistics.states, tables.outcome)
@@ -306,6 +308,11 @@ def test_a_limit_on_work_keeps_violations_and_proves_nothing():
     assert [verdict.outcome for verdict in first.verdicts()] == [Outcome.VIOLATED, Outcome.UNKNOWN]
     assert not first.is_complete
     assert first.statistics.states == second.statistics.states > 30
+
+
+def test_a_limit_also_stops_the_choice_of_the_variable_order():
+    stopped = DiagramSearch(Philosophers(), max_work=-1).run()
+    assert (stopped.stopped_by, stopped.space) == ("max_seconds", None)
 
 
 def interrupt(statistics, _):
