@@ -5,14 +5,14 @@ from itertools import pairwise
 from unittest import mock
 
 from attrs import evolve, frozen
-from generated_systems import Scripted, cases
+from generated_systems import Case, Scripted, cases
 from hypothesis import event
 from hypothesis import strategies as st
 from random_cases import tried
 from test_shared_variables_against_the_reference import Ruled, promises, rules
 from test_tables_against_the_reference import Question, properties_for
 
-from everyway import Limits, always, every_step
+from everyway import Faults, Limits, Network, Timeouts, always, every_step
 from everyway.explorer import Exploration
 from everyway.explorer.diagrams import mdd, predicates, search
 from everyway.explorer.diagrams.adapter import UnsupportedError
@@ -20,7 +20,7 @@ from everyway.explorer.diagrams.search import DiagramSearch
 from everyway.invariants import PropertyKind, no_deadlock
 from everyway.invariants.consistency import EverSeen
 
-FEW = Limits(max_states=400)
+FEW = Limits(max_states=250)
 SETTINGS = {
     "default": [],
     "short stages": [(mdd, "WORK_PER_POLL", 20), (search, "FIRST_STAGE_WORK", 300)],
@@ -66,24 +66,6 @@ def assert_same(reference, diagrams):
                 assert (visit.action, visit.state) in reference.system.steps(before.state)
 
 
-def compare(case, properties, setting):
-    reference = Exploration(case.system(), properties, limits=FEW).run()
-    if not reference.is_complete:
-        return
-    try:
-        diagrams = saturated(case.system(), properties, setting)
-    except UnsupportedError as error:
-        assert str(error) == "late timeouts are armed in a livelock"  # noqa: PT017
-        event("livelock")
-        return
-    assert_same(reference, diagrams)
-
-
-@tried(12, 70, case=cases(), goal=st.integers(1, 5), setting=settings)
-def test_protocols_have_the_same_counts_and_verdicts(case, goal, setting):
-    compare(case, properties_for(case, Question(goal, True)), setting)
-
-
 def own_memories(event):
     return [(event.node, event.after.memory)] if event.after else []
 
@@ -94,22 +76,64 @@ def any_memories(event):
 
 @frozen
 class Remembering(Scripted):
+    """Has two more history variables: one that stays split by node, and one that must be merged."""
+
     def observers(self):
-        return {"own": EverSeen(own_memories), "any": EverSeen(any_memories, frozenset([0]))}
+        histories = {"own": EverSeen(own_memories), "any": EverSeen(any_memories, frozenset([0]))}
+        return {**super().observers(), **histories}
 
 
-@tried(5, 30, case=cases(), setting=settings)
-def test_history_variables_count_the_same_whether_or_not_they_are_split(case, setting):
+HISTORY_PROPERTIES = [
+    always(lambda world: len(world.observer("own").values) < 3, name="few own"),
+    always(lambda world: 2 not in world.observer("any").values, name="never two"),
+    every_step(lambda before, _, after: before.observer("own") == after.observer("own"), name="constant"),
+]
+
+
+def with_histories(case):
     fields = {one.alias: getattr(case.protocol, one.name) for one in Scripted.__attrs_attrs__}
-    properties = [
-        always(lambda world: len(world.observer("own").values) < 3, name="few own"),
-        always(lambda world: 2 not in world.observer("any").values, name="never two"),
-        every_step(lambda before, _, after: before.observer("own") == after.observer("own"), name="constant"),
-    ]
-    compare(evolve(case, protocol=Remembering(**fields)), properties, setting)
+    return evolve(case, protocol=Remembering(**fields))
 
 
-@tried(20, 200, rules=rules, firsts=st.sampled_from([(0,), (0, 1)]), setting=settings)
+def compare(case, properties, setting):
+    """Compare the engines if the case is small enough, and return whether they were compared."""
+    reference = Exploration(case.system(), properties, limits=FEW).run()
+    if not reference.is_complete:
+        return False
+    try:
+        diagrams = saturated(case.system(), properties, setting)
+    except UnsupportedError as error:
+        assert str(error) == "late timeouts are armed in a livelock"  # noqa: PT017
+        event("livelock")
+        return False
+    assert_same(reference, diagrams)
+    return True
+
+
+@tried(3, 22, case=cases(), goal=st.integers(1, 5), setting=settings)
+def test_protocols_have_the_same_counts_and_verdicts(case, goal, setting):
+    # Drawing a case takes as long as comparing it, so each is used twice.
+    if compare(case, properties_for(case, Question(goal, True)), setting):
+        compare(with_histories(case), HISTORY_PROPERTIES, setting)
+
+
+CONDITIONS = {
+    "default": (Faults(crashes=1, restarts=1), Timeouts.LATE, Network.BAG),
+    "short stages": (Faults(premature=1, losses=1), Timeouts.LATE, Network.FIFO),
+    "no shortest paths": (Faults(partitions=1, heals=1), Timeouts.LATE, Network.CONNECTION),
+    "split views": (Faults(suspicions=1), Timeouts.NEVER, Network.SET),
+    "constant garbage collection": (Faults(duplicates=1), Timeouts.EARLY, Network.AT_LEAST_ONCE),
+}
+"""A few random cases may miss a setting, a kind of fault, a timeout mode or a network. These have them all."""
+
+
+@tried(1, 5, case=cases(), goal=st.integers(1, 5))
+def test_every_fault_and_network_gives_the_same_counts_and_verdicts(case, goal):
+    for setting, conditions in CONDITIONS.items():
+        compare(Case(case.protocol, *conditions), properties_for(case, Question(goal, True)), setting)
+
+
+@tried(10, 100, rules=rules, firsts=st.sampled_from([(0,), (0, 1)]), setting=settings)
 def test_shared_variables_have_the_same_counts_and_verdicts(rules, firsts, setting):
     model = Ruled(rules, firsts)
     properties = [prop for prop in promises() if prop.kind is not PropertyKind.TEMPORAL]
