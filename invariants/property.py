@@ -42,6 +42,10 @@ class PropertyKind(Enum):
     """Not a property by itself, but a state predicate within a temporal formula."""
 
 
+_ASSERTING_KINDS = (PropertyKind.ALWAYS, PropertyKind.EVERY_STEP)
+"""The kinds of property that a failed ``assert`` violates. In others its meaning is unclear, so it is a model error."""
+
+
 class Role(Enum):
     """How a formula uses an atom. This determines the meaning of a string that its predicate returns."""
 
@@ -155,6 +159,9 @@ class Property:
                 f"property '{self.name}'{_where(predicate)}: {error}", code=error.code
             ) from error
         except Exception as error:
+            if isinstance(error, AssertionError) and self.kind in _ASSERTING_KINDS and not is_premise:
+                message = str(error).partition("\n")[0]
+                return Broken("" if message.startswith("assert ") else message)  # without pytest's addition
             raise ModelError(
                 f"property '{self.name}' raised {type(error).__name__}: {error} "
                 f"({origin(error)}), in the state: {arguments[0]}",
@@ -300,7 +307,7 @@ def always(predicate: Predicate | None = None, *, name: str = "", when: Predicat
 
     Args:
         predicate: a function of the state that returns True or False, or instead of False a reason or ``broken(...)``.
-            The first paragraph of its docstring describes the property in reports.
+            A failed ``assert`` counts as False. The docstring's first paragraph describes the property in reports.
         name: the property's name; by default that of the predicate.
         when: a premise; the predicate is checked only in states where this function is true.
 
