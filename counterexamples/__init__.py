@@ -1,6 +1,7 @@
 """Counterexamples: from the schedule that an engine found to the picture that a user sees.
 
 ``replay.py`` runs a schedule under the reference semantics and builds a trace (``trace.py``, ``recording.py``).
+``evidence.py`` finds the values that the property compared (``comparison.py``, ``invocation.py``, ``scope.py``),
 ``blame.py`` and ``explanation.py`` find the cause of the violation; ``story.py`` and ``narration.py`` write the text.
 
 ``layout.py`` positions the elements of a space-time diagram, and ``folding.py`` collapses parts of long runs.

@@ -6,7 +6,9 @@ the step that wrote the value is a but-for cause (Halpern & Pearl, "Causes and e
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -22,6 +24,8 @@ from everyway.language.world import World
 from .trace import Cause, TraceStep
 
 STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
+MAX_VALUE_CHARS = 24
+"""A longer value or expression is not listed beside another cause in the same step."""
 
 
 def causes(
@@ -46,6 +50,29 @@ def causes(
     if not found and steps and prop.kind is not PropertyKind.TEMPORAL:
         found = [Cause(len(steps), steps[-1].node or "")]
     return tuple(sorted(dict.fromkeys(found), key=lambda cause: cause.step))
+
+
+def merge_causes(found: Sequence[Cause], compared: Sequence[Cause]) -> tuple[Cause, ...]:
+    """Add the writes of compared values to the causes of a violation, without listing a write twice."""
+    kept = [one for one in found if not any(_narrows(cause, one) for cause in compared)]
+    for cause in compared:
+        if not any(_covers(one, cause) for one in kept if one.step == cause.step):
+            kept.append(cause)
+    return tuple(sorted(kept, key=lambda cause: cause.step))
+
+
+def _narrows(compared: Cause, other: Cause) -> bool:
+    """Return whether a compared value replaces a cause that is a long value, or the whole state of a database."""
+    is_wide = len(other.value) > MAX_VALUE_CHARS or other.field == "state"
+    return is_wide and compared.step == other.step and compared.value != other.value
+
+
+def _covers(listed: Cause, compared: Cause) -> bool:
+    """Return whether a compared value adds too little to another cause in the same step."""
+    if listed.is_compared:
+        return len(compared.field) > MAX_VALUE_CHARS
+    words = re.findall(r"\w+", compared.field)
+    return listed.value == compared.value or listed.field.replace(" ", "_") in words
 
 
 def _satisfies(prop: Property, state: Any) -> bool:
@@ -145,7 +172,8 @@ def _last_change(states: Sequence[World], steps: Sequence[TraceStep], node: str)
 
 def _nodes_read(prop: Property, end: World) -> list[str]:
     watched = _RecordingWorld(end)
-    prop.predicate(watched)
+    with suppress(AssertionError):
+        prop.predicate(watched)
     return [name for name in end.roster.names if name in watched.read]
 
 

@@ -1,189 +1,279 @@
-"""Finds the condition that decided a predicate's result and its values, as pytest does for a failed ``assert``.
+"""Finds the conditions that decided a predicate's result and their values, as pytest does for a failed ``assert``.
 
-The predicate is called once more under a trace function, which captures its local variables when it returns. The
-returned expression is then taken apart, and its operands are evaluated again; predicates are pure, so this is safe.
-This runs only when a counterexample is replayed, and any failure in it results in no description.
+The predicate is called once more, the expression that it returned is taken apart, and its operands are evaluated
+again. Predicates are pure, so this is safe.
 """
 
 from __future__ import annotations
 
 import ast
 import inspect
-import linecache
-import sys
-from collections.abc import Callable, Sequence
-from types import FrameType
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from enum import Enum
+from functools import partial
 from typing import Any
 
+from attrs import evolve, frozen
+
 from everyway.invariants.quantified import Quantified
-from everyway.language.naming import enumerated, shown
+from everyway.language.naming import enumerated
 from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.world import World
 
-MAX_VALUE_CHARS = 80
-MAX_CONDITIONS = 3
-"""The maximum number of conditions listed for one ``and``, ``or``, ``all`` or ``any``."""
+from .expressions import MAX_SOURCE_CHARS, format_source, format_value, truncate
+from .invocation import decide
+from .scope import Origin, Scope, same_state
+
 MAX_CALL_DEPTH = 4
 """The maximum depth to which helper functions are followed."""
+MAX_REPEATED_CHARS = 32
+"""If the operands of a condition are longer in total, their values are put in their places instead of being listed."""
+MAX_ITEMS = 8
 _REDUCERS = (len, sum, min, max)
 """Functions whose argument is shown beside their result."""
+_OPAQUE_MODULES = ("everyway.language", "everyway.code", "collections")
+"""Modules whose functions are not followed."""
 
-Scope = dict[str, Any]
+
+@frozen
+class Operand:
+    """A value that a predicate compared."""
+
+    source: str
+    value: str
+    origin: Origin | None
+    """Returns its value in another state; None for a constant."""
+    items: str = ""
+    """For a sum or a similar function: the items of its argument."""
+
+    def __str__(self) -> str:
+        return f"{self.source} = {truncate(self.value)}" + (f" ({self.items})" if self.items else "")
+
+    @property
+    def brief(self) -> str:
+        """Its text for a headline, without a long list of items."""
+        return str(self if len(self.items) <= MAX_REPEATED_CHARS else evolve(self, items=""))
 
 
-def describe_comparison(predicate: Callable[..., Any], arguments: Sequence[Any]) -> str:
-    """Return e.g. "new == last failed: new = 0, last = 1"; an empty string if the predicate cannot be analysed."""
+@frozen
+class Condition:
+    """A condition that is not made of other conditions."""
+
+    text: str
+    """E.g. "new == last failed: new = 0, last = 1"."""
+    operands: tuple[Operand, ...]
+    has_failed: bool = False
+    """Whether it is a comparison that is false."""
+
+
+@frozen
+class Comparison:
+    """The conditions that decided a predicate's result."""
+
+    conditions: tuple[Condition, ...] = ()
+    guards: tuple[Condition, ...] = ()
+    """The conditions of the ``if`` statements around them."""
+
+
+def compare(predicate: Any, arguments: Sequence[Any], later: Sequence[Any] = ()) -> Comparison:
+    """Return why a predicate has its result; an empty comparison if it cannot be analysed.
+
+    Args:
+        predicate: the predicate.
+        arguments: a state, or the two states of a step with the action between them.
+        later: states in which the predicate has the same result. Conditions that explain all of them are preferred.
+    """
+    origins: list[Origin | None] = [same_state if place != 1 else None for place in range(len(arguments))]
     try:
         if isinstance(predicate, Quantified):
-            part = next(part for part in predicate.parts(arguments[0]) if part(arguments[0]) is not True)
+            part = next(part for part in predicate.parts(arguments[0]) if not _holds(part, arguments[0]))
             predicate, arguments = part.relation, [arguments[0][name] for name in part.names]
-        return _describe_call(predicate, arguments, 0)
+            origins = [None] * len(arguments)
+        return _Analysis(later).call(predicate, list(zip(arguments, origins, strict=True)), {})
     except Exception:  # the verdict is already confirmed, and must be reported even without this detail
-        return ""
+        return Comparison()
 
 
-def _describe_call(function: Callable[..., Any], arguments: Sequence[Any], depth: int) -> str:
-    code = function.__code__
-    scope: Scope = {}
-    offsets: list[int] = []
-
-    def trace(frame: FrameType, event: str, _: Any) -> Any:
-        if frame.f_code is not code:
-            return None
-        frame.f_trace_opcodes = True
-        if event == "return":
-            scope.update({**frame.f_globals, **frame.f_locals})
-        if event in ("line", "opcode", "return"):
-            offsets.append(frame.f_lasti)
-        return trace
-
-    previous = sys.gettrace()
-    sys.settrace(trace)
+def _holds(part: Callable[[World], Any], world: World) -> bool:
     try:
-        function(*arguments)
-    finally:
-        sys.settrace(previous)
-    positions = list(code.co_positions())
-    tree = ast.parse("".join(linecache.getlines(code.co_filename, scope)))
-    expression = _deciding_expression(tree, code.co_name, [positions[offset // 2] for offset in offsets])
-    return "" if expression is None else _describe(expression, scope, depth)
+        return part(world) is True
+    except AssertionError:
+        return False
 
 
-def _deciding_expression(tree: ast.AST, name: str, executed: Sequence[tuple[Any, ...]]) -> ast.expr | None:
-    """Return the expression that a function returned; for ``return False``, the test of the ``if`` around it."""
-    spans = [span for span in executed if None not in span and span[2:] != (0, 0)]
-
-    def contains(node: Any, span: tuple[Any, ...]) -> bool:
-        starts_before = (node.lineno, node.col_offset) <= (span[0], span[2])
-        return starts_before and (span[1], span[3]) <= (node.end_lineno, node.end_col_offset)
-
-    if name == "<lambda>":
-        lambdas = [node for node in ast.walk(tree) if isinstance(node, ast.Lambda)]
-        return [node for node in lambdas if all(contains(node, span) for span in spans)][-1].body
-    statement = [
-        node for node in ast.walk(tree) if isinstance(node, ast.Return) and contains(node, spans[-1])
-    ][-1]
-    if not isinstance(statement.value, ast.Constant):
-        return statement.value
-    tests = (node.test for node in ast.walk(tree) if isinstance(node, ast.If) and node.body == [statement])
-    return next(tests, None)
+_Argument = tuple[Any, Origin | None]
 
 
-def _evaluate(expression: ast.expr, scope: Scope) -> Any:
-    return eval(compile(ast.unparse(expression), "<predicate>", "eval"), scope)
+@frozen
+class _Analysis:
+    """Takes apart the expressions of one function."""
 
+    later: Sequence[Any]
+    depth: int = 0
+    definitions: Mapping[str, ast.expr] = {}
 
-def _describe(expression: ast.expr, scope: Scope, depth: int) -> str:
-    """Describe the innermost conditions that decide the truth value of an expression."""
-    is_true = bool(_evaluate(expression, scope))
-    match expression:
-        case ast.UnaryOp(op=ast.Not(), operand=operand):
-            return _describe(operand, scope, depth)
-        case ast.IfExp(test=test, body=body, orelse=orelse):
-            return _describe(body if _evaluate(test, scope) else orelse, scope, depth)
-        case ast.BoolOp(op=op, values=values):
-            if isinstance(op, ast.Or) == is_true:  # short-circuited by one operand
-                values = [next(value for value in values if bool(_evaluate(value, scope)) == is_true)]
-            return _join([_describe(value, scope, depth) for value in values])
-        case ast.Call(
-            func=ast.Name(id="all" | "any" as name), args=[ast.GeneratorExp() | ast.ListComp() as loop]
+    def call(
+        self, function: Any, arguments: Sequence[_Argument], named: Mapping[str, _Argument]
+    ) -> Comparison:
+        """Return the comparison that decides a call."""
+        if isinstance(function, partial):
+            given = {name: (value, None) for name, value in function.keywords.items()}
+            return self.call(
+                function.func, [*((one, None) for one in function.args), *arguments], given | dict(named)
+            )
+        if inspect.ismethod(function):
+            return self.call(function.__func__, [(function.__self__, None), *arguments], named)
+        function = inspect.unwrap(function)
+        if not inspect.isfunction(function) or (function.__module__ or "").startswith(_OPAQUE_MODULES):
+            return Comparison()
+        signature = inspect.signature(function)
+        if any(
+            one.kind not in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY)
+            for one in signature.parameters.values()
         ):
-            scopes = _iterations(loop.generators, scope)
-            if (name == "any") == is_true:  # decided by one element
-                scopes = [next(one for one in scopes if bool(_evaluate(loop.elt, one)) == is_true)]
-            if scopes:
-                return _join([_describe(loop.elt, one, depth) for one in scopes])
-        case ast.Call(func=func, args=args, keywords=[]) if depth < MAX_CALL_DEPTH:
-            helper = _evaluate(func, scope)
-            if inspect.isfunction(helper):
-                arguments = _evaluate(ast.List(args, ast.Load()), scope)
-                if description := _describe_call(helper, arguments, depth + 1):
-                    return description
+            return Comparison()
+        bound = signature.bind(*arguments, **named).arguments
+        decision = decide(
+            function,
+            {name: value for name, (value, _) in bound.items()},
+            {name: origin for name, (_, origin) in bound.items() if origin},
+        )
+        if decision is None:
+            return Comparison()
+        inner = evolve(self, depth=self.depth + 1, definitions=decision.definitions)
+        guards = (one for guard in decision.guards for one in inner.conditions(guard, decision.scope))
+        return Comparison(inner.conditions(decision.expression, decision.scope), tuple(guards))
+
+    def conditions(self, expression: ast.expr, scope: Scope) -> tuple[Condition, ...]:
+        """Return the innermost conditions that decide the truth value of an expression."""
+        value = scope.evaluate(expression)
+        is_true = bool(value)
+        found: tuple[Condition, ...] = ()
+        match expression:
+            case ast.UnaryOp(op=ast.Not(), operand=inner) | ast.Call(func=ast.Name(id="bool"), args=[inner]):
+                return self.conditions(inner, scope)
+            case ast.IfExp(test=test, body=body, orelse=orelse):
+                branch = body if scope.evaluate(test) else orelse
+                return self.conditions(test if isinstance(branch, ast.Constant) else branch, scope)
+            case ast.Name(id=name) if isinstance(value, bool) and name in self.definitions:
+                if scope.evaluate(self.definitions[name]) is value:
+                    found = self.conditions(self.definitions[name], scope)
+            case ast.BoolOp(op=op, values=values):
+                found = self._deciding([(one, scope) for one in values], is_true, isinstance(op, ast.Or))
+            case ast.Call(
+                func=ast.Name(id="all" | "any" as name), args=[ast.GeneratorExp() | ast.ListComp() as loop]
+            ):
+                parts = [(loop.elt, one) for one in scope.iterations(loop.generators)]
+                found = self._deciding(parts, is_true, name == "any")
+            case ast.Call() | ast.Attribute() if self.depth < MAX_CALL_DEPTH and isinstance(value, bool):
+                found = self._helper(expression, scope).conditions
+        return found or _condition(expression, scope, is_true)
+
+    def _deciding(
+        self, parts: Sequence[tuple[ast.expr, Scope]], is_true: bool, is_disjunction: bool
+    ) -> tuple[Condition, ...]:
+        """Return the conditions of the parts that decide a conjunction or a disjunction."""
+        if is_disjunction == is_true:  # one part suffices
+            deciding = [part for part in parts if _has_truth(partial(part[1].evaluate, part[0]), is_true)]
+            lasting = (part for part in deciding if self._lasts(*part, is_true))
+            parts = [next(lasting, deciding[0])]
+        return tuple(one for part in parts for one in self.conditions(*part))
+
+    def _lasts(self, expression: ast.expr, scope: Scope, is_true: bool) -> bool:
+        origin = scope.origin(expression)
+        return origin is None or all(_has_truth(partial(origin, state), is_true) for state in self.later)
+
+    def _helper(self, expression: ast.Call | ast.Attribute, scope: Scope) -> Comparison:
+        """Follow a call of a function, or a read of a property."""
+
+        def argument(one: ast.expr) -> _Argument:
+            return scope.evaluate(one), scope.origin(one)
+
+        if isinstance(expression, ast.Attribute):
+            member = getattr(type(scope.evaluate(expression.value)), expression.attr, None)
+            return self.call(getattr(member, "fget", None), [argument(expression.value)], {})
+        if any(isinstance(one, ast.Starred) for one in expression.args):
+            return Comparison()
+        function, arguments = scope.evaluate(expression.func), [argument(one) for one in expression.args]
+        if inspect.ismethod(function) and isinstance(expression.func, ast.Attribute):
+            receiver = function.__self__, scope.origin(expression.func.value)
+            function, arguments = function.__func__, [receiver, *arguments]
+        return self.call(
+            function, arguments, {one.arg: argument(one.value) for one in expression.keywords if one.arg}
+        )
+
+
+def _has_truth(evaluate: Callable[[], Any], is_true: bool) -> bool:
+    try:
+        return bool(evaluate()) == is_true
+    except Exception:  # an earlier part guards this one, as in ``x is not None and x > 0``
+        return False
+
+
+def _condition(expression: ast.expr, scope: Scope, is_true: bool) -> tuple[Condition, ...]:
+    """Return a condition that cannot be taken apart further, with its operands; nothing for a constant."""
+    sides: list[ast.expr] = []
+    match expression:
         case ast.Compare(left=left, comparators=comparators):
-            operands = [text for operand in (left, *comparators) for text in _values(operand, scope)]
-            outcome = f"{_source(expression, scope)} {'is true' if is_true else 'failed'}"
-            return f"{outcome}: {', '.join(dict.fromkeys(operands))}" if operands else outcome
-    return ", ".join(_values(expression, scope))
+            sides = [left, *comparators]
+        case ast.Call(func=func, args=args) if isinstance(scope.evaluate(expression), bool):
+            sides = [func.value, *args] if isinstance(func, ast.Attribute) else args
+    operands = tuple({one.source: one for side in sides for one in _operands(side, scope)}.values())
+    if not operands and not isinstance(expression, ast.Compare):
+        operands = tuple(_operands(expression, scope))
+        return (Condition(", ".join(one.brief for one in operands), operands),) if operands else ()
+    source, values = format_source(expression, scope), ", ".join(one.brief for one in operands)
+    match expression:
+        case ast.Compare(ops=[ast.Eq() | ast.Is()]) if is_true and len(operands) == 1:
+            return (Condition(values, operands),)
+        case ast.Compare(ops=ops) if sum(len(one.source) for one in operands) > MAX_REPEATED_CHARS:
+            first, *others = (_with_values(side, scope) for side in sides)
+            values = ast.unparse(ast.Compare(first, ops, others))
+    outcome = f"{source} {'is true' if is_true else 'failed'}"
+    return (Condition(f"{outcome}: {values}" if values else outcome, operands, not is_true),)
 
 
-def _iterations(generators: Sequence[ast.comprehension], scope: Scope) -> list[Scope]:
-    """Return the scope of each iteration of a comprehension."""
-    targets = (node for generator in generators for node in ast.walk(generator.target))
-    names = ", ".join(f"{node.id!r}: {node.id}" for node in targets if isinstance(node, ast.Name))
-    bindings = ast.ListComp(ast.parse(f"{{{names}}}", mode="eval").body, list(generators))
-    return [scope | one for one in _evaluate(bindings, scope)]
+def _with_values(expression: ast.expr, scope: Scope) -> ast.expr:
+    """Return an arithmetic expression with each operand replaced by its value."""
+    if isinstance(expression, ast.BinOp):
+        return ast.BinOp(
+            _with_values(expression.left, scope), expression.op, _with_values(expression.right, scope)
+        )
+    return ast.Name(truncate(format_value(scope.evaluate(expression))))
 
 
-def _join(conditions: Sequence[str]) -> str:
-    distinct = list(dict.fromkeys(filter(None, conditions)))
-    more = [f"and {len(distinct) - MAX_CONDITIONS} more"] if len(distinct) > MAX_CONDITIONS else []
-    return "; ".join([*distinct[:MAX_CONDITIONS], *more])
-
-
-def _values(operand: ast.expr, scope: Scope) -> list[str]:
-    """Return "source = value" for an operand and for the values that it is computed from; nothing for a constant."""
-    if not any(isinstance(node, ast.Name) and not node.id.isupper() for node in ast.walk(operand)):
-        return []
-    if isinstance(operand, ast.Attribute) and operand.attr.isupper():  # an enum member
-        return []
-    value = _evaluate(operand, scope)
-    text = shown(tuple(value) if isinstance(value, list) else value)
-    text = text if len(text) <= MAX_VALUE_CHARS else f"{text[: MAX_VALUE_CHARS - 1]}…"
-    found = [f"{_source(operand, scope)} = {text}"]
-    match operand:
+def _operands(expression: ast.expr, scope: Scope) -> Iterator[Operand]:
+    """Yield an expression's value, and the values that it is computed from. Literals and nodes are left out."""
+    if isinstance(expression, (ast.Tuple, ast.List, ast.Set)):
+        for element in expression.elts:
+            yield from _operands(element.value if isinstance(element, ast.Starred) else element, scope)
+        return
+    if isinstance(expression, ast.Starred) or not any(
+        isinstance(one, ast.Name) for one in ast.walk(expression)
+    ):
+        return
+    value, origin = scope.evaluate(expression), scope.origin(expression)
+    is_named_constant = origin is None and (isinstance(value, Enum) or callable(value))
+    if is_named_constant or isinstance(value, (Node, World, State, Iterator)):
+        return
+    operand = Operand(format_source(expression, scope), format_value(value), origin)
+    parts: list[ast.expr] = []
+    match expression:
         case ast.BinOp(left=left, right=right):
-            found += _values(left, scope) + _values(right, scope)
-        case ast.Call(func=func, args=[argument]) if _evaluate(func, scope) in _REDUCERS:
-            items = enumerated(sorted(shown(item) for item in _evaluate(argument, scope))[:8])
-            found[0] += f" ({items})" if items else ""
-    return found
-
-
-def _source(expression: ast.expr, scope: Scope) -> str:
-    """Return an expression's source, with nodes called by their ids and the state's name left out."""
-    states = [name for name, value in scope.items() if isinstance(value, (World, State))]
-    only_state = states[0] if len(states) == 1 else None
-
-    def is_state(node: ast.expr) -> bool:
-        return isinstance(node, ast.Name) and node.id == only_state
-
-    class Simplify(ast.NodeTransformer):
-        def visit_Name(self, node: ast.Name) -> ast.expr:
-            value = scope.get(node.id)
-            return ast.Name(value.id) if isinstance(value, Node) and node.id not in bound else node
-
-        def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
-            return ast.Name(node.attr) if is_state(node.value) else self.generic_visit(node)
-
-        def visit_Subscript(self, node: ast.Subscript) -> ast.AST:
-            if is_state(node.value) and isinstance(node.slice, ast.Constant):
-                return ast.Name(str(node.slice.value))
-            if isinstance(node.slice, ast.Name) and node.slice.id not in bound:
-                key = scope.get(node.slice.id)
-                node.slice = ast.Name(str(key)) if isinstance(key, (int, str)) else node.slice
-            return self.generic_visit(node)
-
-    names = (node for node in ast.walk(expression) if isinstance(node, ast.Name))
-    bound = {node.id for node in names if isinstance(node.ctx, ast.Store)}
-    return ast.unparse(Simplify().visit(ast.parse(ast.unparse(expression), mode="eval")))
+            parts = [left, right]
+        case ast.Call(func=func, args=[argument]) if scope.evaluate(func) in _REDUCERS:
+            items = sorted(map(format_value, scope.evaluate(argument)))
+            more = [f"{len(items) - MAX_ITEMS} more"] if len(items) > MAX_ITEMS else []
+            if "query(" not in operand.source and items != [
+                operand.value
+            ]:  # rows are listed with their query
+                operand = evolve(
+                    operand, items=truncate(enumerated(items[:MAX_ITEMS] + more), MAX_SOURCE_CHARS)
+                )
+        case ast.Call(func=ast.Name(id="abs" | "min" | "max"), args=args):
+            parts = args
+    if operand.source != operand.value:
+        yield operand
+    for part in parts:
+        yield from _operands(part, scope)

@@ -39,9 +39,10 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
         node(f"start {number}", words, layout.columns[lifeline.node], -0.2, "idle")
     blamed = {cause.step for cause in trace.blame}
     for step in trace.steps:
-        words = f"{step.number}. {step.chip or step.note or step.story or step.text}"
+        words = f"{step.number}. {step.label or step.note or step.description}"
+        words += f" ({', '.join(step.writes)})" if step.writes else ""
         x = layout.columns.get(step.node or "", PAD + STORY_WIDTH / 2)
-        tone = trace.tones.get(step.chip or "", "idle")
+        tone = trace.tones.get(step.label, "idle")
         node(f"step {step.number}", words, x, step.number, tone, colours.fault * (step.number in blamed))
         message = trace.messages[step.message] if step.message is not None else None
         for cause in step.causes:

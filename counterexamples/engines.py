@@ -49,12 +49,20 @@ def _pin_text_widths(svg: str) -> str:
     return re.sub(r'<text( [^>]*font-size="([\d.]+)"[^>]*)>([^<]*)</text>', pin, svg)
 
 
+def _unpin_mixed_texts(svg: str) -> str:
+    """Remove the fixed width of texts with a ``tspan``: resvg stretches one part to the width of the whole.
+
+    The bundled fonts have Helvetica's metrics, so these texts fit anyway.
+    """
+    return re.sub(r' textLength="[^"]*" lengthAdjust="[^"]*"(?=><tspan)', "", svg)
+
+
 def svg_to_png(svg: str, scale: float = 2.0) -> bytes:
     """Return an SVG document as PNG, with ``scale`` PNG pixels per SVG pixel."""
     import resvg_py
 
     png = resvg_py.svg_to_bytes(
-        svg_string=svg,
+        svg_string=_unpin_mixed_texts(svg),
         zoom=scale,
         dpi=96,
         skip_system_fonts=True,
@@ -82,7 +90,9 @@ def svg_to_pdf(svg: str) -> bytes:
         format="pdf",
         font_paths=[str(FONT_FOLDER)],
         ignore_system_fonts=True,
-        sys_inputs={"svg": re.sub(r'font-family="[^"]*"', f'font-family="{_FAMILY}"', svg)},
+        sys_inputs={
+            "svg": re.sub(r'font-family="[^"]*"', f'font-family="{_FAMILY}"', _unpin_mixed_texts(svg))
+        },
     )
     return pdf
 

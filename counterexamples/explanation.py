@@ -69,11 +69,7 @@ class Explanation:
     def facts(self, trace: Trace) -> Iterator[tuple[str, list[str]]]:
         """Yield the name and the lines of each section of the explanation."""
         if trace.blame:
-            lines = [
-                f"step {number}: {text}" if number else f"at the start: {text}"
-                for number, text in blamed_steps(trace)
-            ]
-            yield "what broke it", lines
+            yield "what broke it", describe_causes(trace)
         if self.mistake:
             yield "the mistake" if self.is_wrong else "the variant", [self.mistake]
         if self.needs:
@@ -86,10 +82,18 @@ class Explanation:
             yield "last way out", ["not computed" if self.ways_out is None else none]
 
 
+def describe_causes(trace: Trace) -> list[str]:
+    """Return a line for each blamed step, e.g. "step 4: new = 0"."""
+    return [
+        f"step {number}: {text}" if number else f"at the start: {text}"
+        for number, text in blamed_steps(trace)
+    ]
+
+
 def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
     """Yield the number of each blamed step, with the values that it wrote or else its description. 0 is the start."""
     steps = sorted({cause.step for cause in trace.blame})
     for number in steps[-MAX_CAUSES:]:
         wrote = [describe_write(cause) for cause in trace.blame if cause.step == number and cause.value]
-        story = (trace.steps[number - 1].story or trace.steps[number - 1].text) if number else ""
+        story = trace.steps[number - 1].description if number else ""
         yield number, enumerated(wrote) if wrote else story

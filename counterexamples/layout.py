@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Literal
 
 from attrs import evolve, field, frozen
@@ -19,6 +20,7 @@ from attrs import evolve, field, frozen
 from everyway.language.duration import fitting_unit, format_time
 from everyway.language.naming import enumerated, shown
 
+from .explanation import describe_causes
 from .folding import folds
 from .metrics import common_prefix, shorten, text_width, wrapped
 from .parts import parts_of
@@ -27,7 +29,7 @@ from .trace import Fate, Kind, Tone, Trace, TraceMessage, TraceStep
 
 PAD = 24.0
 ROW_HEIGHT = 44.0
-"""The height of a row."""
+"""The height of a row, unless its text needs more."""
 STORY_WIDTH = 286.0
 """The width of the column of step descriptions."""
 CHIP_SIZE, LABEL_SIZE, STORY_SIZE, SMALL_SIZE = 12.0, 11.5, 12.5, 11.0
@@ -42,13 +44,17 @@ SPECIFICATION_WIDTH = 190.0
 CHANGES_WIDTH = 470.0
 """The width of the column of changed fields, in systems without nodes."""
 MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 170.0, 160.0
+MAX_WRITES_WIDTH = 220.0
+WRITES_HEADING = "shared variables"
 MIN_COLUMN_GAP = 104.0
 MIN_WIDTH = 560.0
 """The minimum width of a picture, which leaves room for its headings."""
 LINE_HEIGHT = 14.0
 """The height of a line of small text."""
 _MAX_ROW_LINES = 3
-"""The number of text lines that fit into a row."""
+"""The number of text lines that fit into a row of the usual height."""
+_MAX_CODE_LINES = 6
+"""The maximum number of lines that describe a step of production code."""
 _MAX_UNDELIVERED = 6
 """The maximum number of undelivered messages that are listed; the rest are counted."""
 
@@ -146,6 +152,12 @@ class Layout:
     """The messages still in flight at the end, in lines."""
     folds: tuple[range, ...] = ()
     """The ranges of steps that are collapsed into one row each; see ``folding.py``."""
+    sources: tuple[tuple[str, ...], ...] = ()
+    """The source line of each step of production code, in lines."""
+    writes: tuple[tuple[str, ...], ...] = ()
+    """The shared variables that each step wrote, in lines."""
+    notes: tuple[str, ...] = ()
+    """The causes and the trace's notes, in lines."""
     rows: tuple[int, ...] = field(init=False)
     """The row of each step, by step number."""
 
@@ -154,6 +166,24 @@ class Layout:
         folded = {number for fold in self.folds for number in fold[1:]}
         numbers = range(1, len(self.trace.steps) + 2)
         return tuple(itertools.accumulate((number not in folded for number in numbers), initial=0))
+
+    @cached_property
+    def _edges(self) -> tuple[float, ...]:
+        """The distance from the top to the upper edge of each row, from the start's to the one after the last."""
+        heights = [ROW_HEIGHT]
+        for step in self.shown():
+            at = 0 if isinstance(step, range) else step.number
+            lines = 0
+            if at:
+                texts = (
+                    self.story[at - 1] + self.sources[at - 1],
+                    self.writes[at - 1],
+                    *self.changes[at : at + 1],
+                )
+                lines = max(map(len, texts))
+            heights.append(max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if any(self.sources) else 2)))
+        first = 0.0 if self.has_start else -ROW_HEIGHT
+        return tuple(itertools.accumulate([*heights, ROW_HEIGHT], initial=first))
 
     def shown(self) -> Iterator[TraceStep | range]:
         """Yield the content of each row: a step, or the range of a fold."""
@@ -167,7 +197,7 @@ class Layout:
     @property
     def top(self) -> float:
         """The y coordinate of the top of the first row, below the column headings."""
-        head = 24 * len(self.sentence) + 17 * len(self.promise) + 16 * len(self.summary)
+        head = 24 * len(self.sentence) + 17 * len(self.promise + self.notes) + 16 * len(self.summary)
         names = 48.0 if self.columns or self.trace.shadow else 0.0
         return PAD + 10 + head + names
 
@@ -179,7 +209,8 @@ class Layout:
     def y(self, row: float) -> float:
         """Return the y coordinate of the middle of a step's row. The start is step 0; fractions lie between rows."""
         near = round(row)
-        return self.top + ROW_HEIGHT * (self.rows[near] + row - near - 0.5 + self.has_start)
+        upper, lower = self._edges[self.rows[near] : self.rows[near] + 2]
+        return self.top + upper + (lower - upper) * (row - near + 0.5)
 
     @property
     def end(self) -> float:
@@ -195,7 +226,7 @@ class Layout:
     def lanes(self) -> tuple[float, float]:
         """The left and right edge of the area with the nodes' columns."""
         right = self.width - PAD - (SPECIFICATION_WIDTH + PAD if self.trace.shadow else 0)
-        return PAD + STORY_WIDTH, right
+        return PAD + STORY_WIDTH, right - _writes_width(self.writes)
 
     def track_x(self, route: Route) -> float:
         """Return the x coordinate of a message's track. A message to its own sender is routed around the chips."""
@@ -215,7 +246,11 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
     marks = _marks(trace)
     columns, right = _columns(trace, nodes, marks, found)
     width = right + (0 if nodes else CHANGES_WIDTH) + (SPECIFICATION_WIDTH + PAD if trace.shadow else 0) + PAD
-    width = max(width, MIN_WIDTH)
+    writes = tuple(
+        tuple(line for one in step.writes for line in wrapped(one, STORY_SIZE, MAX_WRITES_WIDTH, bold=True))
+        for step in trace.steps
+    )
+    width = max(width + _writes_width(writes), MIN_WIDTH)
     left = _undelivered(trace)
     return Layout(
         trace,
@@ -225,7 +260,14 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
         found,
         tuple(_segments(trace, marks)),
         tuple(_partition_sides(trace, nodes)),
-        tuple(_lines(step.story or step.text, STORY_WIDTH - 46) for step in trace.steps),
+        tuple(
+            _lines(
+                step.description,
+                STORY_WIDTH - 46,
+                _MAX_ROW_LINES if step.mark is None else _MAX_CODE_LINES,
+            )
+            for step in trace.steps
+        ),
         tuple(_times(trace)),
         () if nodes else tuple(_changes(trace)),
         tuple(wrapped(trace.title, 19, width - 2 * PAD - 30, bold=True)),
@@ -233,7 +275,29 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
         tuple(wrapped(f"{trace.subject} · {trace.summary}", 12, width - 2 * PAD)),
         tuple(wrapped(left, SMALL_SIZE, width - 2 * PAD)) if left else (),
         folded,
+        tuple(
+            tuple(wrapped(step.source, SMALL_SIZE, STORY_WIDTH - 46)) if step.source else ()
+            for step in trace.steps
+        ),
+        writes,
+        tuple(
+            line
+            for note in (*_describe_causes(trace), *trace.notes)
+            for line in wrapped(note, 12.5, width - 2 * PAD)
+        ),
     )
+
+
+def _describe_causes(trace: Trace) -> Iterator[str]:
+    """Yield a sentence with the steps that wrote the wrong values, if these are known."""
+    if any(cause.field for cause in trace.blame):
+        yield f"Caused by {'; '.join(describe_causes(trace))}."
+
+
+def _writes_width(writes: Sequence[Sequence[str]]) -> float:
+    """Return the width of the column of shared variables with its margin; 0 if no step writes one."""
+    widths = [text_width(line, STORY_SIZE, bold=True) for lines in writes for line in lines]
+    return max(*widths, text_width(WRITES_HEADING, 13, bold=True)) + 2 * PAD if widths else 0.0
 
 
 def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Route, ...]:
@@ -260,9 +324,9 @@ def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Rout
 
 def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
     """Yield the routes with their labels. A long label loses the prefix that it shares with another."""
-    labels = dict.fromkeys(route.message.label for route in found)
+    labels = dict.fromkeys(route.message.short_label or route.message.label for route in found)
     for route in found:
-        words = route.message.label
+        words = route.message.short_label or route.message.label
         others = (common_prefix(words, other) for other in labels if other != words)
         shared_prefix = max(others, key=len, default="")
         words = shorten(words, LABEL_SIZE, MAX_LABEL_WIDTH, beside=shared_prefix)
@@ -275,7 +339,7 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
 
 def _marks(trace: Trace) -> list[Mark]:
     """Return a mark for each step of a node, and for initial states that are blamed or are all there is to show."""
-    blamed = trace.rings
+    blamed = trace.rings - trace.variable_rings
     chips = {step.node for step in trace.steps if step.chip or step.crashed}
     marks = []
     word = dict(trace.initial)
@@ -294,7 +358,7 @@ def _marks(trace: Trace) -> list[Mark]:
             _mark(
                 step.number,
                 step.node,
-                "crashed" if step.crashed else step.chip or "",
+                "crashed" if step.crashed else step.label,
                 trace,
                 title,
                 is_crash=step.crashed,
@@ -302,7 +366,7 @@ def _marks(trace: Trace) -> list[Mark]:
                 before=word[step.node],
             )
         )
-        word[step.node] = step.chip or word[step.node]
+        word[step.node] = step.label or word[step.node]
     return marks
 
 
@@ -320,7 +384,10 @@ def _mark(
     tone = trace.tones.get(word, "idle")
     names = trace.initial
     beside = calm(before, names)
-    text = shorten(calm(word, names), CHIP_SIZE, MAX_CHIP_WIDTH, bold=True, beside=beside)
+    is_code = row > 0 and trace.steps[row - 1].mark is not None
+    text = shorten(
+        word if is_code else calm(word, names), CHIP_SIZE, MAX_CHIP_WIDTH, bold=True, beside=beside
+    )
     return Mark(row, node, text, tone, title, is_crash, is_blamed)
 
 
@@ -420,20 +487,22 @@ def _changes(trace: Trace) -> Iterator[tuple[str, ...]]:
         yield _lines(", ".join(words) or "nothing changes", CHANGES_WIDTH - 10)
 
 
-def _lines(words: str, width: float) -> tuple[str, ...]:
+def _lines(words: str, width: float, count: int = _MAX_ROW_LINES) -> tuple[str, ...]:
     """Wrap text into the lines of one row, truncating the rest."""
     lines = wrapped(words, STORY_SIZE, width)
-    if len(lines) <= _MAX_ROW_LINES:
+    if len(lines) <= count:
         return tuple(lines)
-    rest = " ".join(lines[_MAX_ROW_LINES - 1 :])
-    return (*lines[: _MAX_ROW_LINES - 1], shorten(rest, STORY_SIZE, width))
+    rest = " ".join(lines[count - 1 :])
+    return (*lines[: count - 1], shorten(rest, STORY_SIZE, width))
 
 
 def _undelivered(trace: Trace) -> str:
     """Describe the messages that were still in flight at the end of the run."""
     parts = []
     for fate, where in ((Fate.IN_FLIGHT, "Still in flight"), (Fate.CUT_OFF, "Cut off by the partition")):
-        names = [f"{m.label} from {m.sender} to {m.to}" for m in trace.messages if m.fate is fate]
+        names = [
+            f"{m.short_label or m.label} from {m.sender} to {m.to}" for m in trace.messages if m.fate is fate
+        ]
         more = [f"{len(names) - _MAX_UNDELIVERED} more"] if len(names) > _MAX_UNDELIVERED else []
         if names:
             parts.append(f"{where}: {enumerated([*names[:_MAX_UNDELIVERED], *more])}.")

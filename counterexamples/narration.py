@@ -14,7 +14,7 @@ from everyway.language.system import System
 from everyway.language.timing import Timing
 from everyway.language.world import World
 
-from .parts import parts_of, variables_of
+from .parts import variables_of
 from .recording import Recording
 from .story import calm, capitalized, describe_write
 from .trace import Cause
@@ -81,11 +81,12 @@ def sentence(
 ) -> str:
     """Return one sentence that says what went wrong, or which goal was reached."""
     if loop is not None:
-        return _describe_lasso(violation, end, loop, steps)
+        return _describe_lasso(violation, end, loop, steps, comparison)
     if violation is not None and violation.reason:
         return _full_stop(capitalized(violation.reason, _names(end)))
     if comparison:
-        return _full_stop(comparison)
+        is_trap = prop.kind is PropertyKind.RECOVERABLE
+        return f"{comparison}; the goal is unreachable from here." if is_trap else _full_stop(comparison)
     last = {(cause.node, cause.field): describe_write(cause) for cause in blame if cause.field}
     if last:
         return _full_stop(capitalized(enumerated(list(last.values())), _names(end)))
@@ -102,7 +103,7 @@ def sentence(
     return f"{lead}: {_describe(end)}."
 
 
-def _describe_lasso(violation: Broken | None, end: Any, loop: int, steps: int) -> str:
+def _describe_lasso(violation: Broken | None, end: Any, loop: int, steps: int, comparison: str) -> str:
     """Describe the violation of a liveness property: the loop, or the state in which the run stops."""
     if loop == steps:
         when = f"the run can stop after step {steps}" if steps else "the run can stop at the start"
@@ -110,6 +111,8 @@ def _describe_lasso(violation: Broken | None, end: Any, loop: int, steps: int) -
         when = f"{format_steps(loop + 1, steps)} for ever"
     if violation is not None and violation.reason:
         return _full_stop(f"{capitalized(violation.reason, _names(end))}: {when}")
+    if comparison:
+        return f"{comparison}; {when}."
     rest = f", in this state: {_describe(end)}" if loop == steps else ""
     return _full_stop(f"{capitalized(when)}{rest}")
 
@@ -121,7 +124,6 @@ def format_steps(first: int, last: int) -> str:
 
 def promise(prop: Property, steps: int, is_violation: bool, remark: str, loop: int | None = None) -> str:
     """Return the property's description, and the step that first violated it."""
-    words = _full_stop(prop.promise or f"'{prop.name}' {prop.kind.value}")
     if loop is not None:
         when = "This run satisfies the fairness assumptions."
     elif not is_violation:
@@ -131,19 +133,8 @@ def promise(prop: Property, steps: int, is_violation: bool, remark: str, loop: i
         when += f" ({remark})." if remark else "."
     else:
         when = f"First violated by step {steps}." if steps else "Violated in the initial state."
-    return f"{capitalized(prop.name)}: {words} {when}"
-
-
-def describe_start(system: Any, start: Any) -> str:
-    """Return a sentence with the values that distinguish a protocol's initial state from its others, if any."""
-    if not isinstance(system, System):
-        return ""  # the diagram of a system without nodes has a row for the start
-    own = parts_of(start)
-    varied: set[tuple[str, str]] = set()
-    for other in system.initial():
-        varied |= set(own) - set(parts_of(other))
-    values = [f"{name} = {value}" for name, value in own if (name, value) in varied]
-    return f" Start: {', '.join(values)}." if values else ""
+    words = f"{_full_stop(prop.promise)} {when}" if prop.promise else when[0].lower() + when[1:]
+    return f"{capitalized(prop.name)}: {words}"
 
 
 def _describe(state: Any) -> str:

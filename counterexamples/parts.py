@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 import attrs
@@ -31,3 +31,23 @@ def parts_of(state: Any) -> Parts:
     if attrs.has(type(state)):
         return tuple((field.name, shown(getattr(state, field.name))) for field in attrs.fields(type(state)))
     return (("", shown(state)),)
+
+
+def distinguishing_parts(start: Any, initial: Iterable[Any]) -> Parts:
+    """Return the fields and variables in which an initial state differs from some other initial state."""
+    own = _fields_of(start)
+    varied: set[str] = set()
+    for other in map(_fields_of, initial):
+        varied.update(name for name, value in own.items() if other.get(name) != value)
+    return tuple((name, shown(value)) for name, value in own.items() if name in varied)
+
+
+def _fields_of(state: Any) -> Mapping[str, Any]:
+    if not isinstance(state, World):
+        return {name or "state": value for name, value in parts_of(state)}
+    nodes = {
+        f"{node.id}.{field.name}": getattr(node, field.name)
+        for node in state
+        for field in attrs.fields(type(node))
+    }
+    return nodes | dict(zip(state.roster.layout.names, state.cells, strict=True))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import cycle
 from typing import Any, cast
 
@@ -14,9 +14,11 @@ from attrs import define, evolve, field, frozen
 from everyway.language.action import Action, Kind
 from everyway.language.message import Call, Envelope
 from everyway.language.naming import spaced
+from everyway.language.node import Server
 from everyway.language.system import System
 from everyway.language.world import World
 
+from .abbreviations import Abbreviations, abbreviate
 from .story import capitalized, told
 from .trace import Change, Fate, Lifeline, Tone, TraceMessage, TraceStep
 
@@ -46,7 +48,8 @@ def record(system: Any, run: Sequence[tuple[Any, Any]]) -> Recording:
     """Return the recording of a run, given as pairs of an action and its resulting state; the first action is None."""
     if not isinstance(system, System):
         return _record_transition_system(run)
-    log = _MessageLog(system.is_kept)
+    shorten = abbreviate(messages_of(action for action, _ in run))
+    log = _MessageLog(system.is_kept, shorten)
     for envelope in run[0][1].in_flight():
         log.send(envelope, 0)
     steps: list[TraceStep] = []
@@ -61,13 +64,19 @@ def record(system: Any, run: Sequence[tuple[Any, Any]]) -> Recording:
             last[step.node] = number
         before = after
     words = [*initial.values(), *(step.chip for step in steps if step.chip)]
+    marks: dict[str, Tone] = {step.mark: mark_tone(step.source) for step in steps if step.mark}
     return Recording(
         tuple(Lifeline(name, system.roles[name]) for name in system.roster.names),
         initial,
         tuple(steps),
         log.final_messages(before),
-        _tones(words, set(initial.values()), system.protocol.tones),
+        _tones(words, set(initial.values()), system.protocol.tones) | marks,
     )
+
+
+def mark_tone(source: str) -> Tone:
+    """Return the tone of a step of production code: one for tasks, another for changes of data."""
+    return "wait" if source else "near"
 
 
 @define
@@ -76,6 +85,7 @@ class _MessageLog:
 
     is_kept: Callable[[Envelope], bool]
     """Returns whether a message remains in flight after delivery, as on a ``set`` network."""
+    shorten: Abbreviations
     messages: list[TraceMessage] = field(factory=list)
     waiting: dict[Envelope, list[int]] = field(factory=dict)
     """The numbers of equal messages in flight, oldest first."""
@@ -85,16 +95,18 @@ class _MessageLog:
     ) -> int:
         number = len(self.messages)
         sent_by = step if copy_of is None else self.messages[copy_of].sent_by
+        label = str(envelope.message)
         self.messages.append(
             TraceMessage(
                 number,
                 envelope.sender,
                 envelope.to,
-                str(envelope.message),
+                label,
                 sent_by,
                 Fate.IN_FLIGHT,
                 copy_of=copy_of,
                 copied_by=copied_by,
+                short_label="" if self.shorten(label) == label else self.shorten(label),
             )
         )
         self._equal(envelope).append(number)
@@ -182,6 +194,7 @@ def _step(
     if action.kind is Kind.SUSPICION and action.about and action.about in last and not action.is_false:
         causes.add(last[action.about])  # the crash of the suspected node, unless it precedes the recording
     chip = _chip(system, action, before, after)
+    mark, source = caption(action, before, after)
     return TraceStep(
         number=number,
         kind=action.kind,
@@ -192,14 +205,45 @@ def _step(
         note=_note(action, chip),
         message=message,
         sent=tuple(log.send(envelope, number) for envelope in action.sent),
-        crashed_before_sending=tuple(f"{envelope.message} to {envelope.to}" for envelope in action.unsent),
+        crashed_before_sending=tuple(log.shorten(f"{one.message} to {one.to}") for one in action.unsent),
         crashed=action.crashed or action.kind is Kind.CRASH,
         sides=action.sides,
         is_fault=action.is_fault,
         changes=tuple(_changes(before, after)),
         causes=tuple(sorted(causes)),
         story=told(action),
+        short_story=log.shorten(diagram_story(action, mark)),
+        writes=tuple(map(str, action.writes)),
+        mark=mark and log.shorten(mark),
+        source=source,
     )
+
+
+def caption(action: Action, before: World, after: World) -> tuple[str | None, str]:
+    """Return ``TraceStep.mark`` and ``TraceStep.source``."""
+    if action.node is None or action.kind is Kind.CRASH:
+        return None, ""
+    node = after[action.node]
+    if action.crashed and isinstance(node, Server):  # the crash has ended all its tasks
+        return "", ""
+    received = action.envelope and action.envelope.message
+    found = node._caption(before[action.node], received, [one.message for one in action.sent])
+    if found is not None and action.kind is Kind.RESTART and not found[0]:
+        return "restarted", ""
+    return found or (None, "")
+
+
+def diagram_story(action: Action, mark: str | None) -> str:
+    """Return a step's description for diagrams. A crash takes the place of its ``mark``, which is added here."""
+    story = told(action, with_writes=False)
+    return f"{story} (after writing {mark})" if mark and action.crashed else story
+
+
+def messages_of(actions: Iterable[Any]) -> Iterator[Any]:
+    """Yield the messages that some actions send."""
+    for action in actions:
+        if isinstance(action, Action):
+            yield from (envelope.message for envelope in (*action.sent, *action.unsent))
 
 
 def _chip(system: System, action: Action, before: World, after: World) -> str | None:

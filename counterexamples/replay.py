@@ -21,9 +21,10 @@ from everyway.language.system import System
 from everyway.language.timed_system import TimedSystem
 from everyway.language.timing import Timing
 
-from .blame import causes
-from .comparison import describe_comparison
-from .narration import describe_start, headline, promise, sentence, subject, summary
+from .blame import causes, merge_causes
+from .evidence import Evidence, find_evidence
+from .narration import headline, promise, sentence, subject, summary
+from .parts import distinguishing_parts
 from .recording import record
 from .trace import Cause, Trace
 
@@ -32,6 +33,8 @@ Schedule = Sequence[tuple[Any, Any]]
 
 MAX_FORWARD_STATES = 200_000
 """Maximum number of states visited to confirm that the goal of ``recoverable`` is unreachable."""
+MAX_LATER_STATES = 200
+"""The number of those states that are used to find the part of the goal that stays false."""
 
 
 class ReplayError(EverywayError):
@@ -71,8 +74,11 @@ def replayed(
     violation = _confirm_violation(fresh, prop, run, loop)
     if timing is not None and times is not None:
         _check_timing(fresh, timing, run, times)
+    later: Sequence[Any] = ()
     if prop.kind is PropertyKind.RECOVERABLE:
-        violation = _lasting_violation(fresh, prop, run[-1][1])
+        violation, later = _lasting_violation(fresh, prop, run[-1][1])
+        if violation is None:
+            raise ReplayError(f"'{prop.name}' can still be reached from {run[-1][1]}")
     recording = record(fresh, run)
     if times is not None:
         steps = [evolve(step, time=time) for step, time in zip(recording.steps, times[1:], strict=True)]
@@ -80,24 +86,27 @@ def replayed(
     states = [state for _, state in run]
     shadow = () if prop.refines is None else tuple(prop.refines.describe_all(states))
     blame: tuple[Cause, ...] = ()
+    evidence = Evidence()
     if is_violation and violation is not None:
-        blame = causes(prop, violation, states, recording.steps)
-    comparison = ""
-    if is_violation and violation is not None and not violation.reason and prop.refines is None:
-        if prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER):
-            comparison = describe_comparison(prop.predicate, states[-1:])
-        elif prop.kind is PropertyKind.EVERY_STEP:
-            comparison = describe_comparison(prop.predicate, (states[-2], *run[-1]))
+        evidence = find_evidence(prop, violation, states, recording.steps, loop, later)
+        blame = merge_causes(causes(prop, violation, states, recording.steps), evidence.writes)
     story = recording.steps[-1].story if recording.steps else ""
     return Trace(
         headline=headline(prop, is_violation),
         subject=subject(fresh),
         summary=summary(fresh, recording, is_shortest, loop, timing),
         sentence=sentence(
-            prop, violation, states[-1], is_violation, loop, len(recording.steps), blame, story, comparison
+            prop,
+            violation,
+            states[-1],
+            is_violation,
+            loop,
+            len(recording.steps),
+            blame,
+            story,
+            evidence.headline,
         ),
-        promise=promise(prop, len(recording.steps), is_violation, remark, loop)
-        + describe_start(fresh, states[0]),
+        promise=promise(prop, len(recording.steps), is_violation, remark, loop),
         property=prop.name,
         lifelines=recording.lifelines,
         initial=recording.initial,
@@ -109,6 +118,8 @@ def replayed(
         loop=loop,
         shadow=shadow,
         is_violation=is_violation,
+        start=distinguishing_parts(states[0], fresh.initial()),
+        evidence=evidence.notes,
     )
 
 
@@ -166,8 +177,6 @@ def _confirm_violation(system: Any, prop: Property, run: Schedule, loop: int | N
         raise ReplayError(f"the reported deadlock has an enabled step: {end}")
     if prop.kind is PropertyKind.RECOVERABLE and not prop.is_premise_met(end):
         raise ReplayError(f"the premise of '{prop.name}' is false in {end}")
-    if prop.kind is PropertyKind.RECOVERABLE and _lasting_violation(system, prop, end) is None:
-        raise ReplayError(f"'{prop.name}' can still be reached from {end}")
     return violation
 
 
@@ -190,25 +199,27 @@ def _is_stuck(system: Any, state: Any) -> bool:
     return all(getattr(action, "is_fault", False) or after == state for action, after in system.steps(state))
 
 
-def _lasting_violation(system: Any, prop: Property, state: Any) -> Broken | None:
+def _lasting_violation(system: Any, prop: Property, state: Any) -> tuple[Broken | None, Sequence[Any]]:
     """Search forward from a state for the goal of ``recoverable``, to cross-check the engine's backward search.
 
     Return None if the goal is reachable. Otherwise return the reason that names the fewest nodes: these are blocked on
-    every path, while the others may still finish.
+    every path, while the others may still finish. The second result is the last states that were visited.
     """
     least = prop.judge(state)
     seen, waiting = {state}, deque([state])
+    last: deque[Any] = deque(maxlen=MAX_LATER_STATES)
     while waiting and least is not None and len(seen) < MAX_FORWARD_STATES:
         for after in _successors(system, prop, waiting.popleft()):
             if after not in seen:
                 seen.add(after)
                 waiting.append(after)
+                last.append(after)
                 violation = prop.judge(after)
                 if violation is None:
-                    return None
+                    return None, ()
                 if len(violation.nodes) < len(least.nodes):
                     least = violation
-    return least
+    return least, last
 
 
 def _successors(system: Any, prop: Property, state: Any) -> Iterable[Any]:

@@ -17,11 +17,11 @@ _NO_VERBS = re.compile(
 )
 
 
-def told(action: Any) -> str:
+def told(action: Any, *, with_writes: bool = True) -> str:
     """Return an action as a sentence without its full stop: the node, its trigger, and its reaction.
 
     For example "P1 receives prepare from C and votes yes". The action of a plain transition system is converted with
-    ``str``.
+    ``str``. Diagrams pass ``with_writes=False``, because shared variables have their own column.
     """
     if not isinstance(action, Action):
         return capitalized(str(action))
@@ -51,7 +51,7 @@ def told(action: Any) -> str:
             words = str(action)
     reason = action.note.removeprefix("timeout: ")
     because = [reason] if reason and reason not in (action.label, "timeout") and reason not in words else []
-    writes = [", ".join(map(str, action.writes))] if action.writes else []
+    writes = [", ".join(map(str, action.writes))] if action.writes and with_writes else []
     if action.outcome and action.sent and action.label == spaced(action.handler):
         # The handler's alternative steps share one label, so distinguish them by what they send.
         writes.append(f"sends {enumerated(list(dict.fromkeys(str(one.message) for one in action.sent)))}")
@@ -116,6 +116,8 @@ def calm(word: str, names: Collection[str] = ()) -> str:
 def describe_write(cause: Cause) -> str:
     """Describe the value that a step wrote: "C's phase is committed", "B's queue is empty", "done[1] = 2"."""
     node, field, value = cause.node, cause.field, cause.value
+    if cause.is_compared:
+        return f"{field} = {value}" + ("" if cause.step else " (no step changed it)")
     if value in ("()", "{}"):
         value = "empty"
     if not field:

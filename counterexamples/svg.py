@@ -17,6 +17,7 @@ from .layout import (
     SPECIFICATION_WIDTH,
     STORY_SIZE,
     STORY_WIDTH,
+    WRITES_HEADING,
     Layout,
     Mark,
     Route,
@@ -64,6 +65,7 @@ class _Painter:
         for route in self.layout.routes:
             self._label(route)
         self._story()
+        self._variables()
         self._specification()
         self._undelivered()
         trace = self.trace
@@ -91,6 +93,9 @@ class _Painter:
         y -= 4
         for line in layout.promise:
             canvas.text(PAD, y, line, 12.5, theme.soft, "start")
+            y += 17
+        for line in layout.notes:
+            canvas.text(PAD, y, line, 12.5, theme.ink, "start")
             y += 17
         for line in layout.summary:
             canvas.text(PAD, y, line, 12, theme.soft, "start")
@@ -126,9 +131,15 @@ class _Painter:
             canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
             if time:
                 canvas.text(PAD + 12, y + 15, time, 9.5, theme.soft)
-            self._lines(PAD + 34, y, lines, theme.ink, who=step.node or "")
+            source = layout.sources[step.number - 1]
+            self._lines(PAD + 34, y - LINE_HEIGHT * len(source) / 2, lines, theme.ink, who=step.node or "")
+            for number, line in enumerate(source):
+                below = y + 4.3 + LINE_HEIGHT * (number + (len(lines) - len(source) + 1) / 2)
+                canvas.text(PAD + 34, below, line, SMALL_SIZE, theme.tones["wait"].ink, "start")
             if layout.changes:
-                self._lines(PAD + STORY_WIDTH, y, layout.changes[step.number], theme.ink, bold=True)
+                is_blamed = any(cause.step == step.number for cause in self.trace.blame)
+                ink = theme.fault if is_blamed else theme.ink
+                self._lines(PAD + STORY_WIDTH, y, layout.changes[step.number], ink, bold=True)
 
     def _lines(
         self, x: float, y: float, lines: tuple[str, ...], colour: str, *, who: str = "", bold: bool = False
@@ -140,6 +151,24 @@ class _Painter:
             self.canvas.text(
                 x, y + LINE_HEIGHT * number, line, STORY_SIZE, colour, "start", bold=bold, lead=lead
             )
+
+    def _variables(self) -> None:
+        """Paint the writes to shared variables, in a column of their own."""
+        canvas, theme, layout = self.canvas, self.theme, self.layout
+        if not any(layout.writes):
+            return
+        x = layout.lanes[1] + PAD + 10
+        canvas.text(x, layout.top - 27, WRITES_HEADING, 13, theme.soft, "start", bold=True)
+        canvas.line(x - 14, layout.top + 4, x - 14, layout.end, theme.line, 1)
+        for step in layout.shown():
+            if isinstance(step, range):
+                continue
+            lines, blamed = layout.writes[step.number - 1], self.trace.blamed_writes(step.number)
+            for number, line in enumerate(lines):
+                y = layout.y(step.number) + 4.3 + LINE_HEIGHT * (number - (len(lines) - 1) / 2)
+                is_blamed = any(line in one for one in blamed)
+                ink, plate = (theme.fault, theme.glow) if is_blamed else (theme.ink, None)
+                canvas.text(x, y, line, STORY_SIZE, ink, "start", bold=is_blamed, plate=plate)
 
     def _specification(self) -> None:
         """Paint the states of the specification, in a column of their own."""

@@ -21,7 +21,7 @@ from everyway.language.naming import enumerated
 from everyway.language.printable import printable
 
 from .explanation import HEADINGS, Explanation
-from .layout import Mark, Route, lay_out
+from .layout import WRITES_HEADING, Mark, Route, lay_out
 from .metrics import cut
 from .narration import format_steps
 from .story import calm
@@ -38,6 +38,9 @@ _PIXELS_PER_CELL = 6.5
 """The number of layout pixels per terminal cell, if the terminal is wide enough."""
 _MIN_STORY_WIDTH = 34
 """The minimum width of the column of step descriptions, in cells."""
+_CODE_MARGIN = 8
+"""Room left of the first lifeline in a diagram of production code."""
+_SOURCE_STYLE = "cyan"
 _STYLES: dict[Tone, str] = {
     "idle": "",
     "wait": "bright_blue",
@@ -241,23 +244,30 @@ class _Painter:
         self.page = max(width, 20)
         times = max((cell_len(glyphs.written(time)) for time in layout.times), default=0)
         self.margin = _MARGIN + (times + 1 if times else 0)
+        written = [cell_len(glyphs.written(one)) for step in trace.steps for one in step.writes]
+        self.variables = min(max(*written, len(WRITES_HEADING)) + 2, self.page // 3) if written else 0
+        """The width of the column of shared variables; 0 if no step writes one."""
         left, right = layout.lanes
-        self.story = self.page - self.margin - int((right - left) / _PIXELS_PER_CELL)
+        self.story = self.page - self.margin - self.variables - int((right - left) / _PIXELS_PER_CELL)
         """The width of the column of step descriptions; 0 if it does not fit."""
         if self.story < _MIN_STORY_WIDTH:
             self.story = 0
-        self.width = self.page - self.margin - self.story
+        self.width = self.page - self.margin - self.variables - self.story
         scale = min((right - left) / self.width, _PIXELS_PER_CELL)
         gaps = [int((b - a) / scale) for a, b in itertools.pairwise((left, *layout.columns.values(), right))]
         while sum(gaps) > self.width:  # shrink the widest gaps first
             gaps[gaps.index(max(gaps))] -= 1
+        if len(gaps) > 2 and any(
+            step.source for step in trace.steps
+        ):  # calls need the room between lifelines
+            spare = max(gaps[0] - _CODE_MARGIN, 0)
+            gaps = [gaps[0] - spare, *(gap + spare // (len(gaps) - 2) for gap in gaps[1:-1]), gaps[-1]]
         self.x = dict(zip(layout.columns, itertools.accumulate(gaps), strict=False))
+        self.is_diagram = bool(self.x) and all(gap >= MIN_COLUMN_GAP for gap in gaps[1:-1])
 
     def lines(self) -> Iterator[Text]:
         yield from self._header()
-        gaps = (right - left for left, right in itertools.pairwise(self.x.values()))
-        is_diagram = self.x and min(gaps, default=MIN_COLUMN_GAP) >= MIN_COLUMN_GAP
-        yield from self._diagram() if is_diagram else self._list()
+        yield from self._diagram() if self.is_diagram else self._list()
         if self.layout.undelivered:
             yield Text("\n", end="")
             yield from self._lines_of(" ".join(self.layout.undelivered), "dim", " " * _MARGIN, " " * _MARGIN)
@@ -274,6 +284,8 @@ class _Painter:
         mark, style = (self.glyphs.cross, "bold red") if is_bad else (self.glyphs.good, "bold green")
         yield from self._lines_of(f"{mark} {self.trace.title}", style)
         yield from self._lines_of(self.trace.promise, "", "  ")
+        for note in self.trace.notes:
+            yield from self._lines_of(note, "", "  ")
         yield from self._lines_of(f"{self.trace.subject} · {self.trace.summary}", "dim", "  ")
         yield Text("\n", end="")
 
@@ -297,7 +309,7 @@ class _Painter:
             yield self._rule(f"loop: {format_steps(number, repeated[-1])}")
         stamp = f"{number:>3}  " if number else " " * _MARGIN
         time = self.glyphs.written(self.layout.times[number - 1]) if number else ""
-        for line in lines:
+        for line in self._with_variables(number, lines):
             text = Text.assemble((f"{time:>{self.margin - _MARGIN}}", "cyan"), (stamp, "dim"), line, end="")
             text.rstrip()
             yield text.append("\n")
@@ -309,6 +321,24 @@ class _Painter:
             yield from self._lines_of(f"{mark} specification: {specified}", style, indent, f"{indent}    ")
         if repeated and number == repeated[-1]:
             yield self._rule(f"back to step {repeated[0]}")
+
+    def _with_variables(self, number: int, lines: Iterator[Text]) -> Iterator[Text]:
+        """Yield a step's lines with the shared variables that it wrote on their right; for step 0, the heading."""
+        if not self.variables:
+            yield from lines
+            return
+        blamed = self.trace.blamed_writes(number)
+        writes = [
+            (line, "bold reverse red" if one in blamed else "" if number else "dim")
+            for one in (self.trace.steps[number - 1].writes if number else [WRITES_HEADING])
+            for line in self.glyphs.wrapped(one, self.variables - 2)
+        ]
+        for line, write in itertools.zip_longest(lines, writes):
+            if line is None:
+                lanes = self._lanes(number + 0.5)[0].as_text() if self.is_diagram else ""
+                line = Text.assemble(" " * self.story, lanes, end="")
+            line.truncate(self.page - self.margin - self.variables, pad=True)
+            yield Text.assemble(line, "  ", write or "", end="")
 
     def _rule(self, words: str) -> Text:
         """Return a horizontal rule with a caption."""
@@ -336,9 +366,11 @@ class _Painter:
     def _step(self, step: TraceStep) -> Iterator[Text]:
         """Yield the lines of a step. Lifelines and tracks continue through any extra lines of text."""
         if self.story:
-            texts = list(self.glyphs.wrapped(step.story or step.text, self.story - 2))
-            style = "red" if step.is_fault else ""
-            for number, words in enumerate(texts):
+            parts = (step.description, "red" if step.is_fault else ""), (step.source, _SOURCE_STYLE)
+            texts = [
+                (line, style) for text, style in parts for line in self.glyphs.wrapped(text, self.story - 2)
+            ]
+            for number, (words, style) in enumerate(texts):
                 lead = words + " " * (self.story - cell_len(words))
                 line, *_ = self._lanes(step.number + number / len(texts))
                 yield Text.assemble((lead, style), line.as_text(), end="")
@@ -349,6 +381,11 @@ class _Painter:
         yield line.as_text()
         if not is_beside:
             yield below.as_text()
+        if step.node and step.source:
+            line, *_ = self._lanes(step.number + 0.5)
+            words = f" {self.glyphs.cut(step.source, self.width - 2)} "
+            line.put(self.x[step.node] - cell_len(words) // 2, words, _SOURCE_STYLE)
+            yield line.as_text()
 
     def _lanes(self, row: float) -> tuple[_Line, int, int]:
         """Draw a row; return the line, and the first and last cell covered by its mark and arrow.
@@ -440,7 +477,7 @@ class _Painter:
 
     def _annotate(self, line: _Line, below: _Line, step: TraceStep, low: int, high: int) -> bool:
         """Write a step's note beside its mark, or else on the line ``below``; return whether it is beside it."""
-        words, style = step.story or step.text, "italic red" if step.is_fault else "italic"
+        words, style = step.description, "italic red" if step.is_fault else "italic"
         if not high:  # a step of the network
             line.put(0, self.glyphs.rule * self.width, "magenta")
             line.put(2, f" {self.glyphs.cut(words, self.width - 6)} ", "magenta")
@@ -448,6 +485,9 @@ class _Painter:
         if step.message is not None:
             unsent = enumerated(step.crashed_before_sending)
             words = f"before sending {unsent}" if unsent else step.note
+            words = (
+                f"after writing {step.mark}, {words}".rstrip(", ") if step.crashed and step.mark else words
+            )
         words = self.glyphs.written(words.removeprefix(f"{step.node} "))
         size = cell_len(words) + 2
         if not words or high + size <= self.width:
@@ -467,12 +507,13 @@ class _Painter:
         changes = [" ".join(lines) for lines in self.layout.changes]
         rows = {0: ("start", changes[0], "bold")} if changes else {}
         for step in self.trace.steps:
-            chip = f"[{calm(step.chip, self.trace.initial)}]" if step.chip else ""
+            chip = f"[{step.mark or calm(step.label, self.trace.initial)}]" if step.label else ""
             blamed = any(cause.step == step.number for cause in self.trace.blame)
             beside = changes[step.number] if changes else chip
-            style = "bold reverse red" if blamed and chip else "bold"
-            rows[step.number] = (step.story or step.text, beside, style)
-        width = self.page - self.margin
+            style = "bold reverse red" if blamed and beside else "bold"
+            source = f" ({step.source})" if step.source else ""
+            rows[step.number] = (f"{step.description}{source}", beside, style)
+        width = self.page - self.margin - self.variables
         left, right = (
             max((cell_len(self.glyphs.written(row[column])) for row in rows.values()), default=0)
             for column in (0, 1)
@@ -487,6 +528,8 @@ class _Painter:
 
         if changes:
             yield from self._row(0, lines(*rows[0]))
+        elif self.variables:
+            yield from self._row(0, iter(()))
         for shown in self.layout.shown():
             if isinstance(shown, range):
                 yield self._rule(f"{len(shown)} steps")

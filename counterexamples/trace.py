@@ -12,7 +12,7 @@ from enum import Enum
 from fractions import Fraction
 from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 
 from everyway.language.action import Kind
 from everyway.language.deprecation import Call, accept_old_keywords, deprecated, warn, with_old_arguments
@@ -73,6 +73,8 @@ class TraceMessage:
     """The message that this one duplicates."""
     copied_by: int | None = None
     """The step in which the network made the copy; None on a ``set`` network, where duplication takes no step."""
+    short_label: str = field(default="", kw_only=True)
+    """For a call with long arguments: the label without those that other calls share."""
 
 
 @frozen
@@ -123,6 +125,24 @@ class TraceStep:
     """
     story: str = ""
     """The step as a sentence without its full stop, e.g. "P1 receives pre-commit from C and gets ready"."""
+    short_story: str = field(default="", kw_only=True)
+    """The sentence for diagrams: without ``writes``, and with long calls shortened."""
+    writes: tuple[str, ...] = field(default=(), kw_only=True)
+    """The shared variables that it wrote, e.g. "owner = P1"."""
+    mark: str | None = field(default=None, kw_only=True)
+    """For production code: what pictures show in place of ``chip``; the task that ran, or the data that changed."""
+    source: str = field(default="", kw_only=True)
+    """For production code: the line at which that task waits next, e.g. "shop.py:12 await db.insert(order)"."""
+
+    @property
+    def description(self) -> str:
+        """The text beside its row in diagrams."""
+        return self.short_story or self.story or self.text
+
+    @property
+    def label(self) -> str:
+        """The text on its node's lifeline; empty for a dot."""
+        return (self.chip or "") if self.mark is None else self.mark
 
     @property
     @deprecated("TraceStep.is_barrier is deprecated: use step.kind and step.action.is_late.")
@@ -177,6 +197,8 @@ class Cause:
     """The value that it wrote, as text."""
     is_noted: bool = False
     """Whether the step is blamed because an observer recorded it, and the property reads that record."""
+    is_compared: bool = False
+    """Whether ``field`` is the source of an expression that the property compared."""
 
 
 @frozen
@@ -212,6 +234,16 @@ class Trace:
     """For a refinement: the specification's state as text, before the first step and after each one."""
     is_violation: bool = True
     """False for a witness: a run that reaches the goal of ``possible``."""
+    start: tuple[tuple[str, str], ...] = field(default=(), kw_only=True)
+    """If there are several initial states: the names and values that distinguish this one, as text."""
+    evidence: tuple[str, ...] = field(default=(), kw_only=True)
+    """Sentences about further values that the property read, such as its premise and the rows of its queries."""
+
+    @builtins.property
+    def notes(self) -> tuple[str, ...]:
+        """The sentences below the property's description: the start, and the evidence."""
+        start = ", ".join(f"{name} = {value}" for name, value in self.start)
+        return (f"Start: {start}.", *self.evidence) if start else self.evidence
 
     @builtins.property
     def title(self) -> str:
@@ -230,6 +262,19 @@ class Trace:
         """The blamed steps, each with the node in whose column pictures mark it."""
         actors = ["", *(step.node or "" for step in self.steps)]
         return frozenset((cause.step, cause.node or actors[cause.step]) for cause in self.blame)
+
+    @builtins.property
+    def variable_rings(self) -> frozenset[tuple[int, str]]:
+        """The ``rings`` that are due only to shared variables. Pictures mark these in the variables' column."""
+        own = {cause.step for cause in self.blame if cause.node}
+        return frozenset(ring for ring in self.rings if ring[0] not in own and self.blamed_writes(ring[0]))
+
+    def blamed_writes(self, number: int) -> tuple[str, ...]:
+        """Return those of a step's ``writes`` that are blamed for the violation."""
+        causes = [cause for cause in self.blame if cause.step == number and cause.field and not cause.node]
+        writes = self.steps[number - 1].writes if number and causes else ()
+        names = {cause.field.replace(" ", "_").replace("'", "") for cause in causes}
+        return tuple(one for one in writes if one.partition(" = ")[0] in names) or writes
 
     @builtins.property
     def repeated(self) -> range:

@@ -12,7 +12,7 @@ from typing import Any
 from everyway.language.fairness import FairnessClass, Strength
 
 from .property import Property, PropertyKind, Role
-from .temporal import Formula, truth
+from .temporal import Atom, Both, Either, Formula, Release, Until, truth
 
 ClassOf = Callable[[Any], FairnessClass | None]
 """Returns the fairness class of an action; see ``fairness_classes``."""
@@ -53,11 +53,41 @@ def lasso_satisfies(formula: Formula, run: Run, loop: int) -> bool:
         run: the run.
         loop: the position where the loop begins; that of the last state if the run ends there.
     """
+    return truth(formula, _letters(formula, [state for _, state in run], loop), loop)[0]
+
+
+def _letters(formula: Formula, states: Sequence[Any], loop: int) -> list[frozenset[Property]]:
+    """Return the atoms that are true at each position of a lasso."""
     atoms = list(dict.fromkeys(formula.atoms()))
     # The last state repeats the first one of the loop, unless the run ends there.
-    states = [state for _, state in (run[:-1] if loop < len(run) - 1 else run)]
-    letters = [frozenset(atom for atom in atoms if atom.judge(state) is None) for state in states]
-    return truth(formula, letters, loop)[0]
+    states = states[:-1] if loop < len(states) - 1 else states
+    return [frozenset(atom for atom in atoms if atom.judge(state) is None) for state in states]
+
+
+def deciding_atoms(formula: Formula, states: Sequence[Any], loop: int) -> list[tuple[Property, int]]:
+    """Return atoms, each with a position, whose values make a formula false on a lasso. Premises come first."""
+    letters = _letters(formula, states, loop)
+
+    def first_false(part: Formula, start: int) -> int | None:
+        values = truth(part, letters, loop)
+        return next((at for at in (*range(start, len(letters)), *range(loop, start)) if not values[at]), None)
+
+    def explain(part: Formula, at: int) -> list[tuple[Property, int]]:
+        match part:
+            case Atom(atom):
+                return [(atom, at)]
+            case Both(left, right):
+                return explain(right if truth(left, letters, loop)[at] else left, at)
+            case Either(left, right):
+                return explain(left, at) + explain(right, at)
+            case Until(left, right):
+                end = first_false(left, at)
+                return explain(right, max(at, loop)) if end is None else explain(left, end)
+            case Release(_, right):
+                return explain(right, first_false(right, at) or 0)
+        return []
+
+    return explain(formula, 0)
 
 
 def unfairness(system: Any, run: Run, loop: int, class_of: ClassOf) -> str:

@@ -385,8 +385,14 @@ def never_again(predicate: Predicate | None = None, *, name: str = "") -> Any:
 
     stays.__name__ = getattr(predicate, "__name__", "stays")
     stays.__doc__ = predicate.__doc__
+    vars(stays)["held"] = predicate
     made: Property = every_step(stays, name=name)
     return made
+
+
+def held_predicate(promise: Property) -> Predicate | None:
+    """Return the predicate that was given to ``never_again``; None for other properties."""
+    return getattr(promise.predicate, "held", None)
 
 
 # Combinations.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from typing import Any, ClassVar, TypeVar, cast
 
@@ -139,6 +139,13 @@ class Node(Watchable):
     def _may_overlap_calls(self, callee: NodeId) -> bool:
         """Return whether this node may have several requests at ``callee`` at once, judging by the search so far."""
         return True
+
+    def _caption(self, before: Any, received: Any, sent: Sequence[Any]) -> tuple[str, str] | None:
+        """Return the label and the source line that diagrams show for the step from ``before`` to this state.
+
+        ``received`` and ``sent`` are the step's messages. None stands for the node's own label.
+        """
+        return None
 
     def __str__(self) -> str:
         fields = [

@@ -11,12 +11,13 @@ function drawPromises() {
 }
 
 function drawHead() {
-  const { title, name, promised, outcome, summary } = promise(), [mark, tone] = MARKS[outcome]
+  const { title, name, promised, outcome, summary, notes } = promise(), [mark, tone] = MARKS[outcome]
   document.title = `${title} – everyway`
   $('head').replaceChildren(
     el('div', { class: `mark ${tone}` }, icon(mark)),
     el('div', {}, el('h1', {}, title),
       el('p', { class: 'promise' }, el('b', {}, name), promised && `: ${promised}`),
+      notes.map((note) => el('p', { class: 'note' }, note)),
       el('p', { class: 'meta' }, [data.subject, summary].filter(Boolean).join(' · '))),
     el('button', { class: 'tool', onclick: changeTheme, title: 'Key: t' }, 'Light / dark'))
 }
@@ -121,8 +122,9 @@ function show(isQuiet) {
   const { visited, steps } = currentRun()
   const isLost = isOffTrace() && promise().taken.length > 0
   $('walk').replaceChildren(...(isLost ? [el('span', {}, commonSteps() ? `You left the run after step ${commonSteps()}.` : 'You are choosing the steps.'), el('button', { class: 'more', onclick: () => back() }, commonSteps() ? 'Back to it' : 'Show the run that was found')] : []))
-  drawPicture(visited, steps)
+  const columns = placeColumns(visited, steps)
   drawStory(visited, steps)
+  drawPicture(visited, steps, { ...columns, ...measureRows(steps) })
   drawDetail(visited, steps)
   drawDock()
   const path = isOffTrace() ? `~${taken.join('.')}` : ''

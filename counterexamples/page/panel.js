@@ -15,7 +15,7 @@ function changesOf(step) {
     const then = localOf(step.before, at).values, now = localOf(step.after, at).values
     const wasUp = step.before.up[at], isUp = step.after.up[at]
     if (names.length && wasUp !== isUp) found.push([names[at], '', wasUp === '1' ? 'up' : 'down', isUp === '1' ? 'up' : 'down'])
-    fields.forEach((field, column) => then[column] !== now[column] && found.push([names[at] ?? '', field, then[column], now[column]]))
+    fields.forEach((field, column) => then[column] !== now[column] && found.push([names[at] ?? 'shared', field, then[column], now[column]]))
   })
   return found
 }
@@ -28,11 +28,12 @@ function drawStory(visited, steps) {
     if (fold) return fold[0] === step.number ? foldedRow(...fold) : ''
     const ways = waysOut(visited, at).length, isNow = step.number === position
     const changes = names.length ? [] : changesOf(step)
-    const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault'].filter(Boolean)
+    const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault', step.source && 'code', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' ') },
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),
-        el('span', { class: 'say' }, storyOf(step)),
+        el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), step.source !== '' && el('code', { class: 'source' }, step.source)),
+        step.writes.length > 0 && el('span', { class: 'writes' }, step.writes.map((write) => el('span', { class: isFound && promise().blamedWrites[at].includes(write) && 'blamed' }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now))))),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),
@@ -48,7 +49,7 @@ function foldedRow(first, last) {
   const open = () => { unfolded.add(first); go(first) }
   const classes = ['row', position === last && 'now', first > position && 'later'].filter(Boolean)
   return el('li', { class: classes.join(' ') }, el('button', { class: 'pick fold', 'aria-expanded': 'false', onclick: open },
-    el('span', { class: 'number' }, '+'), el('span', { class: 'say' }, counted(last - first + 1, 'step'))))
+    el('span', { class: 'number' }, '+'), el('span', { class: 'text' }, el('span', { class: 'say' }, counted(last - first + 1, 'step')))))
 }
 
 function verdictOn(end) {
@@ -110,7 +111,7 @@ function drawOptions(here) {
   const shown = showsAllOptions ? options : options.slice(0, MAX_OPTIONS)
   shown.forEach((one, at) => parts.push(el('button', { class: one.edge === taken[position] ? 'next own' : 'next', onclick: () => take(one.edge) },
     el('kbd', { 'aria-hidden': 'true' }, String(at + 1)),
-    el('span', { class: 'what' }, storyOf(one), one.isFault && el('span', { class: 'tag' }, 'fault'), one.edge === taken[position] && el('span', { class: 'small' }, isOffTrace() ? ' · in your run' : ' · what happened')),
+    el('span', { class: 'what' }, storyOf(one), one.writes.length > 0 && ` (${one.writes.join(', ')})`, one.isFault && el('span', { class: 'tag' }, 'fault'), one.edge === taken[position] && el('span', { class: 'small' }, isOffTrace() ? ' · in your run' : ' · what happened')),
     here.distance > 0 && badgeOf(one))))
   const words = isOffTrace() ? [] : promise().ways[position] ?? []
   words.forEach((story) => parts.push(el('div', { class: 'next' }, el('span', { class: 'what' }, story), el('span', { class: 'badge good' }, 'avoids it'))))
@@ -122,6 +123,7 @@ function drawOptions(here) {
 function drawDetail(visited, steps) {
   const here = visited[position], step = steps[position - 1]
   const parts = [el('h2', {}, step ? storyOf(step) : 'The start'), statusOf(here)]
+  if (step?.source) parts.push(el('code', { class: 'source' }, step.source))
   if (data.tabs.length > 1) {
     const judged = data.tabs.map((one, at) => [one, data.distances[data.states[here.number][3]][at]]).filter(([one]) => ['always', 'never'].includes(one.kind))
     parts.push(el('ul', { class: 'kept', 'aria-label': 'Promises in this state' }, judged.map(([one, fate]) => el('li', { class: fate === 0 && 'broken' }, fate === 0 ? '✕ ' : '✓ ', one.name))))

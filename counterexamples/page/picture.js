@@ -40,41 +40,48 @@ function shorten(words, width, size, weight) {
   return words.length > 4 ? `${words.slice(0, 3)}…` : words
 }
 
-/** Return the sizes and coordinate functions of the diagram for the current screen width. */
-function gridOf(steps, hasWaysOut) {
+/** Set the widths of the columns for the current screen, and return them. */
+function placeColumns(visited, steps) {
+  const hasWaysOut = steps.some((_, at) => waysOut(visited, at).length > 0)
   const narrow = isNarrow(), available = $('run').clientWidth
-  const height = narrow ? 47 : steps.length > 12 ? 44 : 48
-  const margin = hasWaysOut ? (narrow ? 30 : 56) : promise().loop !== null && !isOffTrace() ? 22 : 6
-  const right = margin + (!narrow && !isOffTrace() && promise().specification.some(Boolean) ? 156 : 0)
+  const margin = hasWaysOut ? (narrow ? 30 : 56) : 6
+  const specification = !narrow && !isOffTrace() && promise().specification.some(Boolean) ? 156 : 0
+  const written = steps.flatMap((step) => step.writes).map((write) => widthOf(write, narrow ? 11 : 13, 650) + 22)
+  const variables = written.length ? Math.min(Math.max(narrow ? 70 : 110, ...written), available * 0.26) : 0
+  const right = margin + specification + variables + (promise().loop !== null && !isOffTrace() ? 16 : 0)
   // With many nodes, shrink the step descriptions first, and then scroll horizontally.
   const least = narrow ? 47 : 82, wanted = Math.min(330, available * 0.36)
   const text = narrow ? 34 : Math.max(200, Math.min(wanted, available - right - least * names.length))
   const column = Math.max((available - text - right) / Math.max(names.length, 1), least)
-  const rows = rowsOf(steps)
-  return {
-    narrow, height, text, margin, right, column, size: narrow ? (column < 62 ? 10 : 11) : 12.5,
+  const grid = {
+    narrow, text, margin, right, column, variables, hasWaysOut, size: narrow ? (column < 62 ? 10 : 11) : 12.5,
     width: text + right + column * names.length,
-    bottom: rows[steps.length] * height,
     x: (at) => text + column * (at + 0.5),
-    y: (number) => (rows[number] - 0.5) * height,
-    below: (number) => rows[number] * height,
   }
-}
-
-function drawPicture(visited, steps) {
-  const hasWaysOut = steps.some((_, at) => waysOut(visited, at).length > 0)
-  const grid = gridOf(steps, hasWaysOut)
-  const root = document.documentElement.style
-  root.setProperty('--row', `${grid.height}px`)
-  root.setProperty('--text', `${grid.text}px`)
-  root.setProperty('--chip', `${grid.size}px`)
-  root.setProperty('--ways', `${grid.margin}px`)
+  const widestName = Math.max(1, ...names.map((one) => widthOf(one, 100, 700)))
+  const name = Math.max(10, Math.min(narrow ? 14 : 16, (100 * (column - 6)) / widestName))
+  const sizes = { name, row: narrow ? 56 : steps.length > 12 ? 46 : 48, text, chip: grid.size, ways: margin, variables, beyond: margin + specification }
+  for (const [key, pixels] of Object.entries(sizes)) document.documentElement.style.setProperty(`--${key}`, `${pixels}px`)
   $('run').classList.toggle('scrolls', grid.width > $('run').clientWidth + 1)
   $('rows').style.width = $('lanes').style.width = names.length ? `${Math.max(grid.width, $('run').clientWidth)}px` : ''
+  return grid
+}
+
+/** Return the vertical coordinates of the diagram. Rows grow with their text, so they are measured once it is there. */
+function measureRows(steps) {
+  const rows = rowsOf(steps), items = [...$('story').children]
+  const bottoms = [0, ...items.map((item) => item.offsetTop + item.offsetHeight)]
+  // On phones a source line stands below the mark.
+  const middles = [0, ...items.map((item) => item.offsetTop + (isNarrow() ? 33 : item.offsetHeight / 2))]
+  return { bottom: bottoms.at(-1), y: (number) => middles[rows[number]], below: (number) => bottoms[rows[number]] }
+}
+
+function drawPicture(visited, steps, grid) {
   $('lanes').hidden = !names.length
   $('lanes').replaceChildren(
     ...data.nodes.map((node, at) => el('div', { class: 'lane', style: `left:${grid.x(at)}px;width:${grid.column - 4}px` }, el('b', {}, node.id), el('span', {}, node.role))),
-    ...(hasWaysOut ? [el('div', { class: 'ways-head' }, 'safe', el('br'), 'steps')] : []))
+    ...(grid.variables ? [el('div', { class: 'writes-head' }, 'shared variables')] : []),
+    ...(grid.hasWaysOut ? [el('div', { class: 'ways-head' }, 'safe', el('br'), 'steps')] : []))
   if (!names.length) return $('picture').replaceChildren()
 
   const reach = {}
@@ -144,6 +151,9 @@ function lifelinesOf(visited, steps, grid) {
   return found
 }
 
+/** Return the centre nearest to `x` at which something of this width stays within the nodes' columns. */
+const within = (grid, x, width) => Math.max(grid.text + width / 2, Math.min(grid.width - grid.right - width / 2, x))
+
 const isBlamed = (step) => !isOffTrace() && promise().rings.some(([row, who]) => row === step.number && who === step.node)
 
 /** Return a chip for each step that changes its node's label, and a dot for the others. Blamed steps get a ring. */
@@ -152,19 +162,21 @@ function marksOf(steps, grid, reach) {
   for (const step of steps) {
     const node = place[step.node]
     if (node === undefined) continue
-    const then = localOf(step.before, node), now = localOf(step.after, node)
-    const x = grid.x(node), y = grid.y(step.number), isRinged = isBlamed(step)
-    if (!step.crashed && now.word === then.word && step.kind !== 'restart') {
+    const then = localOf(step.before, node), now = step.code ?? localOf(step.after, node)
+    const y = grid.y(step.number), isRinged = isBlamed(step)
+    if (!step.crashed && (step.code ? !now.word : now.word === then.word && step.kind !== 'restart')) {
       reach[step.number] = isRinged ? 11 : 6
-      found.push(el('circle', { class: 'dot', cx: x, cy: y, r: 5 }))
-      if (isRinged) found.push(el('circle', { class: 'ring', cx: x, cy: y, r: 9 }))
+      found.push(el('circle', { class: 'dot', cx: grid.x(node), cy: y, r: 5 }))
+      if (isRinged) found.push(el('circle', { class: 'ring', cx: grid.x(node), cy: y, r: 9 }))
       continue
     }
     const around = grid.narrow ? 12 : 20
-    const label = shorten(step.crashed ? '✕ crashed' : now.word, grid.column * 1.6 - around, grid.size, 650)
+    const room = Math.min(grid.column * (grid.narrow ? 1.35 : 1.25), grid.width - grid.right - grid.text - 8)
+    const label = shorten(step.crashed ? '✕ crashed' : now.word, Math.max(room, 68) - around, grid.size, 650)
     const width = widthOf(label, grid.size, 650) + around
+    const x = within(grid, grid.x(node), width + 8)
     const box = (more, attributes) => el('rect', { x: x - width / 2 - more, y: y - 12 - more, width: width + 2 * more, height: 24 + 2 * more, rx: 7 + more, ...attributes })
-    reach[step.number] = width / 2 + (isRinged ? 5 : 0)
+    reach[step.number] = width / 2 + Math.abs(x - grid.x(node)) + (isRinged ? 5 : 0)
     found.push(el('g', { class: step.crashed ? 'chip crash' : 'chip' },
       isRinged && box(4, { class: 'ring' }),
       box(0, step.crashed ? {} : { fill: `var(--${now.tone}-fill)`, stroke: `var(--${now.tone}-edge)` }),
@@ -177,7 +189,7 @@ function marksOf(steps, grid, reach) {
 function messagesOf(steps, grid, reach) {
   const lines = [], labels = []
   for (const item of withTracks(messagesIn(steps)).filter((one) => !foldAt(one.end) && one.end !== one.sent)) {
-    const [from, to, words] = data.messages[item.message]
+    const [from, to, , words] = data.messages[item.message]
     const sender = place[from], receiver = place[to]
     if (!item.end) {
       // In a loop, a message still in flight is received in the next iteration.
@@ -208,14 +220,15 @@ function messagesOf(steps, grid, reach) {
 }
 
 /** Return a label above its arrow, next to the receiver; if the column is too narrow, above the row. */
-function labelOf(words, item, near, turn, grid) {
-  const size = grid.narrow ? 11 : 12, width = widthOf(words, size), y = grid.y(item.end)
+function labelOf(whole, item, near, turn, grid) {
+  const size = grid.narrow ? 11 : 12, weight = item.isLost ? 600 : 400
+  const words = shorten(whole, grid.width - grid.right - grid.text, size, weight)
+  const width = widthOf(words, size, weight), y = grid.y(item.end)
   const kind = item.isLost ? 'label lost' : 'label'
   const room = grid.column - Math.abs(grid.x(place[data.messages[item.message][1]]) - near) - 8
   if (width < room) return el('text', { class: kind, x: near, y: y - 6, 'text-anchor': turn > 0 ? 'end' : 'start' }, words)
   const middle = near - turn * Math.min(width / 2, grid.column / 2)
-  const x = Math.max(grid.text + width / 2, Math.min(grid.width - grid.right - width / 2, middle))
-  return el('text', { class: kind, x, y: y - (grid.narrow ? 15 : 14), 'text-anchor': 'middle' }, words)
+  return el('text', { class: kind, x: within(grid, middle, width), y: y - (isBlamed({ number: item.end, node: data.messages[item.message][1] }) ? 20 : 16), 'text-anchor': 'middle' }, words)
 }
 
 /** On phones the descriptions are hidden, so return a short note for each step that no message triggered. */
@@ -225,10 +238,10 @@ function notesOf(steps, grid) {
     const isSplit = step.kind === 'partition' || step.kind === 'heal'
     if (!isSplit && (!grid.narrow || place[step.node] === undefined || step.message >= 0 || !step.note)) continue
     if (isSplit && !grid.narrow) continue
-    const width = widthOf(step.note, 11)
+    const weight = isSplit ? 700 : 400, note = shorten(step.note, grid.width - grid.right - grid.text, 11, weight)
     const wanted = isSplit ? grid.text + (grid.width - grid.text) / 2 : grid.x(place[step.node])
-    const x = Math.max(grid.text + width / 2, Math.min(grid.width - grid.right - width / 2, wanted))
-    found.push(el('text', { class: isSplit ? 'label cut' : 'label note', x, y: grid.y(step.number) - (isSplit ? 0 : isBlamed(step) ? 20 : 16), 'text-anchor': 'middle' }, step.note))
+    const x = within(grid, wanted, widthOf(note, 11, weight))
+    found.push(el('text', { class: isSplit ? 'label cut' : 'label note', x, y: grid.y(step.number) - (isSplit ? 0 : isBlamed(step) ? 20 : 16), 'text-anchor': 'middle' }, note))
   }
   return found
 }

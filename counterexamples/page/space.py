@@ -12,7 +12,9 @@ from typing import Any
 
 import attrs
 
+from everyway.counterexamples.abbreviations import Abbreviations
 from everyway.counterexamples.parts import parts_of
+from everyway.counterexamples.recording import caption, diagram_story, mark_tone
 from everyway.counterexamples.story import calm, told
 from everyway.language.action import Action
 from everyway.language.naming import shown
@@ -45,6 +47,7 @@ class Space:
         reasons: returns why a state violates a property.
         breaks: returns the properties that a step violates.
         tones: the colour class of each state label.
+        shorten: the short forms of long messages.
     """
 
     TABLES = ("strings", "messages", "actions", "distances")
@@ -56,9 +59,10 @@ class Space:
         reasons: Reasons,
         breaks: Breaks,
         tones: dict[str, str],
+        shorten: Abbreviations,
     ) -> None:
         self._steps, self._distances, self._reasons, self._breaks = steps, distances, reasons, breaks
-        self._tones = tones
+        self._tones, self._shorten = tones, shorten
         self.states: list[Any] = []
         self.edges: dict[int, list[tuple[Any, int]]] = {}
         """For each expanded state, its steps as pairs of an action and the index of the next state."""
@@ -144,7 +148,7 @@ class Space:
 
     def _edge(self, state: Any, action: Any, after: int) -> list[Any]:
         breaks = list(self._breaks(state, action, self.states[after]))
-        return [self._action(action), after, *([breaks] if breaks else [])]
+        return [self._action(action, state, self.states[after]), after, *([breaks] if breaks else [])]
 
     def told(self, place: int, since: int = 0) -> list[list[Any]]:
         """Return the local states of a node from index ``since`` on, each as its label, tone and field values.
@@ -175,13 +179,15 @@ class Space:
         return [name or "state" for name, _ in parts_of(first)]
 
     def _message(self, envelope: Any) -> int:
-        return self.messages((envelope.sender, envelope.to, str(envelope.message)))
+        label = str(envelope.message)
+        return self.messages((envelope.sender, envelope.to, label, self._shorten(label)))
 
-    def _action(self, action: Any) -> int:
+    def _action(self, action: Any, before: Any, after: Any) -> int:
         """Return the index of an action.
 
         Its row has the kind, the node, the description, a short note for phones, whether it is a fault, the message
-        received, the messages sent, and whether the node crashed.
+        received, the messages sent, whether the node crashed, the shared variables written, and for production code
+        the mark, its tone and the source line.
         """
         if not isinstance(action, Action):
             return self.actions(
@@ -189,15 +195,18 @@ class Space:
             )
         # A step of the network has no mark on a lifeline, so its note is the full description.
         note = action.note.removeprefix("timeout: ") or action.label if action.node else told(action)
+        mark, source = caption(action, before, after)
         return self.actions(
             (
                 action.kind.value,
                 action.node,
-                told(action),
-                note,
+                self._shorten(diagram_story(action, mark)),
+                self._shorten(note),
                 int(action.is_fault),
                 -1 if action.envelope is None else self._message(action.envelope),
                 tuple(self._message(envelope) for envelope in action.sent),
                 int(action.crashed or action.kind.value == "crash"),
+                tuple(map(str, action.writes)),
+                None if mark is None else (self._shorten(mark), mark_tone(source), source),
             )
         )

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn, Self
 
 from attrs import frozen
 
@@ -15,6 +15,7 @@ from everyway.language.naming import enumerated
 from everyway.language.node import Node, Server
 from everyway.language.step import Step
 
+from .captions import describe_row_changes
 from .database_engine import FROZEN_TIME, DatabaseState, Engine
 from .database_interruptions import reraising_interruptions
 from .messages import Request, at_node
@@ -102,6 +103,11 @@ class Database(Process):
     def _calls_may_overlap(self, nodes: Mapping[NodeId, Node]) -> bool:
         callers = [node for node in nodes.values() if _may_call(node, self.id)]
         return len(callers) > 1 or any(node._may_overlap_calls(self.id) for node in callers)
+
+    def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
+        if self.state == before.state:
+            return "", ""
+        return describe_row_changes(before.state.content.rows(), self.state.content.rows()), ""
 
     def _how_to_read(self) -> str:
         return f'A promise reads a database with SQL: world["{self.id}"].query("SELECT ... FROM ...")'

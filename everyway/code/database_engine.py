@@ -34,6 +34,9 @@ class Content(Protocol):
     def is_loadable(self) -> bool:
         """Whether the engine can load it without replaying the calls that made it."""
 
+    def rows(self) -> Mapping[str, Sequence[Sequence[Any]]]:
+        """Return the rows of each table."""
+
 
 class Session(Protocol):
     """A connection to a scratch database, with an adapter."""

@@ -27,6 +27,7 @@ from everyway.language.message import Call
 from everyway.language.naming import enumerated, order_key, spaced
 from everyway.language.step import Send
 
+from .captions import Line, Position
 from .choices import Choices, use_choices
 from .event_loop import MAX_CALLBACKS, ControlledLoop, LoopTimer, Task, infinite_loop_error
 from .messages import Failure, Request, Result, answer, decode_value, encode_value
@@ -69,6 +70,7 @@ class _OpenCall:
     future: asyncio.Future[Any]
     job: _Job | None
     """The job for which it was made."""
+    task: asyncio.Task[Any] | None
     is_over: bool = False
     """Whether the code has stopped waiting for the answer."""
 
@@ -311,9 +313,18 @@ class Run:
         return [open_call for open_call in self._calls if not open_call.is_over]
 
     @property
-    def lines(self) -> tuple[tuple[str, int], ...]:
-        """The running functions, each with the line at which it waits."""
-        return tuple(map(_position, self._jobs))
+    def positions(self) -> tuple[Position, ...]:
+        """Where each running function waits."""
+        calls = self._open_calls
+        return tuple(
+            Position(
+                job.request,
+                job.caller,
+                _line_of(job.task),
+                tuple((one.request, _line_of(one.task)) for one in calls if one.job is job),
+            )
+            for job in self._jobs
+        )
 
     def snapshot(self) -> tuple[Any, frozenset[str]]:
         """Return a value that is equal only for runs with the same future, and the types that it could not compare."""
@@ -422,7 +433,7 @@ class Run:
     def _open(self, callee: NodeId, request: Request) -> _OpenCall:
         """Open a call. Calls are sorted by callee and request, and then by the job that they are for."""
         job = getattr(asyncio.current_task(), "job", None)
-        open_call = _OpenCall(callee, request, self._loop.create_future(), job)
+        open_call = _OpenCall(callee, request, self._loop.create_future(), job, asyncio.current_task())
         places = {id(job): place for place, job in enumerate(self._jobs)}
         _insert(
             self._calls,
@@ -477,15 +488,13 @@ def _accepted(function: Callable[..., Any], given: Mapping[str, Any]) -> dict[st
     return {name: value for name, value in given.items() if name in names}
 
 
-def _position(job: _Job) -> tuple[str, int]:
-    """Return a job's function name, and the line of its file at which it waits; 0 if it has not started."""
-    running: Any = job.task.get_coro() if job.task else None
+def _line_of(task: Any) -> Line:
+    """Return the file of a task's function, and the line at which it waits; 0 if it has not started."""
+    running: Any = task.get_coro() if task else None
     frames = []
     while (frame := getattr(running, "cr_frame", None)) is not None:
         frames.append(frame)
         running = running.cr_await
     own = [frame for frame in frames if owner_of(frame.f_globals) is not Owner.RUNTIME]
-    return spaced(job.name), next(
-        (frame.f_lineno for frame in reversed(own) if frame.f_code.co_filename == own[0].f_code.co_filename),
-        0,
-    )
+    file = own[0].f_code.co_filename if own else ""
+    return file, next((frame.f_lineno for frame in reversed(own) if frame.f_code.co_filename == file), 0)

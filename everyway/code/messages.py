@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import dataclasses
 import inspect
 import io
+import itertools
 import pickle
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field, frozen, has
 
 from everyway.language import Message, ModelError, NodeId, did_you_mean
 from everyway.language.errors import PlacedError
@@ -27,9 +29,12 @@ class Copied:
     pickled: bytes
 
     def __str__(self) -> str:
-        return re.sub(
-            r" object at 0x[0-9a-fA-F]+>", ">", shown(decode_value(self))
-        )  # each copy has another address
+        return _without_addresses(shown(decode_value(self)))
+
+
+def _without_addresses(text: str) -> str:
+    """Remove the addresses of objects, which differ for each copy."""
+    return re.sub(r" object at 0x[0-9a-fA-F]+>", ">", text)
 
 
 def encode_value(value: Any, place: str) -> Any:
@@ -125,6 +130,13 @@ class Request(_Exact):
         named = [f"{name}={shown(value)}" for name, value in self.named]
         return " ".join([self.method.replace("_", " "), *map(shown, self.args), *named])
 
+    def _parts(self) -> tuple[str, list[str]]:
+        """Return the method and the elementary values of the arguments, from which diagrams make a short label."""
+        arguments = (*(("", value) for value in self.args), *self.named)
+        return self.method.replace("_", " "), [
+            text for name, value in arguments for text in _leaves(name, value)
+        ]
+
     def on(self, function: Callable[..., Any], given: Mapping[str, Any]) -> Any:
         """Call a function with the request's arguments, plus the keyword arguments in ``given``."""
         named = {name: decode_value(value) for name, value in self.named}
@@ -144,6 +156,24 @@ class Result(_Exact):
 
     def __str__(self) -> str:
         return shown(self.value)
+
+    def _parts(self) -> tuple[str, list[str]]:
+        return "", list(_leaves("", self.value))
+
+
+def _leaves(name: str, value: Any, depth: int = 4) -> Iterator[str]:
+    """Yield the elementary values within a value as text, each with the name of its key or attribute."""
+    value = decode_value(value)
+    items: Iterable[tuple[Any, Any]] = ()
+    if isinstance(value, Mapping):
+        items = value.items()
+    elif isinstance(value, (list, tuple)):
+        items = zip(getattr(value, "_fields", itertools.repeat(name)), value, strict=False)
+    elif has(type(value)) or dataclasses.is_dataclass(type(value)):
+        items = attributes_of(value)
+    leaves = [text for key, item in items if depth for text in _leaves(shown(key), item, depth - 1)]
+    text = _without_addresses(shown(value))
+    yield from leaves or [f"{name}={text}" if name else text]
 
 
 @frozen

@@ -44,16 +44,19 @@ class Rows:
     is_loadable: bool = True
     """False if the catalog or a materialized view differs from that of the schema."""
 
-    def __str__(self) -> str:
+    def rows(self) -> dict[str, list[list[str | None]]]:
+        """Return the rows of each table."""
+
         def cells(row: str) -> list[str | None]:
             return [None if text == "\\N" else text for text in row.split("\t")]
 
-        return format_tables(
-            {
-                name.removeprefix("public."): list(map(cells, data.decode().split("\n")[:-1]))
-                for name, data in self.tables
-            }
-        )
+        return {
+            name.removeprefix("public."): list(map(cells, data.decode().split("\n")[:-1]))
+            for name, data in self.tables
+        }
+
+    def __str__(self) -> str:
+        return format_tables(self.rows())
 
 
 class Template:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Self
 
@@ -31,6 +31,7 @@ from everyway.language.node import Server
 from everyway.language.step import Step
 from everyway.language.timers import ANY_TIME, TimerUpdate
 
+from .captions import moved_task
 from .clean_replay import prepare_replay
 from .messages import Failure, Request, Result, decode_value, exact
 from .program import Answered, Event, Fired, NodeReference, Program, Requested, Resumed, Started
@@ -134,6 +135,20 @@ class Code(ReportsErrors, Server):
     def _knows(self) -> Iterator[NodeId]:
         return (value.id for value in self.runner.program.given.values() if isinstance(value, NodeReference))
 
+    def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
+        tasks = self.progress.positions
+        if moved := moved_task(before.progress.positions, tasks):
+            task, has_ended = moved
+            return self._describe_end(task.request) if has_ended else str(task.request), task.source(sent)
+        if isinstance(received, Request):  # it began and ended in this step
+            return self._describe_end(received), ""
+        # A task that repeats a call is back at the same position.
+        found = [one for one in tasks if len(tasks) == 1 or any(call in sent for call, _ in one.calls)]
+        return (str(found[0].request), found[0].source(sent)) if found else ("", "")
+
+    def _describe_end(self, request: Request) -> str:
+        return f"{request} ends"
+
     def __str__(self) -> str:
         return str(self.progress)
 
@@ -182,6 +197,17 @@ class Client(Code):
     def _with_results(self, ended: Iterable[tuple[str, Result | Failure]]) -> Self:
         results = {name: one.kind if isinstance(one, Failure) else one.value for name, one in ended}
         return evolve(self, results=self.results.merged(results)) if results else self
+
+    def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
+        for name in self.begun - before.begun - {one.request.method for one in self.progress.positions}:
+            return self._describe_end(Request(name)), ""  # it began and ended in this step
+        return super()._caption(before, received, sent)
+
+    def _describe_end(self, request: Request) -> str:
+        result = self.results[request.method]
+        if result is ...:  # another node called it
+            return super()._describe_end(request)
+        return f"{request} → {result.__name__ if isinstance(result, type) else shown(result)}"
 
     def __str__(self) -> str:
         if self.progress.lines:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from everyway.language import NodeId
-from everyway.language.naming import enumerated
+from everyway.language.naming import enumerated, spaced
 
 from .execution import Run
 from .program import History, Program
@@ -30,18 +30,23 @@ class Progress:
             "due",
             "history",
             "is_paused",
-            "lines",
+            "positions",
         ),
         *("snapshot", "unknown"),
     )
 
     def __init__(self, run: Run, history: History) -> None:
         self._program, self._id, self.history = run.program, run.id, history
-        self.lines, self.due, self.is_paused = run.lines, run.due, run.is_paused
+        self.positions, self.due, self.is_paused = run.positions, run.due, run.is_paused
         self.callers, self.callees = run.callers, run.callees
         self.snapshot, self.unknown = run.snapshot()
         self._content = self.snapshot, history if self.unknown else None
         self._hash = hash(self._content)
+
+    @property
+    def lines(self) -> tuple[tuple[str, int], ...]:
+        """The running functions, each with the line at which it waits."""
+        return tuple((spaced(one.request.method), one.line[1]) for one in self.positions)
 
     def __eq__(self, other: object) -> bool:
         return self is other or (

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import copy
 import inspect
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, Self
 
 from attrs import field, frozen
 
@@ -15,6 +15,7 @@ from everyway.language.finding import Finding
 from everyway.language.naming import shown, spaced
 from everyway.language.step import Step
 
+from .captions import changed_fields
 from .choices import Choices, each_execution, use_choices
 from .choices import pick as pick
 from .event_loop import ControlledLoop
@@ -59,10 +60,14 @@ class ServiceState:
     def __repr__(self) -> str:
         return f"<{self}>"
 
-    def __str__(self) -> str:
+    @property
+    def fields(self) -> dict[str, Any]:
+        """The object's public attributes."""
         fields = vars(self._value) if hasattr(self._value, "__dict__") else {}
-        shown_fields = {spaced(name): value for name, value in fields.items() if not name.startswith("_")}
-        return _format_fields(shown_fields) or "-"
+        return {spaced(name): value for name, value in fields.items() if not name.startswith("_")}
+
+    def __str__(self) -> str:
+        return _format_fields(self.fields) or "-"
 
 
 def _format_fields(held: Mapping[Any, Any]) -> str:
@@ -155,6 +160,9 @@ class Service(ReportsErrors, Process):
 
     def _runs(self) -> tuple[type]:
         return (type(self.state.copy()),)
+
+    def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
+        return _format_fields(changed_fields(before.state.fields, self.state.fields)), ""
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_"):

@@ -57,10 +57,10 @@ class Image:
         return Image, (self.data, self.dump, self.ids)
 
     def __str__(self) -> str:
-        self._text = self._text or format_tables(self._tables())
+        self._text = self._text or format_tables(self.rows())
         return self._text
 
-    def _tables(self) -> dict[str, list[Any]]:
+    def rows(self) -> dict[str, list[Any]]:
         """Return the rows of the user's tables, without those that SQLite keeps for itself and for virtual tables."""
         with closing(self.open()) as connection:
             connection.text_factory = lambda data: data.decode(errors="replace")

@@ -75,6 +75,7 @@ def run_in_brief(trace: Trace, with_steps: bool) -> dict[str, Any]:
         ]
     return {
         "reason": truncate(trace.sentence, 2 * MAX_WIDTH),
+        "notes": first_lines(trace.notes, 2 * MAX_WIDTH),
         "run": steps if with_steps else None,
         "repeats_from_step": trace.loop + 1
         if trace.loop is not None and trace.loop < len(trace.steps)

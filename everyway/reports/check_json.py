@@ -118,7 +118,8 @@ def _explanation(report: Report, verdict: Verdict, trace: Trace) -> dict[str, An
     explanation = report.explanation(verdict, trace)
     return {
         "causes": [
-            attrs.asdict(cause, filter=lambda field, _: field.name != "is_noted") for cause in trace.blame
+            attrs.asdict(cause, filter=lambda field, _: not field.name.startswith("is_"))
+            for cause in trace.blame
         ],
         "mistake": explanation.mistake or None,
         "needs": [attrs.asdict(need) for need in explanation.needs],
@@ -136,6 +137,8 @@ def trace_as_json(trace: Trace) -> dict[str, Any]:
         "specification": list(trace.shadow) or None,
         "nodes": [{"id": lifeline.node, "role": lifeline.role} for lifeline in trace.lifelines],
         "initial": dict(trace.initial),
+        "start": [{"name": name, "value": value} for name, value in trace.start],
+        "evidence": list(trace.evidence),
         "guilty": list(trace.guilty),
         "steps": [_step(step) for step in trace.steps],
         "messages": [
@@ -162,6 +165,7 @@ def _step(step: TraceStep) -> dict[str, Any]:
         "node": step.node,
         "text": step.text,
         "state": step.chip,
+        "source": step.source or None,
         "note": step.note or None,
         "message": step.message,
         "sent": list(step.sent),

@@ -14,9 +14,11 @@ from attrs import frozen
 
 from everyway.api.explanation import fault_margins, is_broken_by
 from everyway.api.report import Report
+from everyway.counterexamples.abbreviations import abbreviate
 from everyway.counterexamples.explanation import Explanation, Need, blamed_steps
 from everyway.counterexamples.folding import folds
 from everyway.counterexamples.page import Space, as_html
+from everyway.counterexamples.recording import messages_of
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Outcome, Verdict
@@ -148,7 +150,8 @@ def _space(report: Report, runs: Sequence[_Run]) -> Space:
     def steps(state: Any) -> Any:
         return report.system.steps(state) if report.check.timing is None else ()
 
-    return Space(steps, distances, reasons, breaks, tones)
+    actions = (step.action for run in runs if run.trace is not None for step in run.trace.steps)
+    return Space(steps, distances, reasons, breaks, tones, abbreviate(messages_of(actions)))
 
 
 def _is_broken_in(prop: Property, state: Any) -> bool:
@@ -188,7 +191,9 @@ class _Run:
             "start": start,
             "taken": [],
             "loop": None,
+            "notes": [],
             "rings": [],
+            "blamedWrites": [],
             "folds": [],
             "times": [],
             "specification": [],
@@ -207,7 +212,9 @@ class _Run:
             "start": space.add(trace.states[0]),
             "taken": [_edge(space, trace, number) for number in range(len(trace.steps))],
             "loop": trace.loop,
-            "rings": [list(ring) for ring in sorted(trace.rings)],
+            "notes": trace.notes,
+            "rings": [list(ring) for ring in sorted(trace.rings - trace.variable_rings)],
+            "blamedWrites": [trace.blamed_writes(step.number) for step in trace.steps],
             "folds": [[fold[0], fold[-1]] for fold in folds(trace)],
             "times": _times(trace),
             "specification": [trace.shadow_after(row) for row in range(len(trace.shadow))],

@@ -41,7 +41,10 @@ def trace_page(trace: Trace) -> str:
         "exitIsUnknown": False,
         "test": "",
         **dict.fromkeys(("loop", "mistake", "exit")),
-        **{key: [] for key in ("folds", "specification", "causes", "needs", "spare", "ways")},
+        **{
+            key: []
+            for key in ("notes", "blamedWrites", "folds", "specification", "causes", "needs", "spare", "ways")
+        },
     }
     actions: list[list[Any]] = [
         [

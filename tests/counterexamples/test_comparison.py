@@ -1,14 +1,45 @@
-"""A violation without a reason shows the values that its predicate compared."""
+"""A violation without a reason shows the values that its predicate compared, and the steps that wrote them."""
+
+from functools import partial
 
 import pytest
 from attrs import frozen
-from pings import Receiver, trace_to
+from faulty_models import Link, Migration, Queue, counterexample
+from pings import Pings, Receiver, trace_to
 
-from everyway import Node, Protocol, always, check, choice, one_of, volatile
+from everyway import (
+    ModelError,
+    Node,
+    Protocol,
+    Shared,
+    action,
+    always,
+    check,
+    choice,
+    durable,
+    eventually,
+    eventually_always,
+    every_step,
+    leads_to,
+    never,
+    never_again,
+    one_of,
+    possible,
+    recoverable,
+)
+from everyway.counterexamples.explanation import describe_causes
+from everyway.invariants.quantified import every
+from everyway.reports.check_json import trace_as_json
+
+LIMIT = 1
 
 
 def is_idle(node):
     return node.pings == 0
+
+
+def is_below(value, *, limit):
+    return value < limit
 
 
 def with_locals(world):
@@ -25,37 +56,199 @@ def with_a_loop(world):
     return True
 
 
+def with_an_accumulator(world):
+    pinged = []
+    for node in world.nodes(Receiver):
+        pinged += [node.id] * node.pings
+    return not pinged
+
+
+def with_a_flag(world):
+    is_fine = world["B"].pings < LIMIT
+    if is_fine:  # noqa: SIM103
+        return True
+    return False
+
+
+def with_an_assertion(world):
+    assert world["B"].pings < 1
+    return True
+
+
+def with_an_asserting_helper(world):
+    return with_an_assertion(world)
+
+
+def with_a_limit(limit, world):
+    return world["B"].pings < limit
+
+
 @pytest.mark.parametrize(
     ("predicate", "sentence"),
     [
         (lambda w: w["B"].pings == w["C"].pings, "B.pings == C.pings failed: B.pings = 1, C.pings = 0."),
         (lambda w: all(is_idle(n) for n in w.nodes(Receiver)), "B.pings == 0 failed: B.pings = 1."),
-        (lambda w: not w["A"].sent or w["B"].pings < 1, "A.sent = yes; B.pings < 1 failed: B.pings = 1."),
+        (lambda w: not any(w[name].pings for name in "CB"), "B.pings = 1."),
+        (lambda w: not w["A"].sent or w["B"].pings < 1, "B.pings < 1 failed: B.pings = 1."),
+        (lambda w: is_below(w["B"].pings, limit=1), "value < limit failed: value = 1, limit = 1."),
+        (
+            lambda w: w["B"].pings in (None, w["C"].pings),
+            "B.pings in (None, C.pings) failed: B.pings = 1, C.pings = 0.",
+        ),
+        (
+            lambda w: sum(n.pings for n in w.nodes(Receiver)) + max(n.seen for n in w.nodes(Receiver)) < 2,
+            "sum(n.pings for …) + max(n.seen for …) < 2 failed: 1 + 1 < 2.",
+        ),
         (with_locals, "total < 1 failed: total = 1."),
         (with_a_loop, "B.pings > 0 is true: B.pings = 1."),
+        (with_an_accumulator, "pinged = (B)."),
+        (with_a_flag, "B.pings < LIMIT failed: B.pings = 1, LIMIT = 1."),
+        (with_an_assertion, "B.pings < 1 failed: B.pings = 1."),
+        (with_an_asserting_helper, "B.pings < 1 failed: B.pings = 1."),
+        (partial(with_a_limit, 1), "B.pings < limit failed: B.pings = 1, limit = 1."),
         (eval("lambda w: w['B'].pings < 1"), "B's pings = 1."),  # no source
     ],
 )
 def test_the_headline_has_the_compared_values(predicate, sentence):
-    assert trace_to(predicate, kind=always).sentence == sentence
+    trace = trace_to(predicate, kind=always)
+    assert trace.sentence == sentence
+    assert (2, "B") in trace.rings
+
+
+@pytest.mark.parametrize(
+    ("promise", "sentence", "notes", "causes"),
+    [
+        (
+            never(lambda w: w["B"].pings > 0, name="p", when=lambda w: w["A"].sent),
+            "B.pings > 0 is true: B.pings = 1.",
+            ("Premise: A.sent = yes.",),
+            ["step 1: A: sent = yes", "step 2: B's pings = 1"],
+        ),
+        (
+            always(lambda w: not w["A"].sent or w["B"].pings < 1, name="p"),
+            "B.pings < 1 failed: B.pings = 1.",
+            ("Also: A.sent = yes.",),
+            ["step 1: A: sent = yes", "step 2: B's pings = 1"],
+        ),
+        (
+            every(Receiver)(is_idle),
+            "B.pings == 0 failed: B.pings = 1.",
+            (),
+            ["step 2: B's pings = 1"],
+        ),
+        (
+            every_step(
+                lambda old, _, new: all(new[n.id].pings <= n.pings for n in old.nodes(Receiver)), name="p"
+            ),
+            "new.B.pings <= old.B.pings failed: new.B.pings = 1, old.B.pings = 0.",
+            (),
+            ["at the start: old.B.pings = 0 (no step changed it)", "step 2: new.B.pings = 1"],
+        ),
+        (
+            never_again(lambda w: w["B"].pings == 0, name="p"),
+            "B.pings == 0 failed: B.pings = 1.",
+            (),
+            ["step 2: B.pings = 1"],
+        ),
+        (
+            leads_to(lambda w: w["A"].sent, lambda w: w["B"].pings == 2, name="p"),
+            "B.pings == 2 failed: B.pings = 1; the run can stop after step 3.",
+            ("Premise after step 1: A.sent = yes.",),
+            ["step 2: B.pings = 1"],
+        ),
+        (
+            eventually(lambda w: not w["A"].sent, name="p")
+            & eventually_always(lambda w: is_idle(w["C"]), name="q"),
+            "C.pings == 0 failed: C.pings = 1; the run can stop after step 3.",
+            (),
+            ["step 3: C.pings = 1"],
+        ),
+    ],
+)
+def test_each_kind_of_property_shows_its_values_and_their_writers(promise, sentence, notes, causes):
+    trace = counterexample(Pings(), promise)
+    assert (trace.sentence, trace.notes, describe_causes(trace)) == (sentence, notes, causes)
+
+
+def test_recoverable_names_the_part_of_the_goal_that_stays_false():
+    goal = recoverable(lambda w: all(w[name].is_served for name in ("C1", "C2")), name="all are served")
+    trace = counterexample(Queue(), goal)
+    assert not trace.states[-1]["C1"].is_served
+    assert trace.sentence == "C2.is_served = no; the goal is unreachable from here."
+
+
+def test_the_step_that_wrote_a_wrong_value_is_blamed_although_no_earlier_value_was_right():
+    trace = counterexample(Migration())
+    assert trace.sentence == "new == last failed: new = 0, last = 1."
+    assert trace.notes == ("Premise: flag = new.",)
+    assert describe_causes(trace) == ["step 2: last = 1", "step 3: new = 0", "step 4: flag = new"]
+    assert trace.promise == "No lost write: first violated by step 4."
+
+
+def test_a_lost_update_blames_the_step_that_wrote_the_same_value_again():
+    @frozen
+    class Adder(Node):
+        seen: int | None = durable(None)
+        is_done: bool = durable(False)
+
+        @choice
+        def add(self, now):
+            if self.seen is None:
+                return self.become(seen=now.total)
+            if not self.is_done:
+                now.total = self.seen + 1
+                return self.become(is_done=True)
+
+    class Adders(Protocol):
+        def variables(self):
+            return {"total": 0}
+
+        def nodes(self):
+            return {"A": Adder(), "B": Adder()}
+
+    trace = counterexample(Adders(), always(lambda w: w.total == sum(n.is_done for n in w), name="p"))
+    assert [trace.blamed_writes(number) for number in (3, 4)] == [("total = 1",), ("total = 1",)]
+
+
+def test_the_message_of_an_assertion_is_the_reason():
+    def calm(world):
+        assert not world["B"].pings, "B was pinged"
+        return True
+
+    assert trace_to(calm, kind=always).sentence == "B was pinged."
+
+
+@pytest.mark.parametrize(
+    "promise",
+    [
+        never(lambda w: not with_an_assertion(w), name="p"),
+        possible(lambda w: not with_an_assertion(w), name="p"),
+        always(lambda w: True, name="p", when=with_an_assertion),
+    ],
+)
+def test_elsewhere_a_failed_assertion_is_a_model_error(promise):
+    with pytest.raises(ModelError, match="raised AssertionError"):
+        check(Pings(), promise)
 
 
 def test_the_start_is_shown_if_there_are_several():
+    trace = counterexample(Link())
+    assert trace.notes == ("Start: broken_link = yes.",)
+    assert trace_as_json(trace)["start"] == [{"name": "broken_link", "value": "yes"}]
+    assert counterexample(Migration()).start == ()
+
+
+def test_a_model_without_nodes_has_its_start_and_its_writers():
     @frozen
-    class Caller(Node):
-        failed: bool = volatile(False)
-
-        @choice
-        def call(self, now):
-            if now.broken_link and not self.failed:
-                return self.become(failed=True)
-
-    class Link(Protocol):
+    class Stock(Shared):
         def variables(self):
-            return {"broken_link": one_of(False, True), "fixed": 0}
+            return {"stock": one_of(2, 1), "sold": 0}
 
-        def nodes(self):
-            return {"A": Caller()}
+        @action
+        def sell(self, now):
+            if now.sold < 2:
+                now.sold += 1
 
-    report = check(Link(), always(lambda w: not w["A"].failed, name="no failure"))
-    assert report.trace(report.verdicts[0]).promise.endswith("Start: broken_link = yes.")
+    trace = counterexample(Stock(), always(lambda s: s.sold <= s.stock, name="in stock"))
+    assert trace.notes == ("Start: stock = 1.",)
+    assert describe_causes(trace) == ["at the start: stock = 1 (no step changed it)", "step 2: sold = 2"]

@@ -117,7 +117,7 @@ def test_a_violation_in_the_initial_state():
     never_initial = always(lambda world: world["C"].phase is not Phase.INITIAL, name="never initial")
     trace = replayed(SYSTEM, never_initial, schedule(SYSTEM, never_initial))
     assert trace.steps == ()
-    assert trace.promise.endswith("Violated in the initial state.")
+    assert trace.promise == "Never initial: violated in the initial state."
 
 
 def test_a_depth_first_schedule_says_that_it_may_not_be_the_shortest():

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from attrs import frozen
 from browser import PROGRAM, Browser
+from faulty_models import Link, Migration, Webhooks
 from patience import patience  # noqa: F401
 
 from everyway import Node, Protocol, Report, Steps, always, check, choice
@@ -125,6 +126,47 @@ def test_the_page_fits_a_phone(page: Path) -> None:
         phone.open(page)
         assert phone("document.documentElement.scrollWidth") == 390
         assert phone.errors == []
+
+
+OVERLAPS = """(() => {
+  const parts = '#picture .label, #picture .chip, .row .source, .writes span, .row .number, .lane b, .writes-head'
+  const all = [...document.querySelectorAll(innerWidth > 900 ? `${parts}, .say` : parts)]
+  const boxes = all.map((one) => one.getBoundingClientRect()), found = []
+  const { right } = document.getElementById('run').getBoundingClientRect()
+  boxes.forEach((a, at) => {
+    const isCut = all[at] instanceof HTMLElement && all[at].scrollWidth > all[at].clientWidth + 1
+    if (isCut || a.left < 0 || a.right > right + 1) found.push(all[at].textContent)
+    boxes.slice(0, at).forEach((b, other) => {
+      const across = Math.min(a.right, b.right) - Math.max(a.left, b.left)
+      const down = Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top)
+      if (across > 1 && down > 1) found.push([all[at].textContent, all[other].textContent])
+    })
+  })
+  return found
+})()"""
+"""Returns the texts of the diagram that overlap, are cut off, or lie outside it."""
+
+
+@needs_browser
+@pytest.mark.slow
+def test_code_variables_and_the_start_are_shown_without_overlaps(tmp_path: Path) -> None:
+    expected = [
+        (Webhooks(), "#story li:last-child .source", "return await api.webhook(event)"),
+        (Migration(), "#story li:nth-child(3) .writes .blamed", "new = 0"),
+        (Link(), "header .note", "Start: broken_link = yes."),
+    ]
+    with Browser() as opened:
+        for number, (protocol, selector, text) in enumerate(expected):
+            path = tmp_path / f"{number}.html"
+            path.write_text(run_page(check(protocol)), encoding="utf-8")
+            for width in (1400, 390):
+                opened.resize(width, 900)
+                opened("document.querySelector('h1')?.remove()")  # so that open waits for the new page
+                opened.open(f"file://{path}?{width}")
+                assert opened.text(selector).endswith(text)
+                assert opened(OVERLAPS) == []
+                assert opened("document.documentElement.scrollWidth") <= width
+        assert opened.errors == []
 
 
 @needs_browser

@@ -1,0 +1,167 @@
+"""The evidence for a violation: the values that the property compared, and the steps that last wrote them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.invariants.fair_runs import deciding_atoms
+from everyway.invariants.property import Broken, Property, PropertyKind
+from everyway.invariants.temporal import held_predicate
+from everyway.language.world import World
+
+from .comparison import Comparison, Condition, Operand, compare
+from .expressions import format_value, truncate
+from .invocation import Query, invoke
+from .scope import UnknownValue
+from .trace import Cause, TraceStep
+
+MAX_CONDITIONS = 3
+MAX_HEADLINE_CHARS = 100
+"""Conditions that would make a headline longer go into a note."""
+MAX_OPERANDS = 6
+"""The maximum number of operands whose writers are searched."""
+MAX_QUERIES = 4
+MAX_ROWS = 6
+
+
+@frozen
+class Evidence:
+    """What a property read when it was violated."""
+
+    headline: str = ""
+    """E.g. "new == last failed: new = 0, last = 1"."""
+    notes: tuple[str, ...] = ()
+    """Sentences about the premise, the terms of sums, and the rows read from databases."""
+    writes: tuple[Cause, ...] = ()
+    """The step that last changed each compared value."""
+
+
+def find_evidence(
+    prop: Property,
+    violation: Broken,
+    states: Sequence[Any],
+    steps: Sequence[TraceStep],
+    loop: int | None = None,
+    later: Sequence[Any] = (),
+) -> Evidence:
+    """Return the evidence for a violation. If the predicate gave a reason, only its queries are added.
+
+    Args:
+        prop: the violated property.
+        violation: the predicate's result.
+        states: the states of the run.
+        steps: the steps between them.
+        loop: for a liveness property, the number of steps before the loop.
+        later: for ``recoverable``, some states that are reachable from the last one.
+    """
+    if prop.refines is not None or prop.kind is PropertyKind.NO_DEADLOCK:
+        return Evidence()
+    predicate, position, arguments = prop.predicate, len(steps), tuple(states[-1:])
+    if prop.kind is PropertyKind.EVERY_STEP:
+        held = held_predicate(prop)
+        predicate, arguments = (
+            (held, arguments) if held else (predicate, (states[-2], steps[-1].action, states[-1]))
+        )
+    premises = [(prop.when, arguments, position)] if prop.when else []
+    if prop.kind is PropertyKind.TEMPORAL:
+        atoms = deciding_atoms(prop.formula, states, len(steps) if loop is None else loop)
+        if not atoms:
+            return Evidence()
+        *premises, (predicate, arguments, position) = (
+            (one.predicate, (states[at],), at) for one, at in atoms
+        )
+        later = states[position:]
+    queries = tuple(_describe_queries(predicate, arguments))
+    if violation.reason:
+        return Evidence(notes=queries)
+    comparison = compare(predicate, arguments, later)
+    headline, others = _split(comparison.conditions)
+    operands = list({one.source: one for part in comparison.conditions for one in part.operands}.values())
+    terms = [str(one) for one in operands if one.items and str(one) not in headline + others]
+    notes = [f"{lead}: {text}." for lead, text in (("Also", others), ("Terms", _join(terms))) if text]
+    given = [(compare(premise, where), at) for premise, where, at in premises]
+    for premise, at in (*given, (Comparison(comparison.guards), position)):
+        if premise.conditions:
+            when = "" if at == len(steps) else f" after step {at}" if at else " at the start"
+            notes.append(f"Premise{when}: {_join([one.text for one in premise.conditions])}.")
+    writes = (_last_write(one, states[: position + 1], steps) for one in operands[:MAX_OPERANDS])
+    found = [one for one in writes if one is not None]
+    again = (_last_rewrite(one, steps[:position]) for one in found)
+    return Evidence(headline, (*notes, *queries), (*found, *filter(None, again)))
+
+
+def _split(conditions: Sequence[Condition]) -> tuple[str, str]:
+    """Return the conditions for the headline, and the others.
+
+    Failed comparisons are preferred, and then the last conditions, because an implication ends with its conclusion.
+    """
+    texts = list(dict.fromkeys(one.text for one in conditions))
+    chosen = (list(dict.fromkeys(one.text for one in conditions if one.has_failed)) or texts)[
+        -MAX_CONDITIONS:
+    ]
+    while len(chosen) > 1 and len(_join(chosen)) > MAX_HEADLINE_CHARS:
+        del chosen[0]
+    return _join(chosen), _join([text for text in texts if text not in chosen])
+
+
+def _join(texts: Sequence[str]) -> str:
+    more = [f"and {len(texts) - MAX_CONDITIONS} more"] if len(texts) > MAX_CONDITIONS else []
+    return "; ".join([*texts[:MAX_CONDITIONS], *more])
+
+
+def _last_write(operand: Operand, states: Sequence[Any], steps: Sequence[TraceStep]) -> Cause | None:
+    """Return the last step that changed an operand, or step 0 if none did; None if that is unknown."""
+    origin = operand.origin
+    if origin is None:
+        return None
+
+    def has_value(state: Any) -> bool:
+        try:
+            return format_value(origin(state)) == operand.value
+        except UnknownValue:
+            raise
+        except Exception:  # the value does not exist yet, such as a row before it is inserted
+            return False
+
+    with suppress(UnknownValue):
+        # An operand of a step property may be from the state before the step.
+        number = next((at for at in range(len(states))[:-3:-1] if has_value(states[at])), None)
+        if number is None:
+            return None
+        while number and has_value(states[number - 1]):
+            number -= 1
+        node = steps[number - 1].node if number else None
+        if (
+            node
+            and isinstance(states[0], World)
+            and has_value(evolve(states[number - 1], cells=states[number].cells))
+        ):
+            node = None  # a shared variable
+        return Cause(number, node or "", operand.source, truncate(operand.value), is_compared=True)
+    return None
+
+
+def _last_rewrite(write: Cause, steps: Sequence[TraceStep]) -> Cause | None:
+    """Return the last step that wrote the same value to a shared variable again, as in a lost update."""
+    entry = write.field.replace("'", "") + f" = {write.value}"
+    later = (step for step in reversed(steps[write.step :]) if entry in step.writes)
+    return next((evolve(write, step=step.number) for step in later), None)
+
+
+def _describe_queries(predicate: Any, arguments: Sequence[Any]) -> Iterator[str]:
+    """Yield a sentence for each of the last queries that a predicate runs, with its rows."""
+    if isinstance(arguments[0], World) and any(hasattr(type(node), "query") for node in arguments[0]):
+        yield from list(dict.fromkeys(map(_describe_query, invoke(predicate, arguments).queries)))[
+            -MAX_QUERIES:
+        ]
+
+
+def _describe_query(query: Query) -> str:
+    rows = [truncate(format_value(tuple(row))) for row in query.rows[:MAX_ROWS]]
+    more = f" and {len(query.rows) - MAX_ROWS} more" if len(query.rows) > MAX_ROWS else ""
+    parameters = f" with {format_value(query.parameters)}" if query.parameters else ""
+    return f"{query.node}: {' '.join(query.sql.split())}{parameters} → {', '.join(rows) or 'no rows'}{more}."

@@ -1,0 +1,115 @@
+"""Formats the expressions of a predicate and their values, short enough for a headline."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Mapping, MappingView
+from typing import Any
+
+from everyway.language.naming import order_key, shown
+from everyway.language.node import Node
+from everyway.language.shared import State
+from everyway.language.world import World
+
+from .scope import Scope, stored_names
+
+MAX_VALUE_CHARS = 60
+MAX_SOURCE_CHARS = 90
+MAX_LOOP_CHARS = 30
+"""A longer comprehension is shown without its ``for`` clause."""
+
+
+def format_value(value: Any) -> str:
+    """Return a value as text, with nodes by their ids."""
+    if isinstance(value, Node):
+        return value.id
+    if isinstance(value, Mapping):
+        return f"{{{', '.join(f'{shown(key)}: {format_value(item)}' for key, item in value.items())}}}"
+    if isinstance(value, (set, frozenset)):
+        return f"{{{', '.join(map(format_value, sorted(value, key=order_key)))}}}"
+    if isinstance(value, (list, MappingView)) or type(value) is tuple:
+        return f"({', '.join(map(format_value, value))})"  # type: ignore[arg-type]
+    if value is ...:
+        return "..."
+    return value.__name__ if isinstance(value, type) else shown(value) or "''"
+
+
+def truncate(text: str, length: int = MAX_VALUE_CHARS) -> str:
+    """Shorten text to ``length`` characters."""
+    return text if len(text) <= length else f"{text[: length - 1]}…"
+
+
+def format_source(expression: ast.expr, scope: Scope) -> str:
+    """Return an expression's source, with nodes called by their ids and the state's name left out."""
+    copy = ast.parse(ast.unparse(expression), mode="eval").body
+    text = ast.unparse(_Simplifier(scope, set(stored_names(copy))).visit(copy))
+    return truncate(text, MAX_SOURCE_CHARS)
+
+
+class _Simplifier(ast.NodeTransformer):
+    """Rewrites an expression for display. ``bound`` are the variables of its comprehensions."""
+
+    def __init__(self, scope: Scope, bound: set[str]) -> None:
+        self.scope, self.bound = scope, bound
+        self.states = {name: one for name, one in scope.values.items() if isinstance(one, (World, State))}
+
+    def _is_only_state(self, node: ast.expr) -> bool:
+        return isinstance(node, ast.Name) and list(self.states) == [node.id]
+
+    def _is_free(self, node: ast.expr) -> bool:
+        return not any(isinstance(one, ast.Name) and one.id in self.bound for one in ast.walk(node))
+
+    def _node_name(self, node: Node) -> ast.Name:
+        """Return a node's id; in a step property, with the name of the state that it is from."""
+        worlds = [
+            name for name, one in self.states.items() if isinstance(one, World) and one[node.id] == node
+        ]
+        is_ambiguous = len(self.states) > 1 and len(worlds) == 1
+        return ast.Name(f"{worlds[0]}.{node.id}" if is_ambiguous else node.id)
+
+    def visit_Name(self, node: ast.Name) -> ast.expr:
+        value = self.scope.values.get(node.id)
+        return (
+            self._node_name(value) if isinstance(value, Node) and value.id and self._is_free(node) else node
+        )
+
+    def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
+        return ast.Name(node.attr) if self._is_only_state(node.value) else self.generic_visit(node)
+
+    def visit_Subscript(self, node: ast.Subscript) -> ast.AST:
+        is_of_state = isinstance(node.value, ast.Name) and node.value.id in self.states
+        if self._is_free(node.slice) and (is_of_state or isinstance(node.slice, ast.Name)):
+            key = self.scope.evaluate(node.slice)
+            if is_of_state:
+                return ast.Name(
+                    key if self._is_only_state(node.value) else f"{ast.unparse(node.value)}.{key}"
+                )
+            if isinstance(key, (int, str)):
+                node.slice = ast.Name(str(key))
+        return self.generic_visit(node)
+
+    def visit_Call(self, node: ast.Call) -> ast.AST:
+        match node:
+            case ast.Call(func=ast.Attribute(attr="query"), args=[ast.Constant(value=str(sql)), *_]):
+                table = re.search(r"\bfrom\s+([\w.]+)", sql, re.IGNORECASE)  # the whole query is in a note
+                node.args = [ast.Name(f"…{table[1]}…" if table else "…")]
+            case ast.Call(args=[ast.GeneratorExp() as loop], keywords=[]):
+                node.args = [ast.Name(self._loop(loop))]
+        return self.generic_visit(node)
+
+    def visit_ListComp(self, node: ast.ListComp) -> ast.expr:
+        return ast.Name(f"[{self._loop(node)}]")
+
+    def visit_SetComp(self, node: ast.SetComp) -> ast.expr:
+        return ast.Name(f"{{{self._loop(node)}}}")
+
+    def _loop(self, node: ast.GeneratorExp | ast.ListComp | ast.SetComp) -> str:
+        whole = ast.unparse(self.generic_visit(node))[1:-1]
+        if len(whole) <= MAX_LOOP_CHARS:
+            return whole
+        if not isinstance(node.elt, (ast.Name, ast.Constant)):
+            return f"{ast.unparse(node.elt)} for …"
+        last = node.generators[-1]
+        clause = f"if {ast.unparse(last.ifs[-1])}" if last.ifs else f"in {ast.unparse(last.iter)}"
+        return f"{ast.unparse(node.elt)} … {clause}"

@@ -1,0 +1,141 @@
+"""Diagrams show the source lines of code, short calls, and shared variables in their own column."""
+
+import asyncio
+import itertools
+import re
+from xml.etree import ElementTree
+
+import pytest
+from faulty_models import Migration, Webhooks, counterexample
+from test_layout import words_of
+
+from everyway import Protocol, always
+from everyway.code import client, service
+from everyway.code.messages import Request, Result, encode_value
+from everyway.counterexamples.abbreviations import abbreviate
+from everyway.counterexamples.explanation import describe_causes
+from everyway.counterexamples.svg import to_svg
+from everyway.counterexamples.terminal import to_text
+
+
+@pytest.fixture(scope="module")
+def webhooks():
+    return counterexample(Webhooks())
+
+
+def test_a_step_of_code_shows_its_task_and_its_line(webhooks):
+    deliver = "return await api.webhook(event)"
+    update = 'await db.update(event["sub"], event["status"])'
+    assert [(step.label, step.source.partition(" ")[2]) for step in webhooks.steps] == [
+        ("activated", deliver),
+        ("webhook id=evt_1…", update),
+        ("cancelled", deliver),
+        ("webhook id=evt_2…", update),
+        ("sub_1 cancelled", ""),
+        ("sub_1 active", ""),
+        ("webhook id=evt_2… ends", update),
+        ("cancelled → 200", deliver),
+    ]
+    assert re.search(rf"faulty_models.py:\d+ {re.escape(update)}", to_text(webhooks))
+
+
+def test_the_rows_of_a_query_are_shown_with_the_step_that_wrote_them(webhooks):
+    assert webhooks.sentence == "status == 'cancelled' failed: status = active."
+    assert webhooks.notes == (
+        "Premise: stripe.results['cancelled'] = 200.",
+        "db: SELECT status FROM subs WHERE id = ? with (sub_1) → (active).",
+    )
+    assert describe_causes(webhooks) == [
+        "step 6: status = active",
+        "step 8: stripe's results is {cancelled: 200}",
+    ]
+
+
+def test_a_write_before_a_crash_is_shown():
+    class Till:
+        def __init__(self):
+            self.name, self.total = "front", 0
+
+        def add(self):
+            self.total += 1
+
+    async def buy(till):
+        await till.add()
+
+    class Shop(Protocol):
+        def nodes(self):
+            return {"ann": client(buy, till="till"), "till": service(Till)}
+
+    promise = always(lambda w: w.is_up("till") or not w["till"].total, name="p")
+    assert (
+        counterexample(Shop(), promise, crashes=1).steps[-1].description.endswith("(after writing total 1)")
+    )
+
+
+def test_a_call_from_a_subtask_shows_the_line_of_the_subtask():
+    class Mail:
+        sent = 0
+
+        def send(self):
+            self.sent += 1
+
+    async def notify(mail):
+        await mail.send()
+
+    async def run(mail):
+        await asyncio.gather(notify(mail))
+
+    class Cron(Protocol):
+        def nodes(self):
+            return {"cron": client(run, mail="mail"), "mail": service(Mail)}
+
+    first, _ = counterexample(Cron(), always(lambda w: not w["mail"].sent, name="p")).steps
+    assert (first.label, first.source.partition(" ")[2]) == ("run", "await mail.send()")
+
+
+def call(method, *arguments, **named):
+    return Request(method, tuple(encode_value(one, "") for one in arguments), tuple(named.items()))
+
+
+@pytest.mark.parametrize(
+    ("messages", "labels"),
+    [
+        ([call("get", 1), call("get", 2)], ["get 1", "get 2"]),
+        (
+            [call("put", {"currency": "EUR", "country": "DE", "n": n}) for n in (1, 2)],
+            ["put n=1…", "put n=2…"],
+        ),
+        ([call("put", "a-long-name-of-a-bucket", size=n) for n in (1, 2)], ["put size=1…", "put size=2…"]),
+        ([call("put", {"id": 7, "description": "x" * 40})], ["put id=7…"]),
+        ([call("put", "x" * 40 + end) for end in "ab"], [f"put {'x' * 24}…{end}" for end in "ab"]),
+        ([Result(encode_value({"explanation": "nothing", "ok": n}, "")) for n in (1, 2)], ["ok=1…", "ok=2…"]),
+    ],
+)
+def test_long_calls_are_shortened_to_what_differs(messages, labels):
+    shorten = abbreviate(messages)
+    assert [shorten(str(one)) for one in messages] == labels
+
+
+def test_shared_variables_have_their_own_column():
+    assert to_text(counterexample(Migration()), 70).split("\n\n")[1] == MIGRATION
+
+
+MIGRATION = """\
+            app                       migrator        shared variables
+            app                       migrator
+  1          ┃                   reads [row 0]
+  2          ● writes                     ┃           old = 1
+             ┃                            ┃           last = 1
+  3          ┃                            ● copies    new = 0
+  4          ┃                  cuts over ●           flag = new
+"""
+
+
+def test_no_texts_overlap_in_the_picture(webhooks):
+    for trace, text in ((webhooks, "webhook id=evt_2…"), (counterexample(Migration()), "new = 0")):
+        picture = ElementTree.fromstring(to_svg(trace))
+        texts = words_of(picture)
+        assert text in [words for words, _ in texts]
+        assert max(box.right for _, box in texts) <= float(picture.get("width"))
+        for (one, where), (other, there) in itertools.combinations(texts, 2):
+            assert not where.meets(there), (one, other)
