@@ -147,8 +147,10 @@ class ModelAdapter:
         self._owners: dict[tuple[int, Hashable], int] = {}
         """The node that added each value to a split observer."""
         self._wholes: dict[tuple[int, tuple[int, ...]], int] = {}
-        self._is_specific = frozenset([*self.nodes, *self.cells])
-        """The parts that the model's code reads. A later branch may change them, and needs their exact values."""
+        clock = [tables.clock] if isinstance(system, System) and tables.clock is not None else []
+        self._is_specific = frozenset([*self.nodes, *self.cells, *clock])
+        """The parts that are looked up only for reachable values, one event for each. Later branches change nodes and
+        cells, and a condition on the clock is undefined where its timer does not run."""
         self._status_tests: Container[int] = tables.status_tests if isinstance(system, System) else ()
         self._branches: dict[tuple[int, int], Branches] = {}
         self._operations: dict[Hashable, Operation] = {}
@@ -378,6 +380,10 @@ class ModelAdapter:
         """Return the remaining faults of each kind, given a value of the part ``budgets``."""
         assert self.budgets is not None
         return dict(zip(FAULT_KINDS, self.values(self.budgets)[value], strict=True))
+
+    def is_spent(self, kind: str, value: int) -> bool:
+        """Return whether a value of the part ``budgets`` allows no further fault of a kind."""
+        return not self.faults_left(value)[kind]
 
     # Worlds.
 

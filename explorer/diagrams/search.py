@@ -7,6 +7,7 @@ import time
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from everyway.explorer.growth import Growth
@@ -242,11 +243,21 @@ class DiagramSearch(BoundedSearch):
         if self._is_counted:
             return
         with suppress(MemoryError):
-            self.statistics.states = max(self.statistics.states, space.manager.estimate(space.reached))
+            self._estimate_statistics(space)
         # Counting may take long. Every event that saturation has learned was enabled at least once.
         _count_actions(
             self.statistics, Counter(event.action for _, events in space.groups() for event in events)
         )
+
+    def _estimate_statistics(self, space: StateSpace) -> None:
+        """Count the states of a stopped search, and those without faults left, in little time and memory."""
+        model, manager, statistics = space.model, space.manager, self.statistics
+        manager.poll = lambda: None  # a limit has been reached already
+        statistics.states = max(statistics.states, manager.estimate(space.reached))
+        if model.budgets is not None:
+            for kind in (kind for kind, budget in model.faults_left(0).items() if budget):
+                is_spent = space.events.where({model.budgets: partial(model.is_spent, kind)})
+                statistics.spent[kind] = manager.estimate(space.reached.image(is_spent))
 
     def verdicts(self) -> tuple[Verdict, ...]:
         """Return what is known about each property."""

@@ -1,9 +1,11 @@
 """The diagram engine gives the reference explorer's counts and verdicts on small random models."""
 
-from contextlib import ExitStack
+import asyncio
+from contextlib import ExitStack, suppress
 from itertools import pairwise
 from unittest import mock
 
+import pytest
 from attrs import evolve, frozen
 from generated_systems import Case, Scripted, cases
 from hypothesis import event
@@ -12,7 +14,8 @@ from random_cases import tried
 from test_shared_variables_against_the_reference import Ruled, promises, rules
 from test_tables_against_the_reference import Question, properties_for
 
-from everyway import Faults, Limits, Network, Timeouts, always, every_step
+from everyway import Faults, Limits, Network, Protocol, System, Timeouts, always, every_step, recoverable
+from everyway.code import client, service
 from everyway.explorer import Exploration
 from everyway.explorer.diagrams import mdd, predicates, search
 from everyway.explorer.diagrams.adapter import UnsupportedError
@@ -140,3 +143,45 @@ def test_shared_variables_have_the_same_counts_and_verdicts(rules, firsts, setti
     properties.append(no_deadlock(lambda state: state.cells[0] == 0))
     reference = Exploration(model, properties, limits=FEW).run()
     assert_same(reference, saturated(model, properties, setting))
+
+
+class Log:
+    def __init__(self):
+        self.notes = ()
+
+    def note(self, text):
+        self.notes += (text,)
+
+
+async def impatient(log):
+    with suppress(TimeoutError):
+        await asyncio.wait_for(log.note("early"), 1)
+    await asyncio.sleep(2)
+    await log.note("late")
+
+
+async def sleepy(log):
+    await asyncio.sleep(1)
+    await log.note("sleepy")
+
+
+@frozen
+class Sleepers(Protocol):
+    def nodes(self):
+        return {"a": client(impatient, log="log"), "b": client(sleepy, log="log"), "log": service(Log)}
+
+
+@pytest.mark.parametrize(
+    "faults",
+    [
+        Faults(),
+        *(pytest.param(Faults(**{kind: 1}), marks=pytest.mark.slow) for kind in ("losses", "premature")),
+    ],
+)
+def test_code_with_timers_has_the_same_counts_and_verdicts(faults):
+    properties = [
+        always(lambda world: world["log"].notes[-2:] != ("late", "sleepy"), name="in order"),
+        recoverable(lambda world: len(world["log"].notes) == 3, name="all noted"),
+    ]
+    reference = Exploration(System(Sleepers(), faults), properties).run()
+    assert_same(reference, saturated(reference.system, properties, "default"))

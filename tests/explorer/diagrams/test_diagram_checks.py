@@ -20,7 +20,7 @@ from everyway import (
     possible,
 )
 from everyway.cli.program import app
-from everyway.explorer.diagrams import events, mdd, search, selection
+from everyway.explorer.diagrams import events, mdd, search, selection, verdicts
 from everyway.explorer.diagrams.search import DiagramSearch
 from everyway.invariants.atomic_commit import agreement
 from everyway.invariants.consistency import EverSeen
@@ -308,6 +308,15 @@ def test_a_limit_on_work_keeps_violations_and_proves_nothing():
     assert [verdict.outcome for verdict in first.verdicts()] == [Outcome.VIOLATED, Outcome.UNKNOWN]
     assert not first.is_complete
     assert first.statistics.states == second.statistics.states > 30
+
+
+@pytest.mark.usefixtures("_short_stages")
+def test_a_stopped_search_counts_the_states_in_which_a_budget_is_used_up():
+    system = System(TwoPhaseCommit(), Faults(crashes=1), timeouts="early")
+    stopped = DiagramSearch(system, max_work=0.85 * DiagramSearch(system).run().work).run()
+    worlds = verdicts.Worlds(stopped.space, stopped.space.reached)
+    assert not stopped.is_complete
+    assert stopped.statistics.spent["crashes"] == sum(not all(world.up) for world in worlds) > 0
 
 
 def test_a_limit_also_stops_the_choice_of_the_variable_order():
