@@ -166,6 +166,8 @@ class _Analysis:
             ):
                 parts = [(loop.elt, one) for one in scope.iterations(loop.generators)]
                 found = self._deciding(parts, is_true, name == "any")
+            case ast.Call(func=ast.Name(id="all" | "any" as name), args=[ast.List() | ast.Tuple() as items]):
+                found = self._deciding([(one, scope) for one in items.elts], is_true, name == "any")
             case ast.Call() | ast.Attribute() if self.depth < MAX_CALL_DEPTH and isinstance(value, bool):
                 found = self._helper(expression, scope).conditions
         return found or _condition(expression, scope, is_true)
@@ -178,7 +180,8 @@ class _Analysis:
             deciding = [part for part in parts if _has_truth(partial(part[1].evaluate, part[0]), is_true)]
             lasting = (part for part in deciding if self._lasts(*part, is_true))
             parts = [next(lasting, deciding[0])]
-        return tuple(one for part in parts for one in self.conditions(*part))
+        found = tuple(one for part in parts for one in self.conditions(*part))
+        return tuple(one for one in found if one.operands) or found
 
     def _lasts(self, expression: ast.expr, scope: Scope, is_true: bool) -> bool:
         origin = scope.origin(expression)

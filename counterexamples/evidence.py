@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
@@ -155,9 +156,9 @@ def _last_rewrite(write: Cause, steps: Sequence[TraceStep]) -> Cause | None:
 def _describe_queries(predicate: Any, arguments: Sequence[Any]) -> Iterator[str]:
     """Yield a sentence for each of the last queries that a predicate runs, with its rows."""
     if isinstance(arguments[0], World) and any(hasattr(type(node), "query") for node in arguments[0]):
-        yield from list(dict.fromkeys(map(_describe_query, invoke(predicate, arguments).queries)))[
-            -MAX_QUERIES:
-        ]
+        yield from list(
+            dict.fromkeys(map(_describe_query, invoke(inspect.unwrap(predicate), arguments).queries))
+        )[-MAX_QUERIES:]
 
 
 def _describe_query(query: Query) -> str:

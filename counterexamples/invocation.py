@@ -63,7 +63,7 @@ def invoke(function: Callable[..., Any], arguments: Mapping[str, Any] | Sequence
         if not frames and frame.f_code is getattr(function, "__code__", frame.f_code):
             frames.append(frame)
             return trace_function
-        is_query = frame.f_code.co_name == "query" and {"sql", "parameters"} <= frame.f_locals.keys()
+        is_query = frame.f_code.co_name == "query" and {"sql", "parameters"} <= set(frame.f_locals)
         return trace_query if is_query and isinstance(frame.f_locals.get("self"), Node) else None
 
     def trace_function(frame: FrameType, event: str, _: Any) -> Any:

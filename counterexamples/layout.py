@@ -291,7 +291,7 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
 def _describe_causes(trace: Trace) -> Iterator[str]:
     """Yield a sentence with the steps that wrote the wrong values, if these are known."""
     if any(cause.field for cause in trace.blame):
-        yield f"Caused by {'; '.join(describe_causes(trace))}."
+        yield f"Caused by {'; '.join(describe_causes(trace)).removeprefix('at ')}."
 
 
 def _writes_width(writes: Sequence[Sequence[str]]) -> float:

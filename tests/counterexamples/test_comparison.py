@@ -99,6 +99,8 @@ def with_a_limit(limit, world):
             lambda w: sum(n.pings for n in w.nodes(Receiver)) + max(n.seen for n in w.nodes(Receiver)) < 2,
             "sum(n.pings for …) + max(n.seen for …) < 2 failed: 1 + 1 < 2.",
         ),
+        (lambda w: all([w["C"].pings == 0, w["B"].pings == 0]), "B.pings == 0 failed: B.pings = 1."),
+        (lambda w: not any(n is not w["C"] and n.pings for n in w.nodes(Receiver)), "B.pings = 1."),
         (with_locals, "total < 1 failed: total = 1."),
         (with_a_loop, "B.pings > 0 is true: B.pings = 1."),
         (with_an_accumulator, "pinged = (B)."),
