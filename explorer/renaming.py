@@ -20,33 +20,60 @@ from everyway.language.equality import difference_of
 
 MAX_CACHED_VALUES = 10_000
 """Maximum number of serialised values in a cache."""
-_ATOMS = (bool, int, float, type(None), bytes)
+_ATOMS: frozenset[type] = frozenset({bool, int, float, type(None), bytes})
 _ADDRESS = re.compile(" at 0x[0-9a-fA-F]+")
 
 
 def rename_nodes(value: Any, names: Mapping[str, str], part: Callable[[Any], Any] | None = None) -> Any:
     """Return a value with node names replaced. ``part`` renames its components; the default is this function."""
-    if isinstance(value, str):
-        return value if isinstance(value, Enum) else names.get(value, value)
-    if isinstance(value, (*_ATOMS, Enum)):
+    kind: Any = type(value)
+    if kind is str:
+        return names.get(value, value)
+    if kind in _ATOMS:
         return value
-    part = part or partial(rename_nodes, names=names)
-    if isinstance(value, tuple):
-        items = list(map(part, value))
-        if not any(map(is_not, items, value)):
-            return value
-        return type(value)(*items) if hasattr(value, "_fields") else tuple(items)
-    if isinstance(value, frozenset):
-        others = frozenset(map(part, value))
-        return value if others == value else others
-    if attrs.has(type(value)):
-        changes = {}
-        for name, alias in _fields_of(value):
-            before = getattr(value, name)
-            if type(before) not in _ATOMS and (after := part(before)) is not before:
-                changes[alias] = after
-        return attrs.evolve(value, **changes) if changes else value
+    return _renamer(kind)(value, names, part or partial(rename_nodes, names=names))
+
+
+Renamer = Callable[[Any, Mapping[str, str], Callable[[Any], Any]], Any]
+"""``rename_nodes`` for the values of one class."""
+
+
+@cache
+def _renamer(kind: Any) -> Renamer:
+    if issubclass(kind, (*_ATOMS, Enum)):
+        return _unchanged
+    if issubclass(kind, str):
+        return lambda value, names, _: names.get(value, value)
+    if issubclass(kind, tuple):
+        return _rename_tuple
+    if issubclass(kind, frozenset):
+        return _rename_set
+    return _rename_fields if attrs.has(kind) else _unchanged
+
+
+def _unchanged(value: Any, *_: Any) -> Any:
     return value
+
+
+def _rename_tuple(value: Any, _: Mapping[str, str], part: Callable[[Any], Any]) -> Any:
+    items = list(map(part, value))
+    if not any(map(is_not, items, value)):
+        return value
+    return type(value)(*items) if hasattr(value, "_fields") else tuple(items)
+
+
+def _rename_set(value: Any, _: Mapping[str, str], part: Callable[[Any], Any]) -> Any:
+    others = frozenset(map(part, value))
+    return value if others == value else others
+
+
+def _rename_fields(value: Any, _: Mapping[str, str], part: Callable[[Any], Any]) -> Any:
+    changes = {}
+    for name, alias in _fields_of(value):
+        before = getattr(value, name)
+        if type(before) not in _ATOMS and (after := part(before)) is not before:
+            changes[alias] = after
+    return attrs.evolve(value, **changes) if changes else value
 
 
 IDENTITY: Mapping[str, str] = {}
@@ -92,14 +119,14 @@ class RenamingCache:
 
     def under(self, names: Mapping[str, str], value: Any) -> Any:
         """Return the renamed value without interning it."""
-        kind = type(value)
+        kind: Any = type(value)
         if kind is str:
             return names.get(value, value)
         if kind in _ATOMS:
             return value
         found = self._renamed.get((id(value), id(names)))
         if found is None:
-            after = rename_nodes(value, names, partial(self.under, names))
+            after = _renamer(kind)(value, names, partial(self.under, names))
             found = self._renamed[id(value), id(names)] = after, value, names
         return found[0]
 

@@ -106,44 +106,23 @@ class Canonicalizer:
         while before != len(tables.channels):
             # Close the set of channels under swaps.
             before = len(tables.channels)
-            for sender, to in list(tables.channels):
+            for part in list(tables.channels.values()):
                 for column in self._group.swappable_columns():
-                    tables.channel(self._swapped(column, sender), self._swapped(column, to))
+                    self._group.swapped_part(part, column)
         first, count = self._swaps.shape[1], len(model.parts)
-        ends = {part: ends for ends, part in tables.channels.items()}
         self._swaps = np.hstack([self._swaps, np.zeros((len(self._columns), count - first, 2), np.int64)])
         for part in range(first, count):
             for column in self._group.swappable_columns():
-                to = self._part_after(column, part, ends.get(part))
+                to = self._group.swapped_part(part, column)
                 self._swaps[column, part] = (
                     model.add_lookup(part, partial(self._renumbered, part, to, column)),
                     to,
                 )
 
-    def _swapped(self, column: int, i: int) -> int:
-        one, other = self._columns[column : column + 2]
-        return other if i == one else one if i == other else i
-
-    def _part_after(self, column: int, part: int, ends: tuple[int, int] | None) -> int:
-        """Return the part that receives a part's value in a swap."""
-        if ends is not None:
-            return self._tables.channel(self._swapped(column, ends[0]), self._swapped(column, ends[1]))
-        if part in self._tables.cells:
-            return self._tables.cells[
-                self._group.renamed_cell(self._tables.cells.index(part), self._group.swap(column))
-            ]
-        return self._swapped(column, part) if part < len(self._tables.nodes) else part
-
     def _renumbered(self, part: int, to: int, column: int, value: int) -> int:
         """Return the number, in part ``to``, of a part's value after a swap."""
         held = self._model.parts[part].values[value]
-        names = self._group.swap(column)
-        after = (
-            self._group.renamed_side(held, names)
-            if part == self._tables.partition
-            else self._group.aliases.under(names, held)
-        )
-        return self._model.number(to, after)
+        return self._model.number(to, self._group.swapped_value(part, column, held))
 
     def _views(self, part: int, column: int, values: Sequence[Any]) -> list[int]:
         """Return what some values of a part add to a node's signature."""

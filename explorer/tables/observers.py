@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Sequence
-from typing import Any
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from functools import partial
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from everyway.explorer.reads import Read
 from everyway.explorer.recording import Recorder
+from everyway.explorer.renaming import IDENTITY
 from everyway.language.observer import Event, Observer
 
 from .arrays import GrowingArray, distinct
@@ -17,6 +19,23 @@ from .parts import ProtocolParts
 from .symmetry import WORDING, WORDING_FIELDS, NotSymmetricError, Symmetry
 
 UNKNOWN = -1
+Reads = tuple[Read, ...]
+_ACTOR = Read(0, "action", 0, "node")
+"""Counts as read by every call, because it determines the class and the name of the node."""
+
+
+class _Call(NamedTuple):
+    """One call of an observer."""
+
+    memory: Observer
+    event: Event
+    result: Observer
+    fields: tuple[str, ...]
+    """The observer's own fields that it read."""
+
+
+class _NewReadError(Exception):
+    """The observer has read something new of a step, so the kinds of steps must be numbered again."""
 
 
 class ObserverTable:
@@ -32,7 +51,11 @@ class ObserverTable:
         self._symmetry = symmetry
         self._tables, self._model, self.part = tables, tables.model, tables.observers[number]
         self._name = tables.system.roster.observers[number]
-        self._reads = {Read(0, "action", 0, "node"): None}  # also determines the node's class and name
+        self._reads = {_ACTOR: None}
+        self._results: dict[tuple[Reads, tuple[str, ...]], dict[Hashable, Observer | None]] = {}
+        """The results of all calls: by their reads of the step and of the observer's own fields, and then by the values
+        read. None means that the step was ignored. Unlike ``_known``, this is not cleared by a new read, and with
+        symmetry it may hold results whose orbit has not been checked."""
         self._learn = tables.model.journaled(self._evaluate)
         self._clear()
 
@@ -46,6 +69,10 @@ class ObserverTable:
         self._ignored: dict[int, tuple[tuple[str, ...], Hashable]] = {}
         """For each kind of step that the observer ignored, its own fields that it read and their values. It ignores
         that kind again whenever these values are the same."""
+        self._representatives: dict[int, Event] = {}
+        """With symmetry: one step of each kind."""
+        self._renamed: dict[tuple[int, int], tuple[Event, object]] = {}
+        """By ``id()`` of a step and of a permutation: the representative of the image, and both, to keep them alive."""
 
     def see(self, rows: Rows, moves: Numbers) -> None:
         """Update the observer's part in the target rows of some steps, in place."""
@@ -86,13 +113,7 @@ class ObserverTable:
         return kinds
 
     def _kind(self, event: Event) -> int:
-        seen: list[Any] = [event.before is None, event.after is None]
-        for read in self._reads:
-            held = event.action if read.part == "action" else event.after if read.world else event.before
-            # The field may be one of another class of nodes.
-            value = getattr(held, read.field, None) if read.field else held
-            seen.append((type(value), value))
-        return self._kinds.setdefault(tuple(seen), len(self._kinds))
+        return self._kinds.setdefault(_view(event, self._reads), len(self._kinds))
 
     def _event(self, move: int) -> Event:
         before = after = None
@@ -107,42 +128,92 @@ class ObserverTable:
         memory, event = self._model.parts[self.part].values[seen >> 32], self._event(seen & 0xFFFFFFFF)
         if self._after(seen >> 32 << 32 | self._kind(event)) != UNKNOWN:  # an earlier query computed it
             return
-        before, symmetry, is_asked = len(self._reads), self._symmetry(), True
-        self._own_reads: dict[str, None] = {}
         with self._tables.time_limit:
-            if symmetry is not None:
-                is_asked = symmetry.check_observation(self._name, memory, event, self._observed)
-            (remembered,) = self._observed([(memory, event)], is_kept=True)
-        if len(self._reads) > before:
-            self._clear()
-        kind = self._kind(event)
-        self._known[seen >> 32 << 32 | kind] = self._model.number(self.part, remembered)
-        if remembered is memory and is_asked:
-            fields = tuple(self._own_reads)
-            self._ignored[kind] = fields, _values(memory, fields)
+            if (symmetry := self._symmetry()) is None:
+                orbit = [call := self._call(memory, event)]
+            else:
+                call, orbit = self._call_on_orbit(symmetry, memory, event)
+        self._known[seen >> 32 << 32 | self._kind(event)] = self._model.number(self.part, call.result)
+        if all(one.result is one.memory for one in orbit):
+            fields = tuple({field: None for one in orbit for field in one.fields})
+            self._ignored |= {self._kind(one.event): (fields, _values(one.memory, fields)) for one in orbit}
 
-    def _observed(self, calls: Sequence[tuple[Observer, Event]], *, is_kept: bool = False) -> list[Observer]:
-        """Return the observer's next values for pairs of a previous value and an event, and record its reads."""
+    def _call_on_orbit(self, symmetry: Symmetry, memory: Observer, event: Event) -> tuple[_Call, list[_Call]]:
+        """Return the call for a step, and the calls for its orbit unless that had been checked before."""
+        orbit: list[_Call] = []
+
+        def observe(memory: Observer, event: Event) -> Observer:
+            reads = len(self._reads)
+            orbit.append(self._call(memory, event))
+            if len(self._reads) > reads:
+                raise _NewReadError
+            return orbit[-1].result
+
+        rename = partial(self._renamed_event, symmetry)
+        while True:
+            try:
+                is_new = symmetry.check_observation(self._name, memory, event, rename, observe)
+                checked = orbit[:] if is_new else []
+                observe(memory, event)
+                return orbit[-1], checked
+            except _NewReadError:
+                orbit.clear()
+
+    def _renamed_event(self, symmetry: Symmetry, event: Event, names: Mapping[str, str]) -> Event:
+        """Return the representative of a renamed step."""
+        if names is IDENTITY:
+            return self._representatives.setdefault(self._kind(event), event)
+        if (key := (id(event), id(names))) not in self._renamed:
+            renamed = symmetry.event_in_order(symmetry.aliases.of(event, names))
+            self._renamed[key] = self._renamed_event(symmetry, renamed, IDENTITY), (event, names)
+        return self._renamed[key][0]
+
+    def _call(self, memory: Observer, event: Event) -> _Call:
+        """Call the observer, unless an earlier call agrees with this one on everything that it read."""
+        for (reads, fields), results in self._results.items():
+            if (key := (_view(event, reads), _values(memory, fields))) in results:
+                result = results[key]
+                return _Call(memory, event, memory if result is None else result, fields)
+        reads, fields = self._record(memory, event)
+        # Call again with the originals: the stored result must not contain recording copies.
+        result = self._tables.system.observed(self._name, memory, event)
+        fields = fields if result is memory else ("",)
+        results = self._results.setdefault((reads, fields), {})
+        results[_view(event, reads), _values(memory, fields)] = None if result is memory else result
+        return _Call(memory, event, result, fields)
+
+    def _record(self, memory: Observer, event: Event) -> tuple[Reads, tuple[str, ...]]:
+        """Return what the observer reads of a step, and of its own fields. A new read changes the kinds of steps."""
         system, recorder = self._tables.system, Recorder()
-        for memory, event in calls:
-            nodes = [
-                None if node is None else recorder.copy(number, "node", 0, node)
-                for number, node in enumerate((event.before, event.after))
-            ]
-            watched = Event(recorder.copy(0, "action", 0, event.action), *nodes)
-            # Not stored, because hashing the result would count as reading all of it.
-            system.observed(self._name, recorder.copy(0, "observer", 0, memory), watched, is_kept=False)
-        reads = recorder.reads
-        self._own_reads |= {read.field: None for read in reads if read.part == "observer"}
-        self._reads |= {read: None for read in reads if read.part != "observer"}
+        nodes = [
+            None if node is None else recorder.copy(number, "node", 0, node)
+            for number, node in enumerate((event.before, event.after))
+        ]
+        watched = Event(recorder.copy(0, "action", 0, event.action), *nodes)
+        # Not stored, because hashing the result would count as reading all of it.
+        system.observed(self._name, recorder.copy(0, "observer", 0, memory), watched, is_kept=False)
+        reads = tuple(sorted({_ACTOR, *(read for read in recorder.reads if read.part != "observer")}))
+        if not self._reads.keys() >= set(reads):
+            self._reads |= dict.fromkeys(reads)
+            self._clear()
         if self._symmetry() is not None and any(
             read.part == "action" and (not read.field or read.field in WORDING_FIELDS) for read in self._reads
         ):
             raise NotSymmetricError(f"the observer {self._name} reads {WORDING}")
-        # Call again with the originals: the stored result must not contain recording copies.
-        return [system.observed(self._name, *one_call, is_kept=is_kept) for one_call in calls]
+        return reads, tuple(sorted(read.field for read in recorder.reads if read.part == "observer"))
 
 
-def _values(memory: Observer, fields: Sequence[str]) -> Hashable:
-    """Return some fields of an observer; an empty field name stands for the whole observer."""
-    return tuple([getattr(memory, field) if field else memory for field in fields])
+def _view(event: Event, reads: Iterable[Read]) -> Hashable:
+    """Return the values of some reads of a step."""
+    seen: list[Any] = [event.before is None, event.after is None]
+    for read in reads:
+        held = event.action if read.part == "action" else event.after if read.world else event.before
+        # The field may be one of another class of nodes.
+        value = getattr(held, read.field, None) if read.field else held
+        seen += type(value), value
+    return tuple(seen)
+
+
+def _values(memory: Observer, fields: Sequence[str]) -> tuple[Any, ...]:
+    """Return the class and some fields of an observer; an empty field name stands for the whole observer."""
+    return type(memory), *[getattr(memory, field, None) if field else memory for field in fields]

@@ -63,6 +63,24 @@ def find_orbit(
     return orbit
 
 
+def find_orbit_by_swaps(
+    first: T, swaps: Sequence[Names], rename: Callable[[T, Names], T], key_of: Callable[[T], Hashable]
+) -> Orbit[T]:
+    """Like ``find_orbit``, without a limit. A swap is its own inverse, so each edge is listed in one direction only."""
+    orbit = Orbit({key_of(first): first}, [])
+    waiting, reached = list(orbit.members.items()), set[tuple[Hashable, int]]()
+    for key, member in waiting:
+        for number, names in enumerate(swaps):
+            if (key, number) not in reached:
+                there = key_of(other := rename(member, names))
+                orbit.edges.append((key, names, there))
+                reached.add((there, number))
+                if there not in orbit.members:
+                    orbit.members[there] = other
+                    waiting.append((there, other))
+    return orbit
+
+
 def view_of(reads: Sequence[Read], worlds: Sequence[Any], action: Any) -> Hashable:
     """Return the values of some reads in a state, or in the states before and after an action."""
     values = [_value(read, action if read.part == "action" else worlds[read.world]) for read in reads]

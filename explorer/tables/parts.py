@@ -17,7 +17,7 @@ from everyway.explorer.recording import Recorder
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.faults import FAULT_KINDS
 from everyway.language.message import Envelope
-from everyway.language.network import Mailbox
+from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
 from everyway.language.system import System
 from everyway.language.world import World
@@ -53,7 +53,8 @@ class ProtocolParts:
         """Returns which states are within the model's boundary, if it has one. Set by ``PropertyTables``."""
         self._is_down = [GrowingArray(np.bool_) for _ in self.names]
         """For each node and each of its values, whether the node is down."""
-        self._mailboxes: dict[tuple[tuple[int, int, int], ...], Mailbox] = {}
+        self._mailboxes: dict[tuple[tuple[int, int], ...], Mailbox] = {}
+        """By the sender and the ``id()`` of each link, which the mailbox keeps alive."""
         faults, model = system.faults, self.model
         self.can_crash = bool(faults.crashes)
         first = next(iter(system.initial()))
@@ -132,12 +133,15 @@ class ProtocolParts:
         """Decode rows for the evaluation of properties."""
         return self.worlds_from(self.model.layout.unpacked(rows))
 
-    def worlds_from(self, numbers: Sequence[Sequence[int]]) -> list[Parts]:
-        """Decode states that are given by their value numbers."""
+    def worlds_from(
+        self, numbers: Sequence[Sequence[int]], images: Sequence[Sequence[Any]] | None = None
+    ) -> list[Parts]:
+        """Decode states that are given by their value numbers, or by their numbers in ``Images.values``."""
         columns = list(zip(*numbers, strict=True))
+        known = images or [part.values for part in self.model.parts]
 
         def values(part: int) -> list[Any]:
-            return list(map(self.model.parts[part].values.__getitem__, columns[part]))
+            return list(map(known[part].__getitem__, columns[part]))
 
         def side_by_side(parts: Sequence[Iterable[Any]]) -> Iterator[tuple[Any, ...]]:
             return zip(*parts, strict=True) if parts else repeat(())
@@ -148,7 +152,7 @@ class ProtocolParts:
             repeat(self.system.roster),
             side_by_side([[value.state for value in node] for node in nodes]),
             side_by_side([[value.is_up for value in node] for node in nodes]),
-            [partial(self._in_flight, some) for some in numbers],
+            [partial(self._in_flight, some, known) for some in numbers],
             values(self.partition),
             values(self.left),
             side_by_side([values(part) for part in self.observers]),
@@ -162,20 +166,19 @@ class ProtocolParts:
         """Return the world for a result of ``worlds_of``."""
         return parts.world()
 
-    def _in_flight(self, numbers: Sequence[int]) -> tuple[Mailbox, ...]:
-        boxes: list[list[tuple[int, int, int]]] = [[] for _ in self.names]
+    def _in_flight(self, numbers: Sequence[int], values: Sequence[Sequence[Any]]) -> tuple[Mailbox, ...]:
+        boxes: list[list[tuple[int, Link]]] = [[] for _ in self.names]
         for (sender, to), part in self.channels.items():
             if part < len(numbers) and numbers[part]:
-                boxes[to].append((sender, part, numbers[part]))
-        return tuple([self._mailbox(tuple(box)) for box in boxes])
+                boxes[to].append((sender, values[part][numbers[part]]))
+        return tuple(map(self._mailbox, boxes))
 
-    def _mailbox(self, links: tuple[tuple[int, int, int], ...]) -> Mailbox:
-        """Return a node's mailbox, given the sender, part and value number of each link to it."""
-        if links not in self._mailboxes:
-            parts = self.model.parts
-            held = [(self.names[sender], parts[part].values[number]) for sender, part, number in links]
-            self._mailboxes[links] = Mailbox(frozenset(held))
-        return self._mailboxes[links]
+    def _mailbox(self, links: Sequence[tuple[int, Link]]) -> Mailbox:
+        """Return a node's mailbox, given the sender and content of each link to it."""
+        key = tuple([(sender, id(link)) for sender, link in links])
+        if key not in self._mailboxes:
+            self._mailboxes[key] = Mailbox(frozenset([(self.names[sender], link) for sender, link in links]))
+        return self._mailboxes[key]
 
     def doomed_bits(self, rows: Rows) -> Rows:
         """Return for each row the bits of the channels in which messages to a crashed node are dropped."""

@@ -22,7 +22,7 @@ from everyway.language.observer import Event
 from everyway.language.shared import Act, Shared, State
 from everyway.language.world import World
 
-from .parts import ProtocolParts
+from .parts import NodeValue, ProtocolParts
 
 
 class NotSymmetricError(Exception):
@@ -65,6 +65,40 @@ class Permutations:
             if self.group_of[column] == self.group_of[column + 1]:
                 yield column
 
+    def compose(self, before: Mapping[str, str], names: Mapping[str, str]) -> dict[str, str]:
+        """Return the permutation ``before``, followed by ``names``, without the names that it leaves unchanged."""
+        moved = {name: before.get(name, name) for name in map(self.tables.names.__getitem__, self.columns)}
+        return {old: new for old, now in moved.items() if (new := names.get(now, now)) != old}
+
+    def swapped_node(self, i: int, column: int) -> int:
+        """Return the position of node i after the swap of a column."""
+        one, other = self.columns[column : column + 2]
+        return other if i == one else one if i == other else i
+
+    def swapped_part(self, part: int, column: int) -> int:
+        """Return the part that receives a part's value in the swap of a column. This may add a channel."""
+        tables = self.tables
+        if part < len(tables.nodes):
+            return self.swapped_node(part, column)
+        if part in tables.cells:
+            return tables.cells[self.renamed_cell(tables.cells.index(part), self.swap(column))]
+        for (sender, to), channel in tables.channels.items():
+            if channel == part:
+                return tables.channel(self.swapped_node(sender, column), self.swapped_node(to, column))
+        return part
+
+    def swapped_value(self, part: int, column: int, value: Any) -> Any:
+        """Return a part's value after the swap of a column."""
+        tables, names, of = self.tables, self.swap(column), self.aliases.of
+        # Nodes and observers are interned, because the checks of handlers and observers rename them too.
+        if part < len(tables.nodes):
+            return NodeValue(of(value.state, names), value.is_up, of(value.initial, names))
+        if part in tables.observers:
+            return of(value, names, tables.system.roster.observers[tables.observers.index(part)])
+        if part == tables.partition:
+            return self.renamed_side(value, names)
+        return self.aliases.under(names, value)
+
     def renamed_cell(self, place: int, names: Mapping[str, str]) -> int:
         """Return the cell that a cell of a variable becomes under a permutation; its key may contain names.
 
@@ -79,11 +113,12 @@ class Permutations:
             raise NotSymmetricError(f"the variable {variable} has a value for {key}, but none for {after}")
         return cells[after]
 
-    def _event_in_order(self, event: Event) -> Event:
-        action = self._in_order(event.action)
+    def event_in_order(self, event: Event) -> Event:
+        """Like ``in_order``, for the action of an event."""
+        action = self.in_order(event.action)
         return event if action is event.action else evolve(event, action=action)
 
-    def _in_order(self, action: Action) -> Action:
+    def in_order(self, action: Action) -> Action:
         """Sort a renamed action's broadcasts, writes and partition sides as the model would have produced them."""
         if isinstance(action, Act) or not (action.sent or action.unsent or action.sides or action.writes):
             return action
@@ -111,7 +146,7 @@ class Permutations:
     def action_renamed(self, action: Action, names: Mapping[str, str], *, in_order: bool = False) -> Action:
         """Return a renamed action; with ``in_order``, its broadcasts are sorted by the new names."""
         taken: Action = self.aliases.of(action, names)
-        return self._in_order(taken) if in_order else taken
+        return self.in_order(taken) if in_order else taken
 
     def part_renamed(self, part: int, names: Mapping[str, str]) -> tuple[int, Callable[[Any], Any]]:
         """Return the part whose value a permutation moves into ``part``, and a function that renames such values."""

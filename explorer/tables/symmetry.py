@@ -12,6 +12,7 @@ import math
 import random
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any
 
 import numpy as np
@@ -30,16 +31,19 @@ from everyway.language.shared import Shared, groups_of
 from everyway.language.system import System
 
 from .canonical import Canonicalizer
-from .orbits import Orbit, find_orbit, generators_of
+from .images import Images
+from .orbits import Orbit, find_orbit, find_orbit_by_swaps, generators_of
 from .parts import ProtocolParts
 from .permutations import NotSymmetricError as NotSymmetricError
 from .permutations import Permutations
 
 Arguments = tuple[Any, ...]
 """The arguments of a handler, an action or an observer."""
+Renaming = Callable[[Arguments, Mapping[str, str]], Arguments]
+"""Renames and interns arguments."""
 
-MAX_FULL_HANDLER_GROUP = 120
-"""Up to 120 permutations (5!), handlers and observers are always called on whole orbits."""
+MAX_LISTED_GROUP = 120
+"""Up to 120 permutations (5!) are all listed, and handlers and observers are always called on whole orbits."""
 MAX_RENAMED_CALLS = 3_000
 """With more permutations: the budget of calls for whole orbits. Handlers and observers each have one."""
 MAX_FULL_PROPERTY_GROUP = 24
@@ -73,7 +77,7 @@ class Symmetry(Permutations):
         self.is_large = self._order > MAX_FULL_PROPERTY_GROUP
         """Whether there are too many permutations to evaluate properties under each."""
         self.generators = generators_of([[tables.names[i] for i in group] for group in self.groups])
-        self._has_call_budget = self._order > MAX_FULL_HANDLER_GROUP
+        self._has_call_budget = self._order > MAX_LISTED_GROUP
         self._calls_left = [MAX_RENAMED_CALLS] * 2
         """The remaining budgets of handlers and of observers."""
         self._closed: set[tuple[Hashable, Arguments]] = set()
@@ -85,6 +89,11 @@ class Symmetry(Permutations):
         self._checked: set[tuple[Hashable, ...]] = set()
         """The calls of handlers and observers that have been checked."""
         self._neighbours_swapped = [self.swap(column) for column in self.swappable_columns()]
+
+    @cached_property
+    def images(self) -> Images | None:
+        """The images of states under all permutations; None if there are too many to list."""
+        return Images(self) if self._order <= MAX_LISTED_GROUP else None
 
     @property
     def sample(self) -> str:
@@ -102,15 +111,8 @@ class Symmetry(Permutations):
             self._sampled.add("the promises")
 
     def _tried_orders(self) -> Iterator[dict[str, str]]:
-        """Yield the permutations to test: all of a small group; otherwise all swaps and as many random ones."""
+        """Yield the permutations from which samples are taken: all swaps, and as many random ones."""
         names = self.tables.names
-        if not self.is_large:
-            for orders in itertools.product(*(itertools.permutations(group) for group in self.groups)):
-                pairs = zip(self.columns, itertools.chain(*orders), strict=True)
-                found = {names[i]: names[j] for i, j in pairs if i != j}
-                if found:
-                    yield found
-            return
         swaps = [pair for group in self.groups for pair in itertools.combinations(group, 2)]
         for i, j in swaps:
             yield {names[i]: names[j], names[j]: names[i]}
@@ -120,14 +122,9 @@ class Symmetry(Permutations):
             yield dict(zip((names[i] for i in self.columns), shuffled, strict=True))
 
     def turns(self, count: int) -> Iterator[tuple[Mapping[str, str], Any]]:
-        """Yield the permutations for ``count`` evaluations of a property, each with the evaluations that use it.
-
-        In a small group every evaluation uses every permutation. In a large one each uses a few, in rotation.
-        """
+        """Yield a sample of permutations for ``count`` evaluations of a property, each with the evaluations that use
+        it. Each evaluation uses a few, in rotation."""
         orders, calls = len(self._orders), np.arange(count)
-        if not self.is_large:
-            yield from ((names, calls) for names in self._orders)
-            return
         for number, names in enumerate(self._orders):
             asked = np.flatnonzero(
                 (number - self._turn - PROPERTY_SAMPLES * calls) % orders < PROPERTY_SAMPLES
@@ -174,7 +171,7 @@ class Symmetry(Permutations):
             self._check_orbit(
                 kind,
                 arguments,
-                lambda calls: [call(*arguments) for arguments in calls],
+                call,
                 self._summary,
                 lambda some: f"{self.tables.names[i]} acts differently when {some} swap names",
             )
@@ -204,7 +201,7 @@ class Symmetry(Permutations):
             self._check_orbit(
                 name,
                 arguments,
-                lambda calls: [call(*one) for one in calls],
+                call,
                 lambda ways, names: frozenset(
                     Counter(id(self.aliases.of(way, names)) for way in ways).items()
                 ),
@@ -220,37 +217,45 @@ class Symmetry(Permutations):
         name: str,
         memory: Observer,
         event: Event,
-        observed: Callable[[Sequence[tuple[Observer, Event]]], Sequence[Observer]],
+        rename_event: Callable[[Event, Mapping[str, str]], Event],
+        observe: Callable[[Observer, Event], Observer],
     ) -> bool:
         """Check that an observer commutes with all permutations for one step.
 
-        Returns whether the observer was called, which happens once per orbit. Raises ``NotSymmetricError`` if the check
-        fails.
+        Args:
+            name: the observer's name.
+            memory: its value before the step.
+            event: the step.
+            rename_event: renames a step; its result may stand for all steps that look the same to the observer.
+            observe: calls the observer.
+
+        Returns False if the orbit had been checked before. Raises ``NotSymmetricError`` if the check fails.
         """
 
-        def in_order(calls: Sequence[tuple[Any, ...]]) -> Sequence[Observer]:
-            return observed([(memory, self._event_in_order(event)) for memory, event in calls])
+        def rename(arguments: Arguments, names: Mapping[str, str]) -> Arguments:
+            of = self.aliases.of
+            return of(arguments[0], names, name), of(rename_event(arguments[1], names))
 
-        sorted_event = self._event_in_order(event)
-        if sorted_event is not event and observed([(memory, event)]) != observed([(memory, sorted_event)]):
+        sorted_event = self.event_in_order(event)
+        if sorted_event is not event and observe(memory, event) != observe(memory, sorted_event):
             raise NotSymmetricError(f"the observer {name} reads {WORDING}")
         return self._check_orbit(
             ("observer", name),
-            (memory, event),
-            in_order,
+            (memory, sorted_event),
+            observe,
             lambda memory, names: id(self.aliases.of(memory, names, name)),
             lambda some: f"the observer {name} tells {some} apart",
-            owner=name,
+            rename_observation=rename,
         )
 
     def _check_orbit(
         self,
         kind: Hashable,
         arguments: tuple[Any, ...],
-        call: Callable[[Sequence[tuple[Any, ...]]], Sequence[Any]],
+        call: Callable[..., Any],
         summary: Callable[[Any, Mapping[str, str]], Hashable],
         describe: Callable[[str], str],
-        owner: str = "",
+        rename_observation: Renaming | None = None,
         rename_need: Callable[[Any, Mapping[str, str]], Any] | None = None,
     ) -> bool:
         """Check that permuting the arguments of a call permutes its result.
@@ -262,18 +267,18 @@ class Symmetry(Permutations):
         """
         if len(self.aliases) > MAX_CACHED_RENAMINGS:
             self.aliases, self._checked = self._new_aliases(), set()
-        aliases = self.aliases
-        first = tuple([aliases.of(value, IDENTITY, owner) for value in arguments])
+        rename = rename_observation or self._renamed_arguments
+        first = rename(arguments, IDENTITY)
         if (kind, *map(id, first)) in self._checked or (self._closed and (kind, first) in self._closed):
             return False
-        (calls, swaps), is_whole = self._orbit_of(first, owner)
-        results = dict(zip(calls, call(list(calls.values())), strict=True))
+        (calls, swaps), is_whole = self._orbit_of(first, rename, is_observer=bool(rename_observation))
+        results = {key: call(*one) for key, one in calls.items()}
         for key, answer in results.items():
             if isinstance(answer, NeedsCell):
                 orders: dict[Hashable, Mapping[str, str]] = {_identities(first): IDENTITY}
                 for before, names, there in swaps:
                     if there not in orders:
-                        orders[there] = self._then(orders[before], names)
+                        orders[there] = self.compose(orders[before], names)
                 back = {new: old for old, new in orders[key].items()}
                 raise _MoreToReadError((rename_need or self.renamed_cell)(answer.place, back))
         summaries = {key: summary(answer, IDENTITY) for key, answer in results.items()}
@@ -287,17 +292,24 @@ class Symmetry(Permutations):
             self._closed.update((kind, one) for one in tried)
         return True
 
-    def _orbit_of(self, first: Arguments, owner: str) -> tuple[Orbit[Arguments], bool]:
+    def _renamed_arguments(self, arguments: Arguments, names: Mapping[str, str]) -> Arguments:
+        of = self.aliases.of
+        return tuple([of(value, names) for value in arguments])
+
+    def _orbit_of(
+        self, first: Arguments, renamed: Renaming, *, is_observer: bool
+    ) -> tuple[Orbit[Arguments], bool]:
         """Return the orbit of a call's arguments, or a sample of it; and whether it is the whole orbit."""
 
         def rename(arguments: Arguments, names: Mapping[str, str]) -> list[Arguments]:
-            return [tuple([self.aliases.of(value, names, owner) for value in arguments])]
+            return [renamed(arguments, names)]
 
+        whole: Orbit[Arguments] | None
         if not self._has_call_budget:
-            whole = find_orbit(first, self._neighbours_swapped, rename, _identities, math.inf)
-        elif budget := self._calls_left[bool(owner)]:
+            whole = find_orbit_by_swaps(first, self._neighbours_swapped, renamed, _identities)
+        elif budget := self._calls_left[is_observer]:
             whole = find_orbit(first, self.generators, rename, _identities, budget)
-            self._calls_left[bool(owner)] -= budget if whole is None else len(whole.members) - 1
+            self._calls_left[is_observer] -= budget if whole is None else len(whole.members) - 1
         else:
             whole = None
         if whole is not None:
@@ -305,41 +317,39 @@ class Symmetry(Permutations):
         self._sampled.add("the model")
         some = Orbit({_identities(first): first}, [])
         for names in self._orders_for(first):
-            [other] = rename(first, names)
+            other = renamed(first, names)
             some.members.setdefault(_identities(other), other)
             some.edges.append((_identities(first), names, _identities(other)))
         return some, False
 
-    def _then(self, before: Mapping[str, str], names: Mapping[str, str]) -> dict[str, str]:
-        """Compose two permutations: ``before``, then ``names``."""
-        everyone = (self.tables.names[i] for i in self.columns)
-        return {name: names.get(now, now) for name in everyone for now in [before.get(name, name)]}
-
     def _summary(self, outcomes: Sequence[HandlerOutcome], names: Mapping[str, str]) -> Hashable:
         """Return a comparable form of permuted outcomes. It ignores their order, which may depend on names."""
-        if not outcomes:  # the common case
-            return ()
+        if len(outcomes) < 2:  # the common case
+            return self._step(outcomes[0], names) if outcomes else ()
+        return frozenset(Counter([self._step(outcome, names) for outcome in outcomes]).items())
+
+    def _step(self, outcome: HandlerOutcome, names: Mapping[str, str]) -> Hashable:
+        """Return a comparable form of one permuted outcome."""
+        action, of = outcome.action, self.aliases.of
 
         def under(value: Any) -> int:
-            return id(self.aliases.of(value, names))
+            return id(of(value, names))
 
-        steps = Counter(
-            (
-                outcome.action.handler,
-                outcome.action.chance,
-                under(outcome.state),
-                self._put(outcome.action, under),
-                frozenset(names.get(name, name) for name in outcome.awaited),
-                frozenset((self._put(cut, under), cut.wrote) for cut in outcome.interrupted),
-                frozenset(map(under, outcome.action.writes)),
-                frozenset(under(self.tables.layout.cells[place]) for place in outcome.touched),
-            )
-            for outcome in outcomes
+        step = action.handler, action.chance, under(outcome.state), self._put(action, under)
+        if not (outcome.awaited or outcome.interrupted or action.writes or outcome.touched):
+            return step
+        return (
+            step,
+            frozenset(names.get(name, name) for name in outcome.awaited),
+            frozenset((self._put(cut, under), cut.wrote) for cut in outcome.interrupted),
+            frozenset(map(under, action.writes)),
+            frozenset(under(self.tables.layout.cells[place]) for place in outcome.touched),
         )
-        return frozenset(steps.items())
 
     def _put(self, action: Action, under: Callable[[Any], int]) -> Hashable:
         """Return a comparable form of a step's messages. Their order counts only on ordered networks."""
+        if not action.sent:
+            return ()
         system = self.tables.system
         queues: dict[str, tuple[int, ...]] = {}
         others = []

@@ -20,8 +20,7 @@ from everyway import (
     every_step,
     never,
 )
-from everyway.explorer.tables import properties as promises
-from everyway.explorer.tables import symmetry
+from everyway.explorer.tables import property_orbits, symmetry
 from everyway.explorer.tables.orbits import find_orbit, generators_of
 from everyway.models.gray_lamport import RM, TwoPhase
 
@@ -121,8 +120,8 @@ bounded = always(lambda state: max(state.level.values()) <= 2, name="bounded")
 @pytest.mark.parametrize(
     ("module", "budget", "what"),
     [
-        (promises, "MAX_VIEWS", "the promises"),
-        (promises, "MAX_VIEWS_IN_ALL", "the promises"),
+        (property_orbits, "MAX_VIEWS", "the promises"),
+        (property_orbits, "MAX_VIEWS_IN_ALL", "the promises"),
         (symmetry, "MAX_RENAMED_CALLS", "the model"),
     ],
 )

@@ -1,0 +1,235 @@
+"""The cached results of one property, by the values that it reads.
+
+A predicate runs with its reads recorded (``recording.py``). Its result is valid for every state that agrees on
+everything that the property has ever read. These values form a cache key, which is computed for a whole block at once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Sequence
+from typing import Any
+
+import numpy as np
+
+from everyway.explorer.reads import Read
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.errors import ModelError
+
+from . import kernel
+from .arrays import GrowingArray, RowSet
+from .encoding import attribute
+from .images import Images, Numbering
+from .kernel import KeyField, Numbers, Rows
+from .layout import LayoutChange, RowLayout
+from .protocol import ProtocolTables
+from .symmetry import WORDING, WORDING_FIELDS, NotSymmetricError
+
+PREMISE, FOUND, RAISED = 1, 2, 4
+"""The bits of a result: the premise is true; the property is violated, or the goal reached; it raised an exception."""
+MOVE = 2
+"""The column of ``Cases`` that holds the moves; 0 and 1 hold the states before and after."""
+
+
+Cases = Sequence[Rows]
+"""The inputs of a property, as columns: states; or, for steps, the states before, the states after and the moves."""
+Case = tuple[Sequence[Any], Any, bool]
+"""One decoded input: worlds, an action, and whether it was permuted. A permuted state may be unreachable, so an
+exception there counts as a result rather than an error."""
+
+
+def only(cases: Cases, places: Numbers) -> Cases:
+    """Return the cases at the given positions."""
+    return [column.take(places, 0) for column in cases]
+
+
+class Projection:
+    """Numbers the projections of one part's values, such as one field of a node.
+
+    Args:
+        values: the part's growing list of values.
+        read: the projection.
+        classes: the numbering to share with another part, if any.
+    """
+
+    def __init__(
+        self,
+        values: Sequence[Any],
+        read: Callable[[Any], Hashable],
+        classes: dict[Hashable, int] | None = None,
+    ) -> None:
+        self._values, self.read = values, read
+        self.classes = {} if classes is None else classes
+        self._codes = np.zeros(0, np.int64)
+
+    @property
+    def codes(self) -> Numbers:
+        """The code of each value's projection; -1 if it has not been computed."""
+        if len(self._codes) < len(self._values):
+            more = np.full(len(self._values) * 3 // 2 - len(self._codes) + 1, -1)
+            self._codes = np.concatenate([self._codes, more])
+        return self._codes
+
+    def compute(self, numbers: list[int]) -> None:
+        """Compute the codes of some values."""
+        seen, classes = [self.read(self._values[number]) for number in numbers], self.classes
+        self.codes[numbers] = [classes.setdefault((type(one), one), len(classes)) for one in seen]
+
+
+KeyFields = list[tuple[int, int, Projection]]
+"""The fields of a cache key: for each the column of ``Cases``, the part, and the projection."""
+Place = Callable[[int], tuple[int, int, int]]
+
+
+class PropertyCache:
+    """The cached results of one property.
+
+    Args:
+        prop: the property.
+        tables: the encoded system.
+        projections: the projections so far, which all properties with the same reads share.
+    """
+
+    def __init__(
+        self, prop: Property, tables: ProtocolTables, projections: dict[Hashable, Projection]
+    ) -> None:
+        self.prop, self._tables, self.projections = prop, tables, projections
+        self.recorder = tables.recorder()
+        self.reads: dict[Read, None] = {}
+        self.shown: KeyFields = []
+        self.renamed_fields: dict[tuple[int, bool], KeyFields] = {}
+        """The key fields under each permutation; see ``property_orbits.py``."""
+        self.image_fields: tuple[Images, KeyFields, Numbering] | None = None
+        """The key fields for the numbering of ``Images``, and the numbering of actions by what it reads of them."""
+        self._revision = (0, 0)
+        """The encoding and the number of parts for which the cache is valid."""
+        self.symmetric: set[Hashable] = set()
+        """Under a large symmetry group: the views whose whole orbit is known to have one result."""
+        self.views = 0
+        """The number of views evaluated for that."""
+        self.is_sampled = False
+        """Whether the budget is used up, so that only some permutations are tried."""
+        self.clear()
+
+    def clear(self) -> None:
+        """Clear the cache."""
+        self._answers = GrowingArray(np.int8)
+        self._answers.add([-1])  # the result for keys that are not in the cache
+        self._known, self._layout = RowSet(1), RowLayout.of([])
+        self._widen()
+
+    def _widen(self) -> None:
+        """Lay out the key fields again, so that all codes fit."""
+        wider = RowLayout.of([len(seen.classes) + 1 for _, _, seen in self.shown], self._layout.words)
+        self._known.rewrite(LayoutChange(self._layout, wider))
+        self._layout, self._places = wider, [wider.place(at) for at in range(len(self.shown))]
+
+    def keys(self, place: Place, *seen: tuple[KeyFields, Cases]) -> Rows:
+        """Return the cache key of each state or step.
+
+        Args:
+            place: returns the word, shift and mask of a part in the cases.
+            seen: pairs of key fields and cases; their keys are concatenated.
+        """
+        while True:
+            places = zip(self.shown, self._places, strict=True)
+            if any(len(one.classes) > mask + 1 for (_, _, one), (_, _, mask) in places):
+                self._widen()
+            found = [keys for shown, cases in seen if (keys := self._keys(place, shown, cases)) is not None]
+            if len(found) == len(seen):
+                return found[0] if len(found) == 1 else np.concatenate(found)
+
+    def _keys(self, place: Place, shown: KeyFields, cases: Cases) -> Rows | None:
+        """Return the keys of some cases; None if new codes had to be computed, so that the caller must retry."""
+        key_fields = []
+        for (side, part, seen), (column, left, _) in zip(shown, self._places, strict=True):
+            word, shift, mask = (0, 0, -1) if side == MOVE else place(part)
+            key_fields.append(
+                KeyField(cases[side], cases[side].shape[1], word, shift, mask, column, left, seen.codes)
+            )
+        keys, missing = kernel.keys(key_fields, len(cases[0]), self._known.words)
+        if not missing:
+            return keys
+        for key_field, (_, _, seen) in ((key_fields[at], shown[at]) for at in missing):
+            values = key_field.rows[:, key_field.word] >> key_field.shift & key_field.mask
+            seen.compute(list(set(values[key_field.codes.take(values) < 0].tolist())))
+        return None
+
+    def known(self, rows: Rows) -> Numbers:
+        """Return the cached result for each key; -1 where there is none."""
+        return self._answers.items.take(self._known.find(rows) + 1)
+
+    def learn(self, rows: Rows, answers: Numbers) -> None:
+        """Cache some results."""
+        self._answers.add(np.take(answers, self._known.add(rows)[1]))
+
+    def refresh(self) -> None:
+        """Clear the cache if a new part or encoding may change what the reads return."""
+        tables = self._tables
+        if self._revision != (revision := (tables.encodings, len(tables.model.parts))):
+            if self._revision[0] != revision[0] or any(map(tables.grows, self.reads)):
+                self.symmetric = set()
+                self._rebuild_fields()
+            self._revision = revision
+
+    def note(self, reads: Sequence[Read]) -> bool:
+        """Record the property's reads. If any is new, clear the cache and return True."""
+        symmetry, new = self._tables.symmetry, [read for read in reads if read not in self.reads]
+        if symmetry is not None and any(
+            read.part == "action" and read.field in WORDING_FIELDS for read in new
+        ):
+            raise NotSymmetricError(f"'{self.prop.name}' reads {WORDING}")
+        for read in new:
+            # Under a permutation it reads the same of other nodes.
+            self.reads |= dict.fromkeys([read] if symmetry is None else symmetry.alike(read))
+        if new:
+            self.symmetric = set()
+            self._rebuild_fields()
+        return bool(new)
+
+    def evaluate(self, inputs: Sequence[Case]) -> Numbers | None:
+        """Evaluate the property on decoded cases; return None if it reads something new, which clears the cache."""
+        answers, recorder, results = list[int](), self.recorder, _result_function(self.prop)
+        known = len(recorder.reads)
+        with self._tables.time_limit:
+            for worlds, action, is_renamed in inputs:
+                try:
+                    answers.append(recorder.ask(results, worlds, action))
+                except ModelError:
+                    if not is_renamed:
+                        # Repeat without recording, for a traceback through the user's own code.
+                        plain = [self._tables.decode(world) for world in worlds]
+                        results(*plain, *([] if action is None else [action]))
+                        raise
+                    answers.append(RAISED)
+                if len(recorder.reads) > known and not recorder.reads.keys() <= self.reads.keys():
+                    break
+        return None if self.note(list(recorder.reads)) else np.array(answers, np.int8)
+
+    def _rebuild_fields(self) -> None:
+        """Rebuild the property's key fields from its reads, and clear the cache."""
+        model = self._tables.model
+        self.shown, self.renamed_fields, self.image_fields = [], {}, None
+        for read in self.reads:
+            side = MOVE if read.part == "action" else read.world
+            for part, seen in [(0, attribute(read.field))] if side == MOVE else self._tables.shown(read):
+                if (key := (read._replace(world=0), part)) not in self.projections:
+                    self.projections[key] = Projection(
+                        model.actions if side == MOVE else model.parts[part].values, seen
+                    )
+                self.shown.append((side, part, self.projections[key]))
+        self.clear()
+
+
+def _result_function(prop: Property) -> Callable[..., int]:
+    """Return a function that computes a property's result bits for a state, or for two states and an action."""
+    if prop.kind in (PropertyKind.POSSIBLE, PropertyKind.RECOVERABLE, PropertyKind.ATOM):
+        return lambda world: FOUND if prop.judge(world) is None else 0
+
+    def results(*arguments: Any) -> int:
+        if not prop.is_premise_met(*arguments):
+            return 0
+        return PREMISE if prop.judge(*arguments) is None else PREMISE | FOUND
+
+    if prop.kind is PropertyKind.EVERY_STEP:
+        return lambda before, after, action: results(before, action, after)
+    return results
