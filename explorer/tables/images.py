@@ -6,12 +6,10 @@ these. Images have a numbering of their own, because they must not widen the row
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 
 import numpy as np
-
-from everyway.explorer.renaming import IDENTITY
 
 from .arrays import NONE, GrowingArray
 from .kernel import Numbers, Rows
@@ -40,17 +38,16 @@ class Images:
 
     def __init__(self, group: Permutations) -> None:
         self._group, self._model = group, group.tables.model
-        self.permutations: list[Mapping[str, str]] = [IDENTITY]
-        self._steps: list[tuple[int, int]] = []
+        self.permutations = list(group.permutations())
+        numbers = {frozenset(names.items()): number for number, names in enumerate(self.permutations)}
+        self._steps = [
+            min(
+                (numbers[frozenset(group.compose(names, group.swap(column)).items())], column)
+                for column in group.swappable_columns()
+            )
+            for names in self.permutations[1:]
+        ]
         """For each permutation but the identity: an earlier one, and the column of the swap that follows it."""
-        known: set[Hashable] = {frozenset()}
-        for before, names in enumerate(self.permutations):
-            for column in group.swappable_columns():
-                after = group.compose(names, group.swap(column))
-                if (key := frozenset(after.items())) not in known:
-                    known.add(key)
-                    self.permutations.append(after)
-                    self._steps.append((before, column))
         self._numberings: list[Numbering] = []
         self._targets: dict[int, Numbers] = {}
         self._swapped_parts: dict[tuple[int, int], int] = {}

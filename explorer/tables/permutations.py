@@ -65,6 +65,13 @@ class Permutations:
             if self.group_of[column] == self.group_of[column + 1]:
                 yield column
 
+    def permutations(self) -> Iterator[dict[str, str]]:
+        """Yield all permutations in lexicographic order, each without the names that it leaves unchanged."""
+        names = self.tables.names
+        for orders in itertools.product(*map(itertools.permutations, self.groups)):
+            pairs = zip(self.columns, itertools.chain(*orders), strict=True)
+            yield {names[i]: names[j] for i, j in pairs if i != j}
+
     def compose(self, before: Mapping[str, str], names: Mapping[str, str]) -> dict[str, str]:
         """Return the permutation ``before``, followed by ``names``, without the names that it leaves unchanged."""
         moved = {name: before.get(name, name) for name in map(self.tables.names.__getitem__, self.columns)}
