@@ -15,6 +15,7 @@ Other kinds of search:
 Analyses around a search:
 
 - ``vacuity.py``: what never happened. ``growth.py``: the part of the state that keeps growing.
+- ``bottleneck.py``: the part of the state that makes a search slow.
 - ``purity.py``: impure predicates. ``distance.py``: each state's distance to a violation.
 - ``recording.py``: the parts of a state that a predicate reads.
 - ``provenance.py``: whether a stored search is still valid.

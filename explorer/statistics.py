@@ -11,6 +11,7 @@ from everyway.invariants.property import Broken, Property
 from everyway.language.action import Action, Kind
 from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 
+from .bottleneck import Bottleneck
 from .limits import Limits
 from .stop_reason import StopReason
 from .verdict import Outcome, Verdict
@@ -84,6 +85,8 @@ class Statistics:
     """Whether dead messages were removed from the states."""
     reduction_obstacle: str = field(default="", eq=False)
     """Why they were not, although ``reduce`` asked for it."""
+    bottleneck: Bottleneck | None = field(default=None, eq=False)
+    """The part of the state whose many values make the search slow, if there is one and the engine knows."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""

@@ -7,6 +7,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from everyway.explorer import ProgressCallback, Statistics
+from everyway.language.printable import printable
+
+ADVICE_SECONDS = 2.0
+"""A search that has run this long also shows its bottleneck."""
 
 
 @contextmanager
@@ -15,7 +19,7 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
     if not is_wanted or not sys.stderr.isatty():
         yield None
         return
-    from rich.console import Console
+    from rich.console import Console, Group
     from rich.status import Status
     from rich.text import Text
 
@@ -33,6 +37,9 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
                 counts, where = f"at least {statistics.states:,} states", "decision diagrams"
             if statistics.memory:
                 where += f" · {format_size(statistics.memory)}"
-            status.update(Text(f"{counts} · {where}", no_wrap=True, overflow="ellipsis"))
+            lines = [Text(f"{counts} · {where}", no_wrap=True, overflow="ellipsis")]
+            if statistics.bottleneck and statistics.seconds >= ADVICE_SECONDS:
+                lines.append(Text(printable(str(statistics.bottleneck)), style="dim"))
+            status.update(Group(*lines))
 
         yield show

@@ -57,6 +57,7 @@ def as_json(report: Report) -> dict[str, Any]:
             "memory": statistics.memory,
             "peak_memory": statistics.peak,
             "values": statistics.values,
+            "bottleneck": str(statistics.bottleneck) if statistics.bottleneck else None,
             "interchangeable": statistics.alike or None,
             "asymmetry": statistics.asymmetry or None,
             "told_apart": statistics.asymmetry or None,

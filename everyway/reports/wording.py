@@ -160,6 +160,8 @@ def describe_coverage(report: Report) -> Iterator[str]:
         yield f"not the whole space: {report.stopped}"
         if report.growth:
             yield str(report.growth)
+        if report.stopped_by in RESUMABLE_REASONS and report.statistics.bottleneck:
+            yield str(report.statistics.bottleneck)
         if report.stopped_by in RESUMABLE_REASONS and _has_constraint_that_does_not_prune(report.system):
             yield "state_constraint does not prune the search; define within_boundary for that"
         raised: dict[str, str] = {

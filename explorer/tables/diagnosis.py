@@ -1,0 +1,39 @@
+"""Watches the tables of a running search for a bottleneck; see ``explorer/bottleneck.py``."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from everyway.explorer.bottleneck import MIN_VALUES, Bottleneck, diagnose, is_bottleneck
+
+from .parts import NodeValue
+from .protocol import ProtocolTables
+from .shared import SharedTables
+
+
+class BottleneckFinder:
+    """Finds the part with the most values. Its fields are counted again only when that number has doubled."""
+
+    def __init__(self, tables: ProtocolTables | SharedTables) -> None:
+        self._tables = tables
+        self._diagnosed: dict[int, Bottleneck] = {}
+
+    def find(self, states: int) -> Bottleneck | None:
+        """Return the bottleneck of the search, if it has one after this many states."""
+        tables, parts = self._tables, self._tables.model.parts
+        # A split variable keeps the values that it had before the split, but they are no longer used.
+        split = tables.variables.elements if isinstance(tables, SharedTables) else ()
+        counts = [0 if at in split else len(part.values) for at, part in enumerate(parts)]
+        count = max(counts)
+        if not is_bottleneck(count, states):
+            return None
+        index = counts.index(count)
+        part, known = parts[index], self._diagnosed.get(index)
+        if known is None or count >= 2 * known.values:
+            sample = [
+                value.state if isinstance(value, NodeValue) else value
+                for value in part.values[:: count // MIN_VALUES]
+            ]
+            known = diagnose(part.name, count, sample, is_variable=index in tables.cells)
+            self._diagnosed[index] = known
+        return evolve(known, values=count)
