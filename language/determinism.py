@@ -33,7 +33,7 @@ from .dropped_steps import check_discarded as check_discarded
 from .dropped_steps import discarded_expressions
 from .errors import ModelError
 from .factories import default_factories, omitted_factories
-from .naming import order_key
+from .naming import element_order_key
 
 PURITY_RULE = (
     "The result may depend on nothing but the arguments: no randomness, no clock, no global variable, no object "
@@ -109,7 +109,7 @@ def confirming(confirmed: set[Any], key: Hashable) -> Iterator[None]:
 
 def _reordered_items(items: Iterable[Any]) -> Iterator[Any]:
     _Current.was_used = True
-    forwards: list[Any] = sorted(items, key=order_key)
+    forwards: list[Any] = sorted(items, key=element_order_key)
     match _Current.order:
         case SetOrder.FORWARDS:
             return iter(forwards)

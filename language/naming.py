@@ -97,6 +97,21 @@ def order_key(value: Any) -> tuple[Any, ...]:
     return _order_of(kind)(value)
 
 
+_MAX_CACHED_KEYS = 1 << 12
+_cached_keys: dict[int, tuple[tuple[Any, ...], Any]] = {}
+"""Sort keys by ``id()``, each with its value, so that the id is not reused."""
+
+
+def element_order_key(value: Any) -> tuple[Any, ...]:
+    """``order_key`` with a cache, for immutable values that are sorted again and again, such as elements of sets."""
+    found = _cached_keys.get(id(value))
+    if found is None:
+        if len(_cached_keys) >= _MAX_CACHED_KEYS:
+            _cached_keys.clear()
+        found = _cached_keys[id(value)] = order_key(value), value
+    return found[0]
+
+
 @lru_cache(maxsize=1 << 10)
 def _order_of(kind: Any) -> Callable[[Any], tuple[Any, ...]]:
     """Return the sort key function for values of a type."""

@@ -217,6 +217,58 @@ def leaked_loop_variable(now, who):
     now.level[who] = level or 0
 
 
+def pick_sorted(now, who):
+    now.level[who] = now.pick(sorted(now.box[who]))
+    now.msgs -= {now.pick(list(m for m in now.msgs if is_from(m, who)))}  # noqa: C400
+
+
+def loop_sorted(now, who):
+    for level in sorted(now.box[who]):
+        if level <= now.level[who]:
+            now.level[who] = level
+    now.copy = tuple(m for m in sorted(frozenset(tuples(now, "ping"))) if m[1] == who)
+
+
+def sorted_sets(now, who):
+    """The possible elements are only partially ordered, but the present ones form a chain."""
+    now.spare = frozenset({frozenset(), frozenset({who}), frozenset(PEERS)})
+    now.level[who] = [len(some) for some in sorted(now.spare)][1]
+
+
+def unpack(now, who):
+    now.msgs = frozenset({*now.msgs, ("pong", who)})
+    now.box[who] = frozenset([*now.box[who], now.level[who], *now.box[who]])
+
+
+def post(now, who):
+    now.inbox = now.inbox.put(who, now.inbox[who] | {now.level[who]})
+
+
+def fetch(now, who):
+    level = now.pick(now.inbox.get(who) or ())
+    now.inbox = now.inbox.put(who, now.inbox[who] - {level}).merged({"log": frozenset({level})})
+
+
+def forward(now, who):
+    other = now.pick(PEERS)
+    now.inbox = now.inbox.put(who, now.box[who] | {0}).put(other, now.inbox[who]).without("log")
+    now.box[who] = now.inbox[other]
+
+
+def survey(now, who):
+    if who in now.inbox and len(now.inbox) < 3:
+        now.level[who] = max(len(some) for key, some in now.inbox.items() if key in list(now.inbox)) % 2
+        now.inbox = now.inbox.put("log", (who,))
+
+
+def post_without_a_default(now, who):
+    """Here an empty set is an entry."""
+    old = now.queues[who]
+    now.queues = now.queues.put(who, frozenset() if old is None else old | {now.level[who]})
+    if old and 1 in old:
+        now.queues = now.queues.without(who) if len(old) == 1 else now.queues.put(who, old - {0})
+
+
 GROWING = (ping, note, climb, put, take_any)
 RULES = (
     *(
@@ -243,6 +295,8 @@ RULES = (
     ),
     *(filter_that_raises, leaked_loop_variable),
 )
+MORE_RULES = (pick_sorted, loop_sorted, sorted_sets, unpack)
+RULES_ON_MAPS_OF_SETS = (post, fetch, forward, survey, post_without_a_default)
 
 
 @frozen
@@ -251,7 +305,14 @@ class Mixed(Shared):
 
     def variables(self):
         sets = {"msgs": frozenset(), "box": each(PEERS, frozenset()), "spare": frozenset()}
-        return {"level": each(PEERS, 0), **sets, "table": Map(default=0), "copy": ()}
+        maps = {"inbox": Map(default=frozenset()), "queues": Map()}
+        return {
+            "level": each(PEERS, 0),
+            **sets,
+            "table": Map(default=0),
+            **maps,
+            "copy": (),
+        }
 
     def interchangeable(self):
         return [PEERS]
@@ -297,13 +358,21 @@ def assert_same_as_the_reference(model, properties=PROPERTIES, max_states=250):
     return tables
 
 
-@pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.__name__)
+@pytest.mark.parametrize("rule", RULES + MORE_RULES, ids=lambda rule: rule.__name__)
 def test_each_operation(rule):
     assert_same_as_the_reference(Mixed((rule, *GROWING)), PROPERTIES[:3])
 
 
+@pytest.mark.parametrize("rule", RULES_ON_MAPS_OF_SETS[1:], ids=lambda rule: rule.__name__)
+def test_each_operation_on_a_map_of_sets(rule):
+    tables = assert_same_as_the_reference(Mixed((rule, post, climb)), PROPERTIES[2:4])
+    assert any(element == (PEERS[0], 1, None) for _, element in tables.tables.variables.origins.values())
+
+
 def drawn(seed):
     rng = random.Random(seed)
+    if seed % 4 == 2:
+        return Mixed((post, climb, *rng.sample(RULES_ON_MAPS_OF_SETS[1:], 2), rng.choice(MORE_RULES[2:])))
     return Mixed((ping, *rng.sample(GROWING[1:], 2), *rng.sample(RULES, 3)))
 
 
@@ -317,7 +386,7 @@ def test_random_combinations(seed):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_with_symmetry_the_states_are_the_orbits(seed):
-    model, limits = drawn(seed), Limits(max_depth=6)
+    model, limits = drawn(seed), Limits(max_depth=5 if seed % 4 == 2 else 6)
     reference = Exploration(model, PROPERTIES, limits=limits).run()
     tables = TableSearch(model, PROPERTIES, limits=limits, symmetry=True).run()
 

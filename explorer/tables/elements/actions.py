@@ -13,21 +13,22 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import cache, partial
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.tables.symmetry import Symmetry
 from everyway.explorer.tables.transitions import TableMove, TransitionTables, continue_with
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.behaviour import NeedsCell
-from everyway.language.naming import order_key
+from everyway.language.naming import element_order_key, order_key
 from everyway.language.shared import Act, Shared, acts, outcomes
 from everyway.language.variables import Now, run_with_each_pick
 
 from .hooks import Picker
+from .maps import ElementParts, EntryFor, MapView
 from .rewriting import Instrumentation
 from .variables import Elements, SplitVariables, elements_of, marker_of, view_of
-from .views import CERTAIN, EVERY_ELEMENT, MapView, NeedsWholeValues, Reader, SetView, refuse
+from .views import CERTAIN, EVERY_ELEMENT, NeedsWholeValues, Reader, SetView, refuse
 
 
 class Facts(NamedTuple):
@@ -42,10 +43,10 @@ class Facts(NamedTuple):
 
 
 class _Missing(BaseException):
-    """An action needs the values of some parts, or with ``is_count`` only how many of them are present."""
+    """An action needs the values of some parts, how many of them are present, or which one of them is."""
 
-    def __init__(self, parts: Sequence[int], *, is_count: bool = False) -> None:
-        self.parts, self.is_count = parts, is_count
+    def __init__(self, parts: Sequence[int], need: Literal["values", "count", "which"] = "values") -> None:
+        self.parts, self.need = parts, need
 
 
 class _Fork(BaseException):
@@ -103,7 +104,14 @@ class _Run(Reader, Picker):
             return known
         if all(part in self._facts.values for part in parts):
             return super().count(parts)
-        raise _Missing(parts, is_count=True)
+        raise _Missing(parts, "count")
+
+    def find(self, parts: Sequence[int]) -> int | None:
+        values = self._facts.values
+        part = next(filter(values.get, parts), None)
+        if part is None and not all(map(values.__contains__, parts)):
+            raise _Missing(parts, "which")
+        return part
 
     def depends_on(self, cell: int, element: object) -> None:
         self._dependencies.add((cell, element))
@@ -155,7 +163,7 @@ class _Run(Reader, Picker):
             return picked[0]
         # Steps are ordered by their first pick, so only picks that precede all ordinary ones can fork.
         if type(options) is SetView and self._may_fork and self._picks_made == len(self._facts.picked) + 1:
-            raise _Fork(sorted(options._items()[1], key=lambda option: order_key(option[0])))
+            raise _Fork(sorted(options._items()[1], key=lambda option: element_order_key(option[0])))
         return Now.pick(self._now, options)
 
     def _outcome(self, picks: tuple[int, ...], writes: Mapping[int, Any]) -> _Outcome:
@@ -231,8 +239,9 @@ class SplitActions:
     def update(self) -> list[int]:
         """Take in the new elements; return the first lookup of each action."""
         new = {origin for part, origin in self._variables.origins.items() if part >= self.parts_covered}
+        new |= {(cell, EntryFor(one[0])) for cell, one in new if isinstance(one, tuple) and one}
         new |= {(cell, EVERY_ELEMENT) for cell, _ in new}
-        self._elements = {cell: dict(parts) for cell, parts in self._variables.elements.items()}
+        self._elements = {cell: ElementParts(parts) for cell, parts in self._variables.elements.items()}
         self.parts_covered = len(self._model.parts)
         for act in acts(self._system):
             # With symmetry, an entry also stands for the renamed actions, whatever these depend on.
@@ -262,7 +271,9 @@ class SplitActions:
         if not isinstance(result, _Missing):
             return self._model.add_moves(*(self._move(act, outcome, facts) for outcome in result))
         unknown = [part for part in result.parts if part not in facts.values]
-        if result.is_count:
+        if result.need == "which":
+            return self._find(act, facts, unknown)
+        if result.need == "count":
             return self._count(act, facts, frozenset(result.parts), unknown)
         return self._read(act, facts, unknown)
 
@@ -276,6 +287,18 @@ class SplitActions:
             return self._read(act, facts._replace(values={**facts.values, part: values[number]}), parts[1:])
 
         return continue_with(self._model.add_lookup(part, evaluate))
+
+    def _find(self, act: Act, facts: Facts, parts: Sequence[int], done: int = 0) -> int:
+        """Return the entry that finds the present one of some exclusive parts, and then runs the action again."""
+
+        def run(present: Sequence[int]) -> int:
+            values = {**facts.values, **dict.fromkeys(parts, False), **dict.fromkeys(present, True)}
+            return self._entry(act, facts._replace(values=values))
+
+        def evaluate(bit: int) -> int:
+            return run([parts[done]]) if bit else self._find(act, facts, parts, done + 1)
+
+        return continue_with(self._model.add_lookup(parts[done], evaluate)) if done < len(parts) else run([])
 
     def _count(self, act: Act, facts: Facts, parts: frozenset[int], unknown: Sequence[int]) -> int:
         """Return the entry that counts the present ones among some parts, and then runs the action again."""
@@ -305,6 +328,8 @@ class SplitActions:
         writes = dict(outcome.cells)
         writes |= {self._variables.part_of(cell, element): bit for cell, element, bit in outcome.elements}
         for part, value in writes.items():
+            if value is False and facts.values.get(part) is False:
+                continue
             number = model.number(part, value)
             if part in facts.values:
                 changes.append((part, model.parts[part].numbers[facts.values[part]], number))
@@ -334,7 +359,7 @@ class SplitActions:
     def _renamed_need(self, need: _Missing, names: Mapping[str, str]) -> _Missing:
         cells = [self._variables.layout.cells[part] for part in need.parts]
         parts = [self._part((variable, rename_nodes(key, names))) for variable, key in cells]
-        return _Missing(parts, is_count=need.is_count)
+        return _Missing(parts, need.need)
 
     def _renamed_result(
         self, name: str, arguments: Any, values: Any, counts: Any, picked: Any, _: int

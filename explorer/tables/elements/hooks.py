@@ -11,6 +11,8 @@ import dis
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache
+from itertools import pairwise
+from operator import itemgetter
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -18,7 +20,8 @@ from everyway.language.model import Model
 from everyway.language.shared import State
 from everyway.language.variables import Cells, Now
 
-from .views import CERTAIN, EntriesView, MapView, Reader, RightOperand, SetView, refuse, subset
+from .maps import EntriesView, MapView
+from .views import CERTAIN, Reader, RightOperand, SetView, refuse, subset
 
 Filter = Callable[[Any], object]
 ANY, ALL, SUM = builtins.any, builtins.all, builtins.sum
@@ -75,6 +78,50 @@ def apply(
             view = subset(reader, [item for item, result in zip(candidates, results, strict=True) if result])
             return len(view) if kind == "ones" else freeze(function, view)
     return function(build(select(items, accepts, makes_calls)))
+
+
+def listed(function: Any, items: Any) -> Any:
+    """Call a function such as ``sorted`` on what a loop iterates over; a ``SetView`` stays a view."""
+    view = _converted(function, items)
+    return function(items) if view is None else view
+
+
+def _converted(function: Any, items: Any) -> SetView | None:
+    """Return a view that iterates like the result of ``sorted``, ``list`` or the like; None if there is none."""
+    if type(items) is not SetView:
+        return None
+    if function in (list, tuple, set):
+        return items
+    if function is not sorted or items._added:
+        return None
+    reader, candidates = items._items()
+    try:
+        candidates.sort(key=itemgetter(0))
+        is_total = all(one < other for (one, _), (other, _) in pairwise(candidates))
+    except Exception:
+        is_total = False
+    # The present elements may be totally ordered although the possible ones are not.
+    return subset(reader, candidates) if is_total else None
+
+
+class _ConvertingPicker(Picker):
+    def __init__(self, pick: Any, convert: Any) -> None:
+        self._pick, self._convert = pick, convert
+
+    def __call__(self, options: Any) -> Any:
+        return self._pick(listed(self._convert, options))
+
+
+def composed(pick: Any, convert: Any) -> Any:
+    """Return the function for ``pick(convert(options))``, as in ``now.pick(sorted(now.msgs))``."""
+    if isinstance(pick, Picker):
+        return _ConvertingPicker(pick, convert)
+    return lambda options: pick(convert(options))
+
+
+def extended(function: Any, items: Any, more: Callable[[], list[Any]], build: Callable[[Any], Any]) -> Any:
+    """Evaluate ``frozenset({*items, ...})``; ``more`` returns the other elements, and ``build`` the whole argument."""
+    return items.union(more()) if function is frozenset and type(items) is SetView else function(build(items))
 
 
 def keep(value: Any) -> Any:

@@ -39,7 +39,8 @@ class _StateReader(Reader):
 
     def read(self, cell: int) -> Any:
         """Return the value of a cell, or a view of it."""
-        value, parts = self.is_present(cell), self._variables.elements.get(cell)
+        value = self.values[cell] if cell in self._recorded else self.is_present(cell)
+        parts = self._variables.elements.get(cell)
         return value if parts is None else view_of(self, cell, value, parts, is_lazy=self.is_lazy)
 
 
@@ -81,6 +82,9 @@ class Recorder:
 
     def ask(self, question: Callable[..., T], states: Sequence[State], action: Any = None) -> T:
         """Call a function with some states in the extended layout, and the action between them if there is one."""
+        if action is None and len(states) == 1 and not self._variables.elements:  # the common case
+            self._readers[0].values = states[0]._cells
+            return question(self._states[0])
         arguments: list[Any] = self._states[: len(states)]
         if action is not None:
             self.reads[_ACTION] = None

@@ -24,6 +24,8 @@ HOOKS = "__everyway_elements__"
 """The global name under which instrumented code finds ``hooks.py``."""
 _ELEMENT = "__everyway_element__"
 _READ_ONLY_BUILTINS = frozenset({"isinstance", "len", "type", "abs", "min", "max", "any", "all", "sum"})
+_CONVERSIONS = frozenset({"sorted", "list", "tuple", "set"})
+_CALLING_HOOKS = frozenset({"apply", "freeze", "listed", "composed", "extended"})
 _SET_OPERATORS = (ast.BitOr, ast.BitAnd, ast.Sub)
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
@@ -77,8 +79,14 @@ class _Rewriter(ast.NodeTransformer):
         self._leaked = outer
         return node
 
+    def visit_comprehension(self, node: ast.comprehension) -> ast.AST:
+        self.generic_visit(node)
+        node.iter = _keep_view(node.iter)
+        return node
+
     def visit_For(self, node: ast.For) -> ast.AST:
         self.generic_visit(node)
+        node.iter = _keep_view(node.iter)
         conditions = _guards(node.body)
         # Skipping an element changes the loop variable's last value, so that must not be used afterwards.
         if conditions and _can_copy(*conditions) and not _names(node.target) & self._leaked:
@@ -103,6 +111,9 @@ class _Rewriter(ast.NodeTransformer):
         name = getattr(node.func, "id", None) or getattr(node.func, "attr", None)
         if len(node.args) != 1 or node.keywords or isinstance(argument := node.args[0], ast.Starred):
             return self.generic_visit(node)
+        if name == "pick" and (conversion := _as_conversion(argument)):
+            node.func = _hook("composed", node, self.visit(node.func), conversion.func)
+            node.args = [argument := conversion.args[0]]
         if name in ("len", "frozenset", "pick", "sum") and (kind := _filtering_kind(argument)):
             return self._apply(self.visit(node.func), argument, kind)
         if (
@@ -114,6 +125,8 @@ class _Rewriter(ast.NodeTransformer):
             self._filter_loops(argument, _contributes(name, argument.elt))
             return node
         self.generic_visit(node)
+        if name == "frozenset" and (extended := _extend_view(node)):
+            return extended
         if name == "frozenset":
             return _hook("freeze", node, node.func, *node.args)
         if name in ("type", "id"):
@@ -146,6 +159,34 @@ class _Rewriter(ast.NodeTransformer):
         items, accepts = loop.iter, _filter([loop])
         loop.iter = ast.Name(_ELEMENT, ast.Load())
         return _hook("apply", node, function, items, *accepts, ast.Constant(kind), _lambda(_ELEMENT, node))
+
+
+def _as_conversion(node: ast.expr) -> ast.Call | None:
+    """Return an expression if it is a call such as ``sorted(items)``."""
+    if not isinstance(node, ast.Call) or getattr(node.func, "id", None) not in _CONVERSIONS:
+        return None
+    return None if len(node.args) != 1 or node.keywords or isinstance(node.args[0], ast.Starred) else node
+
+
+def _keep_view(items: ast.expr) -> ast.expr:
+    """Rewrite what a loop iterates over, so that a conversion such as ``sorted`` does not read a view."""
+    call = _as_conversion(items)
+    return items if call is None else _hook("listed", call, call.func, *call.args)
+
+
+def _extend_view(node: ast.Call) -> ast.expr | None:
+    """Rewrite ``frozenset({*items, ...})``, so that it does not read a view; None for any other argument."""
+    [display] = node.args
+    if not isinstance(display, (ast.Set, ast.List, ast.Tuple)) or not _can_copy(display):
+        return None
+    if not display.elts or not isinstance(first := display.elts[0], ast.Starred):
+        return None
+    items, first.value = first.value, ast.Name(_ELEMENT, ast.Load())
+    more = ast.List(copy.deepcopy(display.elts[1:]), ast.Load())
+    no_arguments = ast.arguments([], [], None, [], [], None, [])
+    return _hook(
+        "extended", node, node.func, items, ast.Lambda(no_arguments, more), _lambda(_ELEMENT, display)
+    )
 
 
 def _filtering_kind(node: ast.expr) -> str:
@@ -205,7 +246,7 @@ def _filter(loops: Sequence[ast.comprehension], last: ast.expr | None = None) ->
     makes_calls = any(
         getattr(callee, "id", None) not in _READ_ONLY_BUILTINS and not ast.unparse(callee).startswith(HOOKS)
         for callee in callees
-    ) or any(isinstance(node, ast.Attribute) and node.attr in ("apply", "freeze") for node in callees)
+    ) or any(isinstance(node, ast.Attribute) and node.attr in _CALLING_HOOKS for node in callees)
     return function, ast.Constant(makes_calls)
 
 

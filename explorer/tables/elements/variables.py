@@ -20,15 +20,16 @@ from everyway.language.naming import order_key, shown
 from everyway.language.shared import State
 from everyway.language.variables import VariableLayout
 
-from .views import EVERY_ELEMENT, MapView, Reader, SetView
+from .maps import ElementParts, MapView, join_map, split_map
+from .views import EVERY_ELEMENT, Reader, SetView
 
 Elements = Mapping[int, Mapping[Hashable, int]]
 """For each split cell, the part of each element."""
 
 
 def elements_of(value: Any) -> frozenset[Any] | None:
-    """Return the elements of a set, or the entries of a map; None for any other value."""
-    return value if type(value) is frozenset else value.entries if type(value) is Map else None
+    """Return the elements of a set or a map; None for any other value."""
+    return value if type(value) is frozenset else split_map(value) if type(value) is Map else None
 
 
 def marker_of(value: Any) -> Any:
@@ -38,7 +39,7 @@ def marker_of(value: Any) -> Any:
 
 def view_of(reader: Reader, cell: int, marker: Any, parts: Mapping[Hashable, int], *, is_lazy: bool) -> Any:
     """Return the value of a split cell, given what its own part holds: a view if ``is_lazy``, else the real value."""
-    if elements_of(marker) != frozenset():
+    if type(marker) not in (frozenset, Map) or marker:
         return marker
     if is_lazy:
         view = SetView(reader, parts, cell)
@@ -52,7 +53,7 @@ def _assemble(marker: Any, parts: Mapping[Hashable, int], is_present: Callable[[
     elements: frozenset[Any] = frozenset(element for element, part in parts.items() if is_present(part))
     if not elements:
         return marker
-    return Map(elements, default=marker.default) if type(marker) is Map else elements
+    return join_map(elements, marker.default) if type(marker) is Map else elements
 
 
 class SplitVariables:
@@ -67,7 +68,7 @@ class SplitVariables:
         self._model, self.declared = model, declared
         self.layout = declared
         """The declared layout, extended by a cell for each element part."""
-        self.elements: dict[int, dict[Hashable, int]] = {}
+        self.elements: dict[int, ElementParts] = {}
         """For each split cell, the part of each element."""
         self.origins: dict[int, tuple[int, Any]] = {}
         """For each element part, its cell and its element."""
@@ -82,7 +83,7 @@ class SplitVariables:
     def split(self, variable: str) -> None:
         """Split all cells of a variable. Stored states are invalid afterwards."""
         cells = self.cells_of(variable)
-        self.elements |= {cell: {} for cell in cells}
+        self.elements |= {cell: ElementParts() for cell in cells}
         for cell in cells:
             seen = {one: None for value in self._model.parts[cell].values for one in elements_of(value) or ()}
             for element in sorted(seen, key=order_key):

@@ -1,13 +1,11 @@
-"""Lazy views that stand in for a split ``frozenset`` or ``Map`` and read only the elements that an operation needs."""
+"""Lazy views that stand in for a split ``frozenset`` and read only the elements that an operation needs."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from operator import itemgetter
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NoReturn
 
 from everyway.language.equality import difference_of
-from everyway.language.map import Map
 from everyway.language.naming import order_key
 
 CERTAIN = -1
@@ -46,6 +44,10 @@ class Reader:
     def count(self, parts: Sequence[int]) -> int:
         """Return how many of some elements are present."""
         return sum(map(self.is_present, parts))
+
+    def find(self, parts: Sequence[int]) -> int | None:
+        """Return the one of some elements that is present, if any. They must exclude each other."""
+        return next(filter(self.is_present, parts), None)
 
     def prefetch(self, parts: Iterable[int]) -> None:
         """Announce that some elements are about to be read."""
@@ -144,6 +146,7 @@ class SetView(View):
         more, added = frozenset(elements), {element: element for element in self._added}
         for element in more:
             known = self._reader.element_of(self._base[element]) if element in self._base else element
+            known = known if known == element else known[1]  # in a set inside a map; see ``maps.py``
             if difference_of(added.get(element, known), element) is not None:
                 refuse()  # as with 1 and True, it would matter which of the two the set keeps
         return SetView(self._reader, self._base, self._cell, self._added | more, self._removed - more)
@@ -260,97 +263,3 @@ def _as_set(other: Any) -> Any:
     if type(other) is RightOperand:
         return other._view
     return other if type(other) in (frozenset, set, SetView) else refuse()
-
-
-class EntriesView(View):
-    """The keys, values or items of a ``MapView``; ``project`` maps an entry to one of these."""
-
-    __slots__ = ("_entries", "_project")
-
-    def __init__(self, entries: SetView, project: Callable[[tuple[Any, Any]], Any]) -> None:
-        self._entries, self._project = entries, project
-
-    def _items(self) -> tuple[Reader, list[tuple[Any, int]]]:
-        reader, items = self._entries._items()
-        ranks = {key: order_key(key) for key in {entry[0] for entry, _ in items}}
-        items.sort(key=lambda item: ranks[item[0][0]])
-        return reader, [(self._project(entry), part) for entry, part in items]
-
-    def __len__(self) -> int:
-        return len(self._entries)
-
-    def __contains__(self, wanted: object) -> bool:
-        if self._project is tuple:
-            refuse()  # the items of a ``Map`` contain the default for every key
-        reader, items = self._items()
-        return bool(
-            subset(reader, [(part, part) for item, part in items if item is wanted or item == wanted])
-        )
-
-
-class MapView(View):
-    """A ``Map``, as the set of its entries."""
-
-    __slots__ = ("default", "entries")
-
-    def __init__(self, entries: SetView, default: Any) -> None:
-        self.entries, self.default = entries, default
-
-    @property  # type: ignore[misc]
-    def __class__(self) -> type:
-        return Map
-
-    def _items(self) -> tuple[Reader, list[tuple[Any, int]]]:
-        return EntriesView(self.entries, itemgetter(0))._items()
-
-    def _entries_of(self, key: Any) -> list[Any]:
-        return [entry for entry, _ in self.entries._items()[1] if entry[0] == key]
-
-    def __len__(self) -> int:
-        return len(self.entries)
-
-    def get(self, key: Any, default: Any = None) -> Any:
-        """Return the value of an entry, or ``default``."""
-        return next((entry[1] for entry in self._entries_of(key) if entry in self.entries), default)
-
-    def __getitem__(self, key: Any) -> Any:
-        return self.get(key, self.default)
-
-    def __contains__(self, key: object) -> bool:
-        return bool(self.entries._within(self._entries_of(key)))
-
-    def put(self, key: Any, value: Any) -> MapView:
-        """Return the map in which a key has this value."""
-        old = self._entries_of(key)
-        if any(difference_of(entry[0], key) for entry in old):
-            refuse()
-        entries = self.entries._without(old)
-        return MapView(entries._with(Map({key: value}, default=self.default).entries), self.default)
-
-    def merged(self, other: Mapping[Any, Any]) -> MapView:
-        """Return the map with the entries of another one."""
-        result = self
-        for key, value in {**other}.items():
-            result = result.put(key, value)
-        return result
-
-    def without(self, *keys: Any) -> MapView:
-        """Return the map in which some keys have the default again."""
-        return MapView(
-            self.entries._without([one for key in keys for one in self._entries_of(key)]), self.default
-        )
-
-    def keys(self) -> EntriesView:
-        """Return the keys, in order."""
-        return EntriesView(self.entries, itemgetter(0))
-
-    def values(self) -> EntriesView:
-        """Return the values, in the order of their keys."""
-        return EntriesView(self.entries, itemgetter(1))
-
-    def items(self) -> EntriesView:
-        """Return the entries, in the order of their keys."""
-        return EntriesView(self.entries, tuple)
-
-
-Mapping.register(MapView)  # for mapping patterns in ``match``
