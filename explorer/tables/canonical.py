@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -43,10 +43,16 @@ class Canonicalizer:
         """For each part and value, its contribution to the signature of each node."""
         self._swaps = np.zeros((len(self._columns), 0, 2), np.int64)
         """The effect on each part of swapping a node with the next one; see ``loops.sort``."""
+        self._swap_lists: dict[int, list[list[int]]] = {}
+        """The same as lists, for the swappable columns."""
+        self._listed_contributions: dict[tuple[int, int], list[int]] = {}
+        """The contributions that ``canonical_values`` has used, by part and value."""
         self._cover = self._model.journaled(lambda _: self._add_swap_lookups())
         others = {names[i]: f"other {self._group_of[k]}" for k, i in enumerate(self._columns)}
         self._hidden = [CachingSerializer(others | {names[i]: "self"}) for i in self._columns]
         """For each node, a serialiser that hides the names of the other nodes."""
+        self._roles: dict[int, list[bytes]] = {}
+        """For each part, its ``_role`` for each node."""
         self._serialize = CachingSerializer({})
         self._hashes: list[GrowingArray] = []
         """For each part, a hash of each value."""
@@ -61,7 +67,7 @@ class Canonicalizer:
         Raises ``RowOverflowError`` if the rows need a wider layout first.
         """
         model = self._model
-        self._sync()
+        self.sync()
         which, first = distinct(rows)
         rows = rows.take(first, 0)
         rows, is_tied = loops.sort(model, rows, self._signatures(rows), self._swaps)
@@ -71,10 +77,35 @@ class Canonicalizer:
 
     def fingerprints(self, rows: Rows) -> Rows:
         """Return a hash of each row that is invariant under renaming. It changes when parts are added."""
-        self._sync()
+        self.sync()
         return np.asarray(self._signatures(rows).sum(1, keepdims=True))
 
-    def _sync(self) -> None:
+    def canonical_values(
+        self, values: Sequence[int], entry: Callable[[int, Sequence[int]], int]
+    ) -> list[int] | None:
+        """Like ``canonical``, for one state as value numbers; None if tied nodes differ. It needs a ``sync`` first.
+
+        ``entry`` returns the entry of a lookup for a state. The sort is that of ``everyway_sort`` in the kernel.
+        """
+
+        def swapped(column: int) -> list[int]:
+            after = list(state)
+            for lookup, to in self._swap_lists[column]:
+                after[to] = entry(lookup, state)
+            return after
+
+        state, swappable = list(values), self._swap_lists
+        keys = list(map(sum, zip(*itertools.starmap(self._contribution, enumerate(values)), strict=True)))
+        for last in range(len(keys) - 1):
+            column = last
+            while column in swappable and keys[column] > keys[column + 1]:
+                state, keys[column], keys[column + 1] = swapped(column), keys[column + 1], keys[column]
+                column -= 1
+        is_tied = any(keys[column] == keys[column + 1] and swapped(column) != state for column in swappable)
+        return None if is_tied else state
+
+    def sync(self) -> None:
+        """Add the lookups for new parts, and update the kernel's arrays. Raises ``RowOverflowError``."""
         if self._swaps.shape[1] < len(self._model.parts):
             self._cover(0)
         self._model.sync()
@@ -91,13 +122,18 @@ class Canonicalizer:
                 contributions.add(np.full((len(held.values) - contributions.count, nodes), NONE))
             views = contributions.read(values)
             if new := list(set(values[views[:, 0] == NONE].tolist())):
-                for column in range(nodes):
-                    contributions.items[new, column] = self._views(
-                        part, column, [held.values[value] for value in new]
-                    )
+                listed = self._listed_contributions
+                contributions.items[new] = [
+                    listed.get((part, value)) or self._views(part, held.values[value]) for value in new
+                ]
                 views = contributions.read(values)
             found += views
         return found
+
+    def _contribution(self, part: int, value: int) -> list[int]:
+        if (part, value) not in self._listed_contributions:
+            self._listed_contributions[part, value] = self._views(part, self._model.parts[part].values[value])
+        return self._listed_contributions[part, value]
 
     def _add_swap_lookups(self) -> None:
         """Add the lookups that give each new part's value after each swap."""
@@ -118,20 +154,26 @@ class Canonicalizer:
                     model.add_lookup(part, partial(self._renumbered, part, to, column)),
                     to,
                 )
+        self._swap_lists = {
+            column: self._swaps[column].tolist() for column in self._group.swappable_columns()
+        }
 
     def _renumbered(self, part: int, to: int, column: int, value: int) -> int:
         """Return the number, in part ``to``, of a part's value after a swap."""
         held = self._model.parts[part].values[value]
         return self._model.number(to, self._group.swapped_value(part, column, held))
 
-    def _views(self, part: int, column: int, values: Sequence[Any]) -> list[int]:
-        """Return what some values of a part add to a node's signature."""
-        ends = next((ends for ends, channel in self._tables.channels.items() if channel == part), None)
-        hidden = self._hidden[column]
-        role = self._role(part, ends, hidden.names)
-        is_own = part < len(self._tables.nodes) and part == self._columns[column]
-        mask, shift = (OWN_MASK, OWN_SHIFT) if is_own else (OTHERS_MASK, 0)
-        return [(digest(role, self._written(part, value, hidden)) & mask) << shift for value in values]
+    def _views(self, part: int, value: Any) -> list[int]:
+        """Return what a value of a part adds to the signature of each node."""
+        if part not in self._roles:
+            ends = next((ends for ends, channel in self._tables.channels.items() if channel == part), None)
+            self._roles[part] = [self._role(part, ends, hidden.names) for hidden in self._hidden]
+        own = part if part < len(self._tables.nodes) else None
+        return [
+            (view & OWN_MASK) << OWN_SHIFT if node == own else view & OTHERS_MASK
+            for node, role, hidden in zip(self._columns, self._roles[part], self._hidden, strict=True)
+            for view in [digest(role, self._written(part, value, hidden))]
+        ]
 
     def _written(self, part: int, held: Any, write: CachingSerializer) -> bytes:
         if part == self._tables.partition and held is not None:

@@ -20,6 +20,7 @@ from .arrays import NONE
 from .encoding import Source
 from .protocol import ProtocolTables
 from .states import Store
+from .symmetry import Symmetry
 
 MAX_QUEUE = 64
 """The scout stops when this many states are waiting; from there on, ordinary batches are faster."""
@@ -33,18 +34,22 @@ class _NewPartError(Exception):
 
 
 class Scout:
-    """Predicts the next states of a breadth-first search without symmetry.
+    """Predicts the next states of a breadth-first search.
 
     Args:
         tables: the encoded system.
         store: the visited states.
+        symmetry: the symmetry reduction in use, if any.
     """
 
-    def __init__(self, tables: ProtocolTables, store: Store) -> None:
+    def __init__(self, tables: ProtocolTables, store: Store, symmetry: Symmetry | None) -> None:
         self._tables, self._model, self._store = tables, tables.model, store
+        self._canonicalizer = None if symmetry is None else symmetry.canonicalizer
         self._boundary = boundary_of(tables.system)
         self._sizes = [len(part.values) for part in self._model.parts]
         """The number of values of each part so far. No stored state has a newer value."""
+        layout = self._model.layout
+        self._places = list(zip(layout.word.tolist(), layout.shift.tolist(), strict=True))
 
     def predict(self, first: int, max_states: int, max_levels: float) -> list[Values]:
         """Return the states to expand next, in order, beginning with the stored states from number ``first`` on."""
@@ -71,9 +76,8 @@ class Scout:
     def _is_stored(self, state: Values) -> bool:
         if any(map(int.__ge__, state, self._sizes)):
             return False
-        layout = self._model.layout
-        row = [0] * layout.words
-        for word, shift, number in zip(layout.word.tolist(), layout.shift.tolist(), state, strict=True):
+        row = [0] * self._model.layout.words
+        for (word, shift), number in zip(self._places, state, strict=True):
             row[word] |= number << shift
         return bool(self._store.find(np.array([row], np.int64))[0] != NONE)
 
@@ -96,7 +100,14 @@ class Scout:
         for observer in tables.observer_tables:
             for move, after in steps:
                 after[observer.part] = observer.next_value(after[observer.part], move)
-        return [tuple(after) for _, after in steps]
+        if self._canonicalizer is None:
+            return [tuple(after) for _, after in steps]
+        targets = []
+        for _, after in steps:
+            if (canonical := self._canonicalizer.canonical_values(after, self._entry)) is None:
+                return None
+            targets.append(tuple(canonical))
+        return targets
 
     def _is_within(self, state: Values) -> bool:
         assert self._boundary is not None
@@ -121,24 +132,24 @@ class Scout:
 
     def _follow(self, lookup: int, state: Sequence[int], steps: list[tuple[int, list[int]]]) -> None:
         """Append the move and the target of each step that a lookup leads to, like ``follow`` in the kernel."""
-        entry = -lookup
+        model, entry = self._model, -lookup
         while entry < 0:
             entry = self._entry(-entry, state)
-        for number in self._model.moves_of(entry):
-            move, after = self._model.move_list[number], list(state)
-            for part, old, new in move.changes:
+        for number in model.moves_of(entry):
+            _, changes, puts, then, _, _ = model.move_list[number]
+            after = list(state)
+            for part, old, new in changes:
                 after[part] += new - old
-            for put in move.puts:
-                after[self._model.part_of(put)] = self._entry(put, after)
-            if move.then:
-                self._follow(move.then, after, steps)
+            for put in puts:
+                after[model.part_of(put)] = self._entry(put, after)
+            if then:
+                self._follow(then, after, steps)
             else:
                 steps.append((number, after))
 
     def _entry(self, lookup: int, state: Sequence[int]) -> int:
         model = self._model
-        part = model.part_of(lookup)
-        entry = model.entry(lookup, state[part], is_new=state[part] >= self._sizes[part])
+        entry = model.entry(lookup, state)
         if len(model.parts) > len(state):
             raise _NewPartError
         return entry

@@ -30,6 +30,7 @@ from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 from everyway.language.system import System
 
 from .arrays import NONE, distinct, equal, slices
+from .diagnosis import BottleneckFinder
 from .expansion import Expander
 from .explored import ExploredStates
 from .kernel import Numbers
@@ -110,7 +111,7 @@ class TableSearch(ExploredStates):
         )
         self.tables, self.model, self.symmetry = worker.tables, worker.model, worker.symmetry
         self._width, self._block, self._new_store, self._checkpoints = width, block, store, checkpoints
-        self.model.memory = self.memory
+        self.model.memory, self._bottlenecks = self.memory, BottleneckFinder(self.tables)
         self._fits = math.inf
         """The estimated number of states whose steps fit into memory at once."""
         self._verdicts: tuple[Verdict, ...] | None = None
@@ -234,13 +235,12 @@ class TableSearch(ExploredStates):
             or not 0 < store.count - order.passed <= NARROW_LEVEL
             or (self._width or MAX_BLOCK) < 2 * MAX_QUEUE
             or self._block
-            or self.symmetry is not None
             or not isinstance(store, MemoryStore)
         ):
             return False
         room = (self.limits.max_states or math.inf) - store.count
         self._retry_with_wider_rows(self._sync_sources)
-        states = Scout(self.tables, store).predict(
+        states = Scout(self.tables, store, self.symmetry).predict(
             order.passed, int(min(store.count, MAX_BLOCK, room / 2)), self._max_depth - order.level - 1
         )
         first, level = store.count, order.level
@@ -258,6 +258,8 @@ class TableSearch(ExploredStates):
         if not self.tables.is_arranged:
             self.tables.arrange(0)
         self.model.sync()
+        if self.symmetry is not None:
+            self.symmetry.canonicalizer.sync()
 
     def _expand_predicted(self, states: Sequence[Sequence[int]], room: float) -> int:
         """Expand the longest prefix of some states that breadth-first search would expand next; return its length."""
@@ -459,6 +461,7 @@ class TableSearch(ExploredStates):
         )
         statistics.transitions, statistics.ends = tally.transitions, tally.ends
         statistics.memory, statistics.pruned = self.store.nbytes, tally.premises[PRUNED]
+        statistics.bottleneck = self._bottlenecks.find(self.store.count)
         self.found = {self.properties[position]: where for position, where in tally.found.items()}
         self.found |= dict.fromkeys(self.lassos, (0, False))
 

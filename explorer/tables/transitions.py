@@ -154,6 +154,8 @@ class TransitionTables:
         self.sparse_keys, self.sparse_entries = RowSet(1), GrowingArray(np.int32)
         """The evaluated queries about sparse parts, and their entries."""
         self._new_sparse_entries: dict[int, int] = {}
+        self._synced_lookups, self._synced_values = 0, list[int]()
+        """The number of lookups, and of each part's values, at the last ``sync``. ``sparse_keys`` has no later ones."""
 
     # Parts.
 
@@ -229,6 +231,11 @@ class TransitionTables:
             return 0
         if len(moves) == 1 and moves[0].then and not moves[0].changes and not moves[0].puts:
             return continue_with(moves[0].then)
+        if len(moves) == 1:  # the common case
+            self.move_list.append(moves[0])
+            self.actions.append(moves[0].action)
+            self._runs.append(1)
+            return len(self.move_list) - 1
         self.move_list += moves
         self.actions += [move.action for move in moves]
         self._runs += [len(moves)] * len(moves)
@@ -259,21 +266,31 @@ class TransitionTables:
         finally:
             self._syncs = True
 
-    def entry(self, lookup: int, value: int, *, is_new: bool) -> int:
-        """Return one entry, evaluating it if necessary. ``is_new``: the value is newer than the last ``sync``."""
-        if not (stored := self._stored_entry(lookup, value, is_new)):
-            self.replay([(lookup, value, self.visited)])
-            stored = self._stored_entry(lookup, value, is_new)
-        return stored ^ KNOWN_BIT
+    def entry(self, lookup: int, state: Sequence[int]) -> int:
+        """Return a lookup's entry for a state that is given as value numbers, evaluating it if necessary."""
+        value = state[self._part_of[lookup]]
+        first = self._firsts[lookup]
+        stored = self._sparse_entry(lookup, value) if first == SPARSE else self.entries.item(first + value)
+        return (stored or self._evaluate_entry(lookup, value)) ^ KNOWN_BIT
 
-    def _stored_entry(self, lookup: int, value: int, is_new: bool) -> int:
-        if (first := self._firsts[lookup]) != SPARSE:
-            return self.entries.item(first + value)
-        key = lookup << 32 | value
+    def _sparse_entry(self, lookup: int, value: int) -> int:
+        key, part = lookup << 32 | value, self._part_of[lookup]
+        is_new = lookup >= self._synced_lookups or value >= self._synced_values[part]
         if is_new or key in self._new_sparse_entries:
             return self._new_sparse_entries.get(key, 0)
         [at] = self.sparse_keys.find(np.array([[key]])).tolist()
         return 0 if at == NONE else self.sparse_entries.item(at)
+
+    def _evaluate_entry(self, lookup: int, value: int) -> int:
+        """Compute an entry and record the query; return the entry as it is stored."""
+        self._is_settled = False
+        entry = self._evaluators[lookup](value) ^ KNOWN_BIT
+        if (first := self._firsts[lookup]) == SPARSE:
+            self._new_sparse_entries[lookup << 32 | value] = entry
+        else:
+            self.entries.set_item(first + value, entry)
+        self.journal.append((lookup, value, self.visited))
+        return entry
 
     def part_of(self, lookup: int) -> int:
         """Return the part that a lookup reads."""
@@ -300,15 +317,11 @@ class TransitionTables:
         exist.
         """
         for what, about, self.visited in journal:
+            if what >= 0:
+                self._evaluate_entry(what, about)
+                continue
             self._is_settled = False
-            if what < 0:
-                self._journaled[-1 - what](about)
-            else:
-                entry = self._evaluators[what](about) ^ KNOWN_BIT
-                if self._firsts[what] == SPARSE:
-                    self._new_sparse_entries[what << 32 | about] = entry
-                else:
-                    self.entries.set_item(self._firsts[what] + about, entry)
+            self._journaled[-1 - what](about)
             self.journal.append((what, about, self.visited))
 
     # Rows.
@@ -339,7 +352,8 @@ class TransitionTables:
         if self._is_settled:
             return
         word, shift, mask, words = self.layout
-        if len(self.parts) > len(mask) or (mask + 1 < [len(part.values) for part in self.parts]).any():
+        sizes = [len(part.values) for part in self.parts]
+        if len(sizes) > len(mask) or (mask + 1 < sizes).any():
             raise RowOverflowError
         if (first := self.lookups.count) < len(self._evaluators):
             parts = np.array(self._part_of[first:])
@@ -361,25 +375,32 @@ class TransitionTables:
             _, fresh = self.sparse_keys.add(np.array(list(self._new_sparse_entries))[:, None])
             self.sparse_entries.add(np.array(list(self._new_sparse_entries.values()))[fresh])
             self._new_sparse_entries = {}
-        self._is_settled = True
+        self._is_settled, self._synced_lookups, self._synced_values = True, len(self._evaluators), sizes
 
     def _write_moves(self) -> None:
         """Append the kernel's records for the new moves."""
-        records, all_puts, differences = [], list[int](), []
-        for number in range(self.moves.count, len(self.move_list)):
-            action, changes, puts, then, awaits, is_cut = self.move_list[number]
-            own = [(number, part, after - before) for part, before, after in changes if after != before]
-            run, put = self._runs[number], self.puts.count + len(all_puts)
+        records, all_puts, differences = [], list[int](), list[int]()
+        first, first_put, previous = self.moves.count, self.puts.count, None
+        for number, (action, changes, puts, then, awaits, is_cut) in enumerate(self.move_list[first:], first):
+            run, put, is_same = self._runs[number], first_put + len(all_puts), True
+            for part, before, after in changes:
+                if after != before:
+                    differences += number, part, after - before
+                    is_same = False
             if action is None:
                 flags = (False,) * 7
             else:
-                is_fault, is_repair = getattr(action, "is_fault", False), getattr(action, "is_repair", False)
-                writes, may_sleep = bool(getattr(action, "writes", ())), not is_cut and bool(own or not puts)
+                if action is not previous:
+                    is_fault, is_repair = (
+                        getattr(action, "is_fault", False),
+                        getattr(action, "is_repair", False),
+                    )
+                    writes, previous = bool(getattr(action, "writes", ())), action
+                may_sleep = not is_cut and not (is_same and puts)
                 is_simple = may_sleep and run == 1 and not writes
-                flags = is_fault, is_repair, is_cut, writes, may_sleep, is_simple and not own, is_simple
+                flags = is_fault, is_repair, is_cut, writes, may_sleep, is_simple and is_same, is_simple
             records.append((run, then, put, len(puts), awaits, *flags))
             all_puts += puts
-            differences += own
         self.moves.add(np.array(records, MOVE))
         self.puts.add(all_puts)
         self._differences.add(np.array(differences, np.int64).reshape(-1, 3))

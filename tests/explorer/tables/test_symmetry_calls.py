@@ -4,10 +4,11 @@ from collections import Counter
 
 import pytest
 
-from everyway import System
+from everyway import Shared, System, action, each
 from everyway.explorer.recording import Recorder
 from everyway.explorer.tables.search import TableSearch
 from everyway.invariants.property import PropertyKind
+from everyway.language.variables import Now
 from everyway.models.paxos import Paxos
 from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -19,6 +20,23 @@ MODELS = [
     pytest.param(Raft(servers=4, terms=2, entries=0), marks=pytest.mark.slow),
     pytest.param(Raft(servers=5, terms=1, entries=0), marks=pytest.mark.slow),
 ]
+
+
+class Lock(Shared):
+    def variables(self):
+        return {"waits": each("pqr", False), "holder": None}
+
+    def interchangeable(self):
+        return ["pqr"]
+
+    @action(who=list("pqr"))
+    def step(self, now, who):
+        if now.holder == who:
+            now.holder = None
+        elif not now.waits[who]:
+            now.waits[who] = True
+        elif now.holder is None:
+            now.holder, now.waits[who] = who, False
 
 
 def count_calls(monkeypatch, model, *, symmetry) -> Counter:
@@ -49,3 +67,15 @@ def test_the_model_is_called_no_more_often_than_without_symmetry(monkeypatch, mo
     assert reduced["states"] < whole["states"]
     assert (reduced["handlers"], reduced["observed"]) == (whole["handlers"], whole["observed"])
     assert 0 < reduced["ask"] <= whole["ask"]
+
+
+def test_an_action_on_shared_variables_is_called_no_more_often_than_without_symmetry(monkeypatch):
+    calls, create = [], Now.__init__
+    monkeypatch.setattr(Now, "__init__", lambda *arguments: calls.append(create(*arguments)))
+    counts = []
+    for symmetry in (True, False):
+        calls.clear()
+        counts.append((TableSearch(Lock(), symmetry=symmetry).run().statistics.states, len(calls)))
+    (reduced_states, reduced_calls), (states, all_calls) = counts
+    assert (reduced_states, states) == (7, 20)
+    assert reduced_calls <= all_calls
