@@ -139,7 +139,8 @@ class Proposer(Node):
     def value(self, answers: Answers) -> str:
         """Return the value to propose: that of the highest-numbered proposal, or its own if there is none."""
         reported = accepted_in(answers)
-        return max(reported, key=lambda one: one.number).value if reported else self.own.value
+        # Only a faulty acceptor reports two values with one number. Even then, the order of a set must not decide.
+        return max(reported, key=lambda one: (one.number, one.value)).value if reported else self.own.value
 
     def __str__(self) -> str:
         return self.phase.name
