@@ -153,6 +153,7 @@ class CachedChecker:
         on_progress: ProgressCallback | None = None,
         *,
         reduces: bool = False,
+        samples_predicates: bool = True,
     ) -> Result:
         """Search until every promise that is not skipped is decided.
 
@@ -165,6 +166,7 @@ class CachedChecker:
             limits: the limits of the search.
             on_progress: called several times a second.
             reduces: whether to remove dead messages, where that is exact.
+            samples_predicates: whether to test the predicates for purity, unless an earlier check did.
 
         Raises ``ModelError`` if the model raises an exception or is impure.
         """
@@ -196,7 +198,9 @@ class CachedChecker:
                     broken[prop.name] = found
                 elif found is Outcome.HOLDS:
                     held.add(prop.name)
-        is_pure = purity is None or search.time_limit.completes(lambda: self._confirm_purity(purity, search))
+        is_pure = purity is None or search.time_limit.completes(
+            lambda: self._confirm_purity(purity, search, samples_predicates=samples_predicates)
+        )
         stopped_by = search.stopped_by
         needed = {prop.name for prop in properties if prop.kind is not PropertyKind.POSSIBLE}
         if not is_pure or (search.is_complete and not needed <= {*held, *broken}):
@@ -250,11 +254,12 @@ class CachedChecker:
             exhausted=search.effective_strategy if search.is_exhausted else None,
         )
 
-    def _confirm_purity(self, purity: Purity, search: _Search) -> None:
+    def _confirm_purity(self, purity: Purity, search: _Search, *, samples_predicates: bool) -> None:
         """Raise ``ModelError`` if the model's responses depend on anything but the state."""
         # Without a sample it still repeats the handler calls and detects changed globals.
-        purity.confirm(search.limits, 0 if self._is_sampled else search.statistics.states)
-        self._is_sampled = True
+        is_due = samples_predicates and not self._is_sampled
+        purity.confirm(search.limits, search.statistics.states if is_due else 0)
+        self._is_sampled |= is_due
 
 
 def budget_of(faults: Faults) -> tuple[int, ...]:

@@ -321,7 +321,8 @@ class Climb(Evidence):
         limits = Limits(None, width * MAX_DEPTH, seconds, self._max_memory)
         deadline, records_inputs = self._workers.worker_deadline(self._deadline), self.journal is not None
         reduces = width > FIRST_WIDTH  # in a small check, the guesses would cost more than they save
-        return Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs, reduces)
+        task = Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs, reduces)
+        return evolve(task, is_lowered=self.space.is_lowered(config))
 
     def _recall(self, config: Configuration, task: Task) -> Result | None:
         """Return the result of a task from the journal; None if it must run."""

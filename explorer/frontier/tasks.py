@@ -73,6 +73,9 @@ class Task:
     limits: Limits
     diagram_work: float = field(default=0.0, kw_only=True)
     """If positive, the check uses decision diagrams instead of a beam search, with this work limit."""
+    is_lowered: bool = field(default=False, kw_only=True)
+    """Whether a parameter is below its default. The predicates are then not tested for purity again, which would take
+    longer than such a small check."""
     deadline: float = math.inf
     """When the whole search ends, by ``time.monotonic()``; infinite on another machine, which has its own clock."""
     records_inputs: bool = False
@@ -133,7 +136,13 @@ def _run(task: Task, on_progress: ProgressCallback) -> Result | Failure:
                 result = _run_diagrams(task, on_progress)
             else:
                 result = checker.run(
-                    faults, task.skipped, task.width, task.limits, on_progress, reduces=task.reduces
+                    faults,
+                    task.skipped,
+                    task.width,
+                    task.limits,
+                    on_progress,
+                    reduces=task.reduces,
+                    samples_predicates=not task.is_lowered,
                 )
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
