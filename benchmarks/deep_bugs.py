@@ -1,6 +1,6 @@
 """Does `everyway check` find four famous bugs without bounds? And how fast is correct Raft covered with 4 terms?
 
-    python benchmarks/deep_bugs.py [--seeds 5] [--only figure] [--workers 1]
+    python benchmarks/deep_bugs.py [--seeds 5] [--only figure] [--workers 1] [--mutants]
 
 The exit code is 1 if a bug is missed within the default work budget. Work does not depend on the machine.
 """
@@ -12,6 +12,7 @@ import math
 import os
 import sys
 
+from deep_mutants import MUTANTS
 from famous_bugs import BUGS
 
 from everyway import Outcome, check, climb
@@ -26,12 +27,10 @@ def cpu_seconds() -> float:
     return sum(os.times()[:4])
 
 
-def find_bug(name: str, seed: int, workers: int) -> bool:
+def find_bug(name: str, model: type, seed: int, workers: int) -> bool:
     """Run the automatic search as `everyway check` does, print the result, and return whether it found the bug."""
     started = cpu_seconds()
-    found = climb(
-        BUGS[name], within=math.inf, max_work=DEFAULT_WORK, stop_at_bug=True, seed=seed, workers=workers
-    )
+    found = climb(model, within=math.inf, max_work=DEFAULT_WORK, stop_at_bug=True, seed=seed, workers=workers)
     bugs = [f"{one.verdict.property.name}: {one.combination}, {one.length} steps" for one in found.mistakes]
     cost = f"work {found.work:4.1f}, {cpu_seconds() - started:4.1f} s"
     print(f"{name:18} seed {seed}  {cost}  {bugs[0] if bugs else 'MISSED'}", flush=True)
@@ -55,14 +54,18 @@ def main() -> int:
     parser.add_argument("--seeds", type=int, default=5, help="how many seeds to try for each bug")
     parser.add_argument("--only", default="", help="run only the benchmarks whose names contain this word")
     parser.add_argument("--workers", type=int, default=1, help="the number of processes")
+    parser.add_argument("--mutants", action="store_true", help="search for those of deep_mutants.py instead")
     given = parser.parse_args()
-    names = [name for name in BUGS if given.only in name]
+    bugs: dict[str, type] = {**MUTANTS} if given.mutants else {**BUGS}
+    names = [name for name in bugs if given.only in name]
     if not names and given.only not in RAFT:
-        parser.error(f"no benchmark is called '{given.only}'. Known: {'; '.join([*BUGS, RAFT])}.")
-    results = [find_bug(name, seed, given.workers) for name in names for seed in range(given.seeds)]
+        parser.error(f"no benchmark is called '{given.only}'. Known: {'; '.join([*bugs, RAFT])}.")
+    results = [
+        find_bug(name, bugs[name], seed, given.workers) for name in names for seed in range(given.seeds)
+    ]
     if results:
         print(f"{sum(results)} of {len(results)} found")
-    if given.only in RAFT:
+    if given.only in RAFT and not given.mutants:
         results += [cover_raft(reduce=True), cover_raft(reduce=False)]
     return 0 if all(results) else 1
 

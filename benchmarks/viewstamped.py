@@ -207,13 +207,17 @@ class Replica(Node):
             else:
                 sends.append((frozenset([self.primary_of(view)]), own))
         if len(logs := replica.received(DoViewChange)) > self.f:
-            best = max(logs, key=lambda one: (one.last_normal, len(one.log), one.log))
+            best = self.best_log(logs)
             replica = replica.normal(view, best.log)
             sends.append((self.others, StartView(view, best.log)))
         step = Step(replica)
         for to, sent in sends:
             step = step.send(to, sent)
         return step
+
+    def best_log(self, logs: list[DoViewChange]) -> DoViewChange:
+        """Choose the longest log of the latest view."""
+        return max(logs, key=lambda one: (one.last_normal, len(one.log), one.log))
 
     @on(StartView)
     def start_view(self, start: StartView, primary: NodeId) -> Steps:

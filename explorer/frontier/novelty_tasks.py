@@ -1,6 +1,6 @@
 """Runs the attempts of the novelty search beside the checks of the automatic search.
 
-Attempts get as much work as checks. The result of an attempt is taken when the checks have caught up with it, so the
+Attempts get a fixed share of the work. The result of an attempt is taken when the checks have caught up with it, so the
 order of all results is the same on every machine, and no worker waits while another runs an attempt.
 """
 
@@ -30,7 +30,7 @@ from .work import WorkBudget
 
 HEAD_START = 1.5
 """The work that the checks do before the first attempt. Most bugs are found by then."""
-BUDGET_SHARE = 0.5
+BUDGET_SHARE = 0.6
 """The share of a work budget that is reserved for attempts."""
 MAX_RUNNING = 3
 """How many attempts may run at once while they are behind the checks."""
@@ -90,15 +90,18 @@ class NoveltyTasks:
     @property
     def is_due(self) -> bool:
         """Whether the checks have caught up with the oldest running attempt."""
-        return (
-            self.is_running and HEAD_START + self._used + self._running[0].attempt.work <= self.work_of_checks
-        )
+        return self.is_running and self._used + self._running[0].attempt.work <= self._earned_work
+
+    @property
+    def _earned_work(self) -> float:
+        """The work of attempts that corresponds to that of the checks so far."""
+        return (self.work_of_checks - HEAD_START) * BUDGET_SHARE / (1 - BUDGET_SHARE)
 
     def submit(self, reserved_by_checks: float, *, are_checks_over: bool) -> None:
         """Start attempts until they are ahead of the checks, or the budget is used up."""
         self._is_finished = self._is_finished or self._evidence.has_found_bug
         while not self._is_finished and len(self._running) < MAX_RUNNING:
-            if HEAD_START + self._used + self._running_work > self.work_of_checks and not are_checks_over:
+            if self._used + self._running_work > self._earned_work and not are_checks_over:
                 return
             if self._schedule is None:
                 # A resumed search has more results by now, and so does not repeat the attempts of the earlier one.
@@ -142,7 +145,7 @@ class NoveltyTasks:
         self._budget.cpu_seconds += result.cpu_seconds
         self._evidence.states += result.states
         if result.exhausted is not None:
-            schedule.record_exhausted(attempt.bounds, result.exhausted)
+            schedule.record_exhausted(attempt, result.exhausted, result.work)
         if result.stopped_by or result.sample is not None:
             schedule.discard(attempt.bounds)
         if result.sample is None:

@@ -12,7 +12,7 @@ from collections.abc import Hashable
 
 from attrs import define, field, frozen
 
-DEFAULT_WORK = 80.0
+DEFAULT_WORK = 100.0
 """The budget of ``everyway check`` without ``--within``: about a minute on two cores."""
 WORK_AFTER_BUG = 0.5
 """The work that is still spent after the first bug, on shorter counterexamples and on the other promises."""

@@ -6,8 +6,10 @@ A deep bug usually needs more of one or two things, so each choice raises only a
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from typing import Any
 
 from attrs import evolve, frozen
@@ -22,6 +24,8 @@ from .strategy import has_late_timeouts
 
 Changes = Mapping[str, int]
 """By how many levels some axes differ from their defaults."""
+Choices = Sequence[tuple[float, Changes]]
+"""Alternative changes, with weights that add up to 1."""
 
 
 @frozen
@@ -44,47 +48,93 @@ def choose_bounds(system: Any, axes: Sequence[Axis], properties: Sequence[str]) 
     """
     shares: dict[Bounds, float] = defaultdict(float)
     for share, choices in _families(system, axes):
-        for changes in choices:
+        for weight, changes in choices:
             found = _within_assumptions(system, axes, changes, properties)
             for bounds in found:
-                shares[bounds] += share / len(choices) / len(found)
+                shares[bounds] += share * weight / len(found)
     return dict(sorted(shares.items(), key=lambda item: -item[1]))
 
 
-def _families(system: Any, axes: Sequence[Axis]) -> Iterator[tuple[float, list[Changes]]]:
+def _families(system: Any, axes: Sequence[Axis]) -> Iterator[tuple[float, Choices]]:
     """Yield groups of similar choices, each with its share of the work."""
-    wider = [axis for axis in axes if axis.kind == "wider"]
     # Counters bound how much happens: terms, log entries, or nodes that no other node knows, such as clients.
-    counters = [axis for axis in wider if type(axis.value(axis.usual)) is int and axis.value(axis.usual) > 0]
-    features = {axis.name: 1 for axis in wider if axis not in counters}
-    # The other counters are tried both at their defaults and at 1.
-    lowered = {axis.name: 1 - axis.value(axis.usual) for axis in counters}
-    counters += [axis for axis in axes if axis.kind == "size" and _is_independent(system, axis)]
-    sizes = [axis.name for axis in axes if axis.kind == "size" and axis not in counters]
+    counters = [axis for axis in axes if _is_counter(system, axis)]
+    sizes = [axis for axis in axes if axis.kind == "size" and axis not in counters]
+    features = _only({axis.name: 1 for axis in axes if axis.kind == "wider" and axis not in counters})
+    # While one counter is raised, the minor ones are tried both at their defaults and at 1.
+    lowered = {axis.name: 1 - axis.value(axis.usual) for axis in counters[1:]}
+    others_low: Choices = [(0.5, {}), (0.5, lowered)]
+    counters = counters or sizes  # some of the nodes then bound how much happens
 
-    def one_counter(by: int) -> list[Changes]:
-        return [{**others, axis.name: by} for axis in counters for others in (lowered, {})] or [{}]
+    def one_counter(by: int) -> Choices:
+        return _combine(others_low, _raise_one(counters, by))
 
-    def all_counters(by: int) -> Changes:
-        return {axis.name: by for axis in counters}
-
-    def with_size(by: int, choices: list[Changes]) -> list[Changes]:
-        return [{**changes, size: by} for size in sizes for changes in choices]
+    def all_counters(by: int) -> Choices:
+        return _only({axis.name: by for axis in counters})
 
     faults = _relevant_faults(system, axes)
-    crashes = {kind: 2 for kind in faults if kind in ("crashes", "restarts")}
-    others = {kind: 2 for kind in faults if kind not in crashes}
-    yield 20, one_counter(2)
-    yield 18, with_size(1, one_counter(1))
-    yield 16, [crashes]
-    yield 12, with_size(1, one_counter(2))
-    yield 8, [{**dict.fromkeys(faults, 1), **features, **changes} for changes in ({}, all_counters(1))]
-    yield 6, [{**crashes, **changes} for changes in one_counter(1)]
-    yield 5, [all_counters(1), all_counters(2)]
-    yield 5, [others, {**crashes, **others}]
-    yield 4, one_counter(3)
-    yield 4, with_size(2, one_counter(1))
-    yield 2, with_size(1, [crashes])
+    crashes = _only({kind: 2 for kind in faults if kind in ("crashes", "restarts")})
+    others = _only({kind: 2 for kind in faults if kind not in ("crashes", "restarts")})
+    triggers = _triggers(system, axes)
+    yield 22, _combine(triggers, one_counter(2))
+    yield 18, _combine(triggers, _raise_one(sizes, 1), one_counter(1))
+    yield 14, crashes
+    yield 8, _combine(triggers, _raise_one(sizes, 1), one_counter(2))
+    yield 8, _combine(triggers, _raise_one(sizes, 2), one_counter(1))
+    yield 8, _combine(triggers, all_counters(1), _raise_one(counters, 2))
+    yield 6, _combine(triggers, all_counters(1), features)
+    yield 6, _combine(crashes, one_counter(1))
+    yield 5, _combine(_only(dict.fromkeys(faults, 1)), features)
+    yield 3, triggers
+    yield 4, others
+    yield 4, _combine(triggers, _only({axis.name: 1 for axis in sizes}), _raise_one(sizes, 2))
+    yield 4, _combine(triggers, one_counter(3))
+    yield 3, _combine(crashes, _raise_one(sizes, 1))
+    yield 2, _combine(crashes, others)
+    yield 2, _combine(_only(dict.fromkeys(faults, 1)), features, all_counters(1))
+    yield 2, _combine(triggers, all_counters(2))
+
+
+def _only(changes: Changes) -> Choices:
+    return [(1, changes)]
+
+
+def _combine(*factors: Choices) -> Choices:
+    """Return every combination of one choice from each factor. A later change of an axis replaces an earlier one."""
+    return [
+        (
+            math.prod(weight for weight, _ in chosen),
+            {name: by for _, changes in chosen for name, by in changes.items()},
+        )
+        for chosen in product(*factors)
+    ]
+
+
+def _raise_one(axes: Sequence[Axis], by: int) -> Choices:
+    """Return the choices that raise one of some parameters.
+
+    Authors declare the central parameters first and give them larger defaults, so these get more weight.
+    """
+    weights = [max(1, axis.value(axis.usual)) / rank for rank, axis in enumerate(axes, 1)]
+    choices = [(weight / sum(weights), {axis.name: by}) for weight, axis in zip(weights, axes, strict=True)]
+    return [*choices] or _only({})
+
+
+def _triggers(system: Any, axes: Sequence[Axis]) -> Choices:
+    """Return the faults without which a model never uses its further terms or nodes.
+
+    An early timeout needs none. A late timeout or a suspicion needs a false alarm, or a node that is really gone.
+    """
+    alarms = {axis.name: 3 for axis in axes if axis.is_fault and axis.name in ("premature", "suspicions")}
+    if not alarms:
+        return _only({})
+    return [(0.6, alarms), (0.4, {**dict.fromkeys(alarms, 1), "crashes": 2, "restarts": 2})]
+
+
+def _is_counter(system: Any, axis: Axis) -> bool:
+    if axis.kind == "size":
+        return _is_independent(system, axis)
+    return axis.kind == "wider" and type(axis.value(axis.usual)) is int and axis.value(axis.usual) > 0
 
 
 def _is_independent(system: Any, axis: Axis) -> bool:

@@ -61,6 +61,11 @@ class _PartFacts:
         self._facts = np.zeros((0, 1), np.int64)
         self._is_known = np.zeros(0, np.bool_)
 
+    @property
+    def count(self) -> int:
+        """The number of values that have been described."""
+        return int(np.count_nonzero(self._is_known))
+
     def of(self, numbers: Numbers) -> Array:
         """Return a line of facts for each value, padded with 0."""
         if len(self._facts) < (count := len(self._values)):
@@ -82,32 +87,37 @@ class Facts:
     There is a fact for each message in flight, and for each variable and each field of an observer. A set or a mapping
     has one fact for each kind of member, with its count. Fields that have their first initial value are left out.
 
+    Nodes are described in two ways, of which neither is better for all bugs. The *field facts* have a fact for each
+    field of a node. The *node facts* have one for each node and each pair of nodes, so that more states count as novel.
+    Without nodes, the pairs are those of variables.
+
     Args:
         tables: the tables of a protocol, or of a model with shared variables.
-        by_field: whether the fields of nodes are facts too. Otherwise each node and each pair of nodes is one fact, so
-            that more states count as novel. Without nodes, the pairs are those of variables.
     """
 
-    def __init__(self, tables: ProtocolTables, *, by_field: bool) -> None:
-        self._by_field = by_field
+    def __init__(self, tables: ProtocolTables) -> None:
         self._tables = tables
         self._aliases = {name: min(group) for group in symmetric_groups(tables.system) for name in group}
         self._writers: dict[str | None, CachingSerializer] = {}
         self._parts: dict[int, _PartFacts] = {}
 
-    def of(self, rows: Rows) -> Array:
-        """Return a line of facts for each state, padded with 0."""
+    @property
+    def value_count(self) -> int:
+        """The number of distinct values of nodes, observers, variables and channels so far."""
+        return sum(part.count for part in self._parts.values())
+
+    def of(self, rows: Rows) -> tuple[Array, Array]:
+        """Return the field facts and the node facts of some states: a line for each state, padded with 0."""
         model, columns = self._tables.model, {}
         for part, describe in self._described_parts():
             if part not in self._parts:
                 self._parts[part] = _PartFacts(model.parts[part].values, describe)
             columns[part] = self._parts[part].of(model.layout.column(rows, part))
-        if self._by_field:
-            return np.hstack(list(columns.values()))
+        field_facts = np.hstack(list(columns.values()))
         wholes = [_mix(columns.pop(part).sum(1)) for part in self._tables.nodes or self._tables.cells]
         if len(wholes) <= MAX_PAIRED_PARTS:
             wholes += [_mix(one + other) for one, other in combinations(wholes, 2)]
-        return np.column_stack([*wholes, *columns.values()])
+        return field_facts, np.column_stack([*wholes, *columns.values()])
 
     def _described_parts(self) -> Iterator[tuple[int, Callable[[Any], list[int]]]]:
         tables = self._tables

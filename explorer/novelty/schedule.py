@@ -14,17 +14,17 @@ from attrs import define, field, frozen
 from .bounds import Bounds
 from .strategy import Strategy
 
-FIRST_WORK, WORK_GROWTH, MAX_WORK = 3.2, 1.3, 15.0
+FIRST_WORK, WORK_GROWTH, MAX_WORK = 4.0, 1.3, 15.0
 """The work of a configuration's first attempt, the factor for each further one, and the limit."""
 
 STRATEGIES = (
-    Strategy(skips_removals=True, restarts_at_once=True, max_initiators=2, skips_listeners=True),
     Strategy(
-        skips_removals=True, restarts_at_once=True, max_initiators=3, skips_listeners=True, by_field=True
+        skips_removals=True, restarts_at_once=True, max_initiators=2, skips_listeners=True, drops_ignored=True
     ),
-    Strategy(skips_removals=True, max_initiators=2, by_field=True),
+    Strategy(skips_removals=True, restarts_at_once=True, max_initiators=3, skips_listeners=True),
+    Strategy(skips_removals=True, max_initiators=2),
+    Strategy(skips_removals=True, restarts_at_once=True, drops_ignored=True),
     Strategy(),
-    Strategy(skips_removals=True, restarts_at_once=True),
 )
 """The attempts of one configuration use these in turn."""
 
@@ -47,7 +47,7 @@ class _Account:
     share: float
     attempts: int = 0
     work: float = 0
-    """The work that they were allowed. An attempt that ends early counts in full, so that others get their turn."""
+    """The work that they have done, or are allowed to do if they are still running."""
     strategies: deque[Strategy] = field(factory=lambda: deque(STRATEGIES))
 
 
@@ -92,9 +92,16 @@ class Schedule:
             return attempt
         return None
 
-    def record_exhausted(self, bounds: Bounds, strategy: Strategy) -> None:
-        """Record that an attempt ran out of states, so that no strategy is tried there that skips as much."""
-        if (account := self._accounts.get(bounds)) is not None:
+    def record_exhausted(self, attempt: Attempt, strategy: Strategy, work: float) -> None:
+        """Record that an attempt ran out of states, so that no strategy is tried there that skips as much.
+
+        Args:
+            attempt: the attempt.
+            strategy: the restrictions that had an effect.
+            work: the work that it did.
+        """
+        if (account := self._accounts.get(attempt.bounds)) is not None:
+            account.work -= attempt.work - work
             account.strategies = deque(one for one in account.strategies if not strategy.covers(one))
 
     def discard(self, bounds: Bounds) -> None:

@@ -2,6 +2,7 @@
 
 A state's rank is the logarithm of how often its rarest pair was seen before. Rank 0 is novelty of width 2 (Lipovetzky
 & Geffner, "Width and serialization of classical planning problems", 2012); the higher ranks keep the search going.
+A state has a rank for each of its two sets of facts, and its priority is a weighted sum of both.
 """
 
 from __future__ import annotations
@@ -36,7 +37,9 @@ from .facts import Facts
 from .strategy import StepFilter, Strategy
 
 PAIR_COUNTERS = 1 << 22
-"""Size of the hash table that counts pairs of facts, in bytes."""
+"""Size of each hash table that counts pairs of facts, in bytes."""
+RANK_WEIGHTS = (1, 2)
+"""The weights of the ranks by field facts and by node facts."""
 MIN_BATCH, MAX_BATCH, BATCH_DIVISOR = 32, 1024, 50
 """A batch has 1/50 of the states expanded so far, within these limits. A larger one is faster but less selective."""
 TIE_BREAKERS = 8
@@ -48,7 +51,9 @@ WORK_PER_STATE = 2e-6
 WORK_PER_STEP = 3e-7
 WORK_PER_PAIR = 4e-9
 WORK_PER_MOVE = 4e-4
-"""For each distinct move, which stands for the calls of handlers and predicates."""
+"""For each distinct move, which stands for the calls of handlers."""
+WORK_PER_VALUE = 2e-4
+"""For each distinct value of a part, which stands for its facts and for the calls of observers and predicates."""
 
 
 @frozen
@@ -61,8 +66,13 @@ class Sample:
     actions: tuple[Any, ...]
 
     def replay(self, system: Any, prop: Property) -> Path:
-        """Return the run in the reference semantics. Raises ``ModelError`` unless it violates the property there."""
+        """Return the run in the reference semantics.
+
+        Raises ``ModelError`` unless it violates the property there, or if a handler that it calls is impure.
+        """
         path = _follow(system, list(system.initial())[self.start], self.actions)
+        if isinstance(system, System):
+            system.confirm()
         if len(path) <= len(self.actions) or explain_violation(prop, path) is None:
             raise ModelError(
                 f"a run that violated '{prop.name}' ends differently when it is replayed.\n"
@@ -147,12 +157,11 @@ class NoveltySearch(BoundedSearch):
         self.expanded = 0
         """The number of states expanded so far."""
         self._tables, self._model = self.worker.tables, self.worker.model
-        self._facts, self._filter = (
-            Facts(self._tables, by_field=strategy.by_field),
-            StepFilter(self._tables, strategy),
-        )
+        self._facts, self._filter = Facts(self._tables), StepFilter(self._tables, strategy)
+        self._is_misled = False
+        """Whether the lack of a dropped message has caused a violation or an error that no real run has."""
         self._random = np.random.default_rng(seed)
-        self._pair_counts = np.zeros(PAIR_COUNTERS, np.uint8)
+        self._pair_counts = np.zeros((len(RANK_WEIGHTS), PAIR_COUNTERS), np.uint8)
         self._was_offered = GrowingArray(np.bool_)
         """For each move, whether this search has seen it."""
         self._budget = 0.0
@@ -168,8 +177,8 @@ class NoveltySearch(BoundedSearch):
 
     @property
     def is_exhausted(self) -> bool:
-        """Whether every state that the strategy can reach has been expanded."""
-        return self.expanded == self._seen.count
+        """Whether every state that the strategy can reach has been expanded, or the strategy is of no use here."""
+        return self._is_misled or self.expanded == self._seen.count
 
     @property
     def effective_strategy(self) -> Strategy:
@@ -193,21 +202,37 @@ class NoveltySearch(BoundedSearch):
             if self._must_stop(self._seen.count - self.expanded):
                 return
             batch = self._queue.take(min(MIN_BATCH + self.expanded // BATCH_DIVISOR, MAX_BATCH))
-            # Predicates are Python code, so only the states that are expanded are evaluated.
-            self.sample = self._evaluate_states(batch) or self._expand(batch)
+            self.sample = self._search_batch(batch)
             self.statistics.states = self._seen.count
+
+    def _search_batch(self, batch: Numbers) -> Sample | None:
+        """Evaluate and expand some states; return a violation, if one is found."""
+        try:
+            # Predicates are Python code, so only the states that are expanded are evaluated.
+            sample = self._evaluate_states(batch) or self._expand(batch)
+        except ModelError as error:
+            if self._add_schedule(error, batch) or not self.effective_strategy.drops_ignored:
+                raise
+            self._is_misled = True
+            return None
+        if sample is not None and self.effective_strategy.drops_ignored:
+            self._is_misled = not self._is_real(sample)
+        return None if self._is_misled else sample
+
+    def _is_real(self, sample: Sample) -> bool:
+        """Return whether a violation also occurs with the dropped messages in flight."""
+        prop = next(one for one in self.properties if one.name == sample.property_name)
+        path = _follow(self._tables.system, self._starts[sample.start], sample.actions)
+        return len(path) > len(sample.actions) and explain_violation(prop, path) is not None
 
     def _expand(self, batch: Numbers) -> Sample | None:
         """Queue the successors of some states; return a violation of a step property, if one is found."""
         while True:
             try:
-                steps = self.worker.expander.steps(self._seen.rows[batch])
+                steps = self.worker.expander.steps(self._filter.reduce(self._seen.rows[batch]))
                 break
             except RowOverflowError:
                 self._model.change_layout(self._model.wider())
-            except ModelError as error:
-                self._add_schedule(error, batch)
-                raise
         steps.at = batch.take(steps.at)
         is_allowed, first_uses = self._filter.allowed(steps, self.expanded), self._first_uses(steps.moves)
         self.expanded += len(batch)
@@ -218,8 +243,8 @@ class NoveltySearch(BoundedSearch):
         self._queue_successors(steps, is_allowed)
         return sample
 
-    def _add_schedule(self, error: ModelError, batch: Numbers) -> None:
-        """Add to an error of the model the steps that lead to it."""
+    def _add_schedule(self, error: ModelError, batch: Numbers) -> bool:
+        """Add to an error of a handler the steps that lead to it; return whether one of some states causes it."""
         system = self._tables.system
         for number in batch.tolist():
             if add_schedule_to_error(
@@ -227,7 +252,8 @@ class NoveltySearch(BoundedSearch):
             ):
                 start, actions = self._trace_back(number)
                 add_schedule_to_error(error, system, _follow(system, self._starts[start], actions))
-                return
+                return True
+        return False
 
     def _first_uses(self, moves: Numbers) -> Numbers:
         """Return the position of the first occurrence of each move that this search has not seen before."""
@@ -242,10 +268,13 @@ class NoveltySearch(BoundedSearch):
         if not len(steps):
             return
         self._origins.add(np.stack([steps.at, steps.moves], 1))
-        facts = self._facts.of(steps.rows)
-        self.work += WORK_PER_PAIR * int((np.count_nonzero(facts, 1) ** 2).sum() // 2)
-        ranks = np.frexp(1 + kernel.count_pairs(facts, self._pair_counts))[1]
-        keys = TIE_BREAKERS * ranks + self._random.integers(TIE_BREAKERS, size=len(steps))
+        keys, values_before = self._random.integers(TIE_BREAKERS, size=len(steps)), self._facts.value_count
+        for weight, facts, counts in zip(
+            RANK_WEIGHTS, self._facts.of(steps.rows), self._pair_counts, strict=True
+        ):
+            self.work += WORK_PER_PAIR * int((np.count_nonzero(facts, 1) ** 2).sum() // 2)
+            keys += TIE_BREAKERS * weight * np.frexp(1 + kernel.count_pairs(facts, counts))[1]
+        self.work += WORK_PER_VALUE * (self._facts.value_count - values_before)
         self._queue.add(keys, np.arange(self._seen.count - len(steps), self._seen.count))
 
     def _evaluate_states(self, batch: Numbers) -> Sample | None:

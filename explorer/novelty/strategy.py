@@ -12,8 +12,10 @@ from typing import Any
 import numpy as np
 from attrs import frozen
 
+from everyway.explorer.reduction.dead_messages import DeadMessages
+from everyway.explorer.renaming import serialize
 from everyway.explorer.tables.arrays import GrowingArray
-from everyway.explorer.tables.kernel import Mask, Numbers
+from everyway.explorer.tables.kernel import Mask, Numbers, Rows
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.explorer.tables.steps import Steps
 from everyway.language.action import Action, Kind
@@ -48,17 +50,20 @@ class Strategy:
     restarts_at_once: bool = False
     """Skip all other steps while a crashed node can restart. It has no effect if other nodes can notice a crash."""
     max_initiators: int | None = None
-    """How many nodes of each symmetric group may make choices or time out; None for all."""
+    """How many nodes of each symmetric group may make choices or time out; None for all. Nodes that no other node
+    knows at the start, such as clients, are exempt: they would never take part."""
     skips_listeners: bool = False
     """Skip the steps of nodes that only receive messages, such as the learners of Paxos."""
-    by_field: bool = False
-    """Whether each field of a node is a fact, rather than each node and each pair of nodes; see ``Facts``."""
+    drops_ignored: bool = False
+    """Remove a message from an unordered network as soon as its receiver would ignore it. This merges states and saves
+    calls of handlers, but the receiver might have reacted later. It has no effect with late timeouts."""
 
     def covers(self, other: Strategy) -> bool:
         """Return whether it takes every step that another strategy takes."""
         return (
             self.skips_removals <= other.skips_removals
             and self.restarts_at_once <= other.restarts_at_once
+            and self.drops_ignored <= other.drops_ignored
             and self.skips_listeners <= other.skips_listeners
             and (self.max_initiators or math.inf) >= (other.max_initiators or math.inf)
         )
@@ -72,6 +77,12 @@ def has_handlers(system: System, occasion: Occasion) -> bool:
 def has_late_timeouts(system: System) -> bool:
     """Return whether any timeout waits until nothing else can happen."""
     return system.timeouts is Timeouts.LATE and has_handlers(system, Occasion.TIMEOUT)
+
+
+def _is_known_to_others(system: System, name: str) -> bool:
+    """Return whether the initial state of another node holds the name of a node."""
+    others = (node for other, node in system.start.items() if other != name)
+    return any(serialize(node, {name: ""}) != serialize(node, {}) for node in others)
 
 
 class StepFilter:
@@ -89,6 +100,7 @@ class StepFilter:
         # These have an additional last entry for the steps of the network.
         self._is_passive, self._is_active = np.zeros((2, len(tables.nodes) + 1), np.bool_)
         self._is_active[-1] = True
+        self._dead: DeadMessages | None = None
         system = tables.system
         if not isinstance(system, System):
             return
@@ -97,14 +109,27 @@ class StepFilter:
         self._restarts_at_once = (
             strategy.restarts_at_once and is_asynchronous and not has_handlers(system, Occasion.SUSPICION)
         )
+        if strategy.drops_ignored and is_asynchronous:
+            unordered = [network for network in system.networks if not network.is_ordered]
+            self._dead = DeadMessages(tables, unordered, system.faults)
         for group in symmetric_groups(system) if strategy.max_initiators is not None else ():
-            positions = sorted(system.roster.position[name] for name in group)
-            self._is_passive[positions[strategy.max_initiators :]] = True
+            if _is_known_to_others(system, group[0]):
+                positions = sorted(system.roster.position[name] for name in group)
+                self._is_passive[positions[strategy.max_initiators :]] = True
 
     @property
     def effective_strategy(self) -> Strategy:
         """The strategy without the restrictions that have not skipped any step."""
         return Strategy(**{name: getattr(self._strategy, name) for name in self._has_skipped})
+
+    def reduce(self, rows: Rows) -> Rows:
+        """Return some states without the messages to drop. Raises ``RowOverflowError`` if the layout is too narrow."""
+        if self._dead is None:
+            return rows
+        reduced = self._dead.reduce(rows)
+        if self._dead.removed_at:
+            self._has_skipped.add("drops_ignored")
+        return reduced
 
     def allowed(self, steps: Steps, expanded: int) -> Mask:
         """Return which of some steps to take, given how many states the search has expanded before."""

@@ -1,18 +1,21 @@
 """The novelty search finds deep violations, reproducibly, and only within the protocol's assumptions."""
 
 import pytest
-from attrs import evolve
+from attrs import evolve, frozen
 
-from everyway import Faults, System
+from everyway import Faults, Message, ModelError, Node, Protocol, System, always, choice, durable, on
 from everyway.explorer.frontier.axes import axes_of
 from everyway.explorer.frontier.configurations import ConfigurationSpace
-from everyway.explorer.novelty.bounds import choose_bounds
-from everyway.explorer.novelty.schedule import STRATEGIES
+from everyway.explorer.novelty.bounds import Bounds, choose_bounds
+from everyway.explorer.novelty.schedule import FIRST_WORK, STRATEGIES, Schedule
 from everyway.explorer.novelty.search import NoveltySearch
 from everyway.explorer.novelty.strategy import Strategy
 from everyway.explorer.tables.search import TableSearch
+from everyway.models.alternating_bit import AlternatingBit
+from everyway.models.job_table import JobTable, ReadThenWrite
 from everyway.models.paxos import AdoptLowest, Paxos
 from everyway.models.raft import CountingServer, Raft
+from everyway.models.tcc import Expiring, Tcc
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
@@ -28,7 +31,7 @@ def search(system, strategy=STRATEGIES[0], **options):
 @pytest.mark.slow
 def test_figure_8_is_found_without_narrowing_parameters():
     system = System(Figure8(terms=4))
-    sample = search(system).advance(3.2).sample
+    sample = search(system).advance(4).sample
     prop = next(one for one in system.protocol.promises() if one.name == sample.property_name)
     assert prop.name == "leader completeness"
     assert prop.judge(sample.replay(system.again(), prop)[-1].state) is not None
@@ -62,3 +65,134 @@ def test_every_choice_of_bounds_is_within_the_assumptions(model):
     for bounds in shares:
         evolve(model, **space.subject(bounds.levels)[0])
         assert all(space.is_within_assumptions(name, bounds.levels) for name in bounds.properties)
+
+
+def test_late_timeouts_get_false_alarms_with_the_raised_parameters():
+    system = System(AlternatingBit())
+    axes = axes_of(system)
+    tried = [
+        {
+            axis.name: axis.value(level)
+            for axis, level in zip(axes, bounds.levels, strict=True)
+            if level != axis.usual
+        }
+        for bounds in choose_bounds(system, axes, ["any"])
+    ]
+    assert {"items": 5, "premature": 3} in tried
+
+
+def test_an_attempt_that_runs_out_of_states_counts_only_with_the_work_that_it_did():
+    small, large = Bounds((0,), frozenset()), Bounds((1,), frozenset())
+    schedule = Schedule({small: 2, large: 1})
+    first = schedule.next()
+    schedule.record_exhausted(first, STRATEGIES[0], FIRST_WORK / 100)
+    second, third = schedule.next(), schedule.next()
+    assert [(one.bounds, one.strategy) for one in (first, second, third)] == [
+        (small, STRATEGIES[0]),
+        (small, STRATEGIES[1]),
+        (large, STRATEGIES[0]),
+    ]
+
+
+@pytest.mark.parametrize("strategy", [STRATEGIES[0], Strategy()])
+@pytest.mark.parametrize(
+    ("wrong", "correct"),
+    [
+        (ReadThenWrite(), JobTable()),
+        (System(Expiring()), System(Tcc())),
+    ],
+    ids=["shared variables", "calls"],
+)
+def test_it_searches_other_styles_of_models(wrong, correct, strategy):
+    def run(system):
+        return NoveltySearch(system, list(getattr(system, "protocol", system).promises()), strategy).advance(
+            50
+        )
+
+    found = run(wrong)
+    prop = next(one for one in found.properties if one.name == found.sample.property_name)
+    assert prop.judge(found.sample.replay(wrong, prop)[-1].state) is not None
+    complete = run(correct)
+    assert (complete.sample, complete.is_exhausted) == (None, True)
+    assert complete.expanded == TableSearch(correct).run().store.count
+
+
+class Hello(Message): ...
+
+
+@frozen
+class Greeter(Node):
+    """Greets B once, and then counts to 2."""
+
+    count: int = durable(0)
+
+    @choice
+    def act(self):
+        if self.count < 3:
+            step = self.become(count=self.count + 1)
+            return step if self.count else step.send("B", Hello())
+
+
+class Deaf(Node):
+    @on(Hello)
+    def ignore(self):
+        return None
+
+
+class Greeting(Protocol):
+    network = "set"
+
+    def nodes(self):
+        return {"A": Greeter(), "B": Deaf()}
+
+
+@pytest.mark.parametrize(
+    "predicate",
+    [
+        lambda world: not world["A"].count or bool([*world.in_flight(Hello)]),
+        lambda world: not world["A"].count or min(world.in_flight(Hello)).to == "B",
+    ],
+    ids=["false", "raises"],
+)
+def test_a_dropped_message_causes_no_false_alarm(predicate):
+    found = NoveltySearch(System(Greeting()), [always(predicate, name="sent")], STRATEGIES[0]).advance(1)
+    assert (found.sample, found.is_exhausted, found.effective_strategy) == (
+        None,
+        True,
+        Strategy(drops_ignored=True),
+    )
+
+
+class Failing(Greeter):
+    def act(self):
+        assert self.count < 3, "too far"
+        return super().act()
+
+
+def test_an_error_of_a_handler_is_reported_although_messages_were_dropped():
+    class FailingGreeting(Greeting):
+        def nodes(self):
+            return {"A": Failing(), "B": Deaf()}
+
+    with pytest.raises(ModelError, match=r"(?s)too far.*This schedule leads to it:.*3\. A"):
+        NoveltySearch(System(FailingGreeting()), [], STRATEGIES[0]).advance(1)
+
+
+@frozen
+class Arbitrary(Node):
+    picked: str = durable("")
+
+    @choice
+    def pick(self):
+        return self.become(picked=next(iter({"x", "y"})))
+
+
+def test_a_violation_that_depends_on_the_order_of_a_set_is_an_error():
+    class Picking(Protocol):
+        def nodes(self):
+            return {"A": Arbitrary()}
+
+    system, prop = System(Picking()), always(lambda world: not world["A"].picked, name="nothing picked")
+    sample = NoveltySearch(system, [prop]).advance(1).sample
+    with pytest.raises(ModelError, match="returned something else for the same arguments"):
+        sample.replay(system, prop)
