@@ -124,6 +124,8 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
     bugs = [one for one in standing.breaks if one.is_mistake]
     for one in bugs[:MAX_LISTED]:
         yield f"broken {describe(one)}", LineKind.BUG
+        if one is bugs[0] and one.verdict.why:
+            yield one.verdict.why, LineKind.PLAIN
     if len(bugs) > MAX_LISTED:
         yield f"and by {counted(len(bugs) - MAX_LISTED, 'other combination')}", LineKind.BUG
     if standing.property.kind is PropertyKind.POSSIBLE:

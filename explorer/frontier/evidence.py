@@ -48,6 +48,8 @@ class Evidence:
         """The errors that the model raised with a lowered parameter."""
         self.violations: dict[str, dict[Configuration, Violation]] = {}
         """For each promise, the configurations in which it is violated."""
+        self.remarks: dict[tuple[str, Configuration], str] = {}
+        """For a promise and a configuration with a shrunk violation: the sizes below the defaults that allow it too."""
         self.held: dict[str, set[Configuration]] = {}
         """For each promise, the configurations in which it holds in all states."""
         self.complete: dict[Configuration, Coverage | None] = {}

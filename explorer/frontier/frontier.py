@@ -396,7 +396,10 @@ def _break(climb: Climb, prop: Property, config: Configuration, violation: Viola
     path = None if violation.path is None else normalize_path(check.system, violation.path)
     asked = check.properties[0]
     broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else _reason(asked, path)
-    verdict = Verdict(asked, Outcome.VIOLATED, path, broken, violation.is_shortest, loop=violation.loop)
+    why = climb.remarks.get((prop.name, config), "")
+    verdict = Verdict(
+        asked, Outcome.VIOLATED, path, broken, violation.is_shortest, loop=violation.loop, why=why
+    )
     return Break(
         combination(climb, config), check, verdict, climb.space.is_within_assumptions(prop.name, config)
     )

@@ -7,7 +7,13 @@ from collections.abc import Callable
 
 from everyway.explorer.deadline import try_until
 from everyway.explorer.novelty.search import Sample
-from everyway.explorer.shrinking.bounds import Counterexample, lower_bounds, model_and_faults, transfer
+from everyway.explorer.shrinking.bounds import (
+    Counterexample,
+    describe_lower_bounds,
+    lower_bounds,
+    model_and_faults,
+    transfer,
+)
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import ViolationTest
 from everyway.invariants.property import PropertyKind
@@ -66,6 +72,14 @@ def _add_shrunk(
         _configuration_of(evidence, shrunk),
         Violation(shrunk.path, loop, False, is_shrunk=True),
     )
+    if evidence.space.is_within_assumptions(shrunk.property.name, config):
+        # The result stays relative to the default parameters, so smaller ones are only named.
+        lowest = {axis.name: axis.value(axis.least) for axis in evidence.axes}
+        remark = try_until(
+            deadline + 2 * OVERTIME_SECONDS,
+            lambda: describe_lower_bounds(shrunk, evidence.template.check, lowest, should_stop),
+        )
+        evidence.remarks[shrunk.property.name, config] = remark or ""
     violations = evidence.violations[shrunk.property.name]
     if config in violations and violation.length <= violations[config].length:
         violations[config] = violations[config] if violations[config].is_shortest else violation

@@ -112,6 +112,27 @@ def lower_bounds(
             return found
 
 
+def describe_lower_bounds(
+    found: Counterexample,
+    make_check: CheckFactory,
+    lowest: Mapping[str, Any] | None = None,
+    should_stop: Callable[[], bool] = bool,
+) -> str:
+    """Return a remark that names the bounds to which ``lower_bounds`` gets; empty if none can be lowered."""
+    lower = ", ".join(_differences(found.system, lower_bounds(found, make_check, lowest, should_stop).system))
+    return f"it is also violated with {lower}" if lower else ""
+
+
+def _differences(system: Any, smaller: Any) -> Iterator[str]:
+    (model, faults), (small_model, fewer) = model_and_faults(system), model_and_faults(smaller)
+    for parameter in type(model).parameters() if isinstance(model, Model) else ():
+        if (value := getattr(small_model, parameter.name)) != getattr(model, parameter.name):
+            yield f"{parameter.name} = {value}"
+    for kind, budget in fewer or ():
+        if budget != getattr(faults, kind):
+            yield f"{kind} ≤ {budget.count}"
+
+
 def _lowest_values(system: Any) -> dict[str, Any]:
     model, faults = model_and_faults(system)
     parameters = type(model).parameters() if isinstance(model, Model) else ()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from attrs import evolve
@@ -14,10 +14,9 @@ from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import PropertyKind
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
-from everyway.language.model import Model
 from everyway.language.system import System
 
-from .bounds import Counterexample, lower_bounds, model_and_faults
+from .bounds import Counterexample, describe_lower_bounds
 from .steps import shrink_path
 from .violations import ViolationTest, explain_violation
 
@@ -60,9 +59,7 @@ def _with_shrunk_path(system: Any, verdict: Verdict) -> Verdict:
 def _describe_lower_bounds(check: Check, verdict: Verdict) -> str:
     assert verdict.path is not None
     found = Counterexample(check.system, verdict.property, verdict.path)
-    smallest = lower_bounds(found, _check_factory(check, verdict))
-    lower = ", ".join(_differences(check.system, smallest.system))
-    return f"it is also violated with {lower}" if lower else ""
+    return describe_lower_bounds(found, _check_factory(check, verdict))
 
 
 def _check_factory(check: Check, verdict: Verdict) -> Callable[[Any, Faults | None], Check]:
@@ -88,13 +85,3 @@ def _check_factory(check: Check, verdict: Verdict) -> Callable[[Any, Faults | No
 
 def _same_code(one: Any, other: Any) -> bool:
     return bool(getattr(one, "__code__", one) == getattr(other, "__code__", other))
-
-
-def _differences(system: Any, smaller: Any) -> Iterator[str]:
-    (model, faults), (small_model, fewer) = model_and_faults(system), model_and_faults(smaller)
-    for parameter in type(model).parameters() if isinstance(model, Model) else ():
-        if (value := getattr(small_model, parameter.name)) != getattr(model, parameter.name):
-            yield f"{parameter.name} = {value}"
-    for kind, budget in fewer or ():
-        if budget != getattr(faults, kind):
-            yield f"{kind} ≤ {budget.count}"

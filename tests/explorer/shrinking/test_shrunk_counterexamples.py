@@ -1,21 +1,31 @@
 """Sampled counterexamples are real runs in which no step can be deleted and no bound lowered."""
 
+import math
+
 import pytest
 
-from everyway import System, simulate
+from everyway import Shared, System, action, eventually, simulate
 from everyway.explorer import Check
+from everyway.explorer.frontier.climb import Climb
+from everyway.explorer.frontier.frontier import frontier_of
+from everyway.explorer.frontier.shrunk_violations import add_sample
+from everyway.explorer.frontier.tasks import CheckTemplate
 from everyway.explorer.novelty.schedule import STRATEGIES
 from everyway.explorer.novelty.search import NoveltySearch
 from everyway.explorer.shrinking.bounds import Counterexample, lower_bounds
 from everyway.explorer.shrinking.steps import shrink_path
+from everyway.explorer.shrinking.violations import ViolationTest
+from everyway.explorer.verdict import Visit
+from everyway.models.alternating_bit import NoRetransmission
 from everyway.models.paxos import IgnoreHighest, agreement
 from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.reports.frontier_wording import describe_standing
 
 
 def violates(system, prop, actions):
     state = next(system.initial())
-    for action in actions:
-        state = dict(system.steps(state)).get(action)
+    for step in actions:
+        state = dict(system.steps(state)).get(step)
         if state is None:
             return False
         if prop.judge(state) is not None:
@@ -49,3 +59,48 @@ def test_sizes_are_lowered_to_their_floor_or_to_what_the_violation_needs():
     assert found.system.protocol == IgnoreHighest(acceptors=3, proposers=2, learners=0)
     assert len(found.path) - 1 == 14
     assert violates(found.system, agreement, [visit.action for visit in found.path[1:]])
+
+
+def test_the_automatic_search_names_the_sizes_below_the_defaults_that_suffice():
+    climb = Climb(IgnoreHighest(acceptors=3, proposers=3, learners=1), CheckTemplate(("agreement",), ()))
+    sample = NoveltySearch(climb.check.system, [agreement], STRATEGIES[0]).advance(5).sample
+    assert add_sample(climb, climb.space.default, sample, math.inf) == climb.space.default
+    found = frontier_of(climb)
+    assert [line for line, _ in describe_standing(found, found["agreement"])] == [
+        "broken with nothing failing, 14 steps",
+        "it is also violated with proposers = 2, learners = 0",
+    ]
+
+
+def test_a_simulated_run_that_ends_without_progress_is_shrunk_to_the_shortest_one():
+    report = simulate(NoRetransmission(), walks=200, losses=2, duplicates=1)
+    (verdict,) = [one for one in report.verdicts if one.loop is not None]
+    assert [visit.action.kind.name for visit in verdict.path[1:]] == ["CHOICE", "LOSS"]
+    assert report.trace(verdict).loop == 2
+
+
+class Blinker(Shared):
+    """Counts to 3, and blinks for ever."""
+
+    def variables(self):
+        return {"count": 0, "is_on": False}
+
+    @action
+    def count(self, now):
+        if now.count < 3:
+            now.count += 1
+
+    @action
+    def blink(self, now):
+        now.is_on = not now.is_on
+
+
+def test_a_shrunk_lasso_is_still_fair():
+    model, prop = Blinker(), eventually(lambda state: state.count == 4, name="reaches 4")
+    path = [Visit(None, next(iter(model.initial())))]
+    for name in ["blink", "count", "blink", "blink", "count", "blink", "count", *["blink"] * 4]:
+        path.append(next(Visit(*step) for step in model.steps(path[-1].state) if step[0].name == name))
+    shrunk = shrink_path(model, prop, tuple(path))
+    # Blinking alone would be shorter, but unfair to the counter.
+    assert [visit.action.name for visit in shrunk[1:]] == ["count"] * 3 + ["blink"] * 2
+    assert ViolationTest(model, prop).find_loop(shrunk) == 3
