@@ -40,7 +40,7 @@ CASES: list[tuple[str, str, str, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize(("name", "variant", "promise", "faults"), CASES)
-@pytest.mark.parametrize("engine", ["auto", "reference"])
+@pytest.mark.parametrize("engine", ["auto", pytest.param("reference", marks=pytest.mark.slow)])
 def test_the_distance_is_the_length_of_the_shortest_violation_from_there(
     name: str, variant: str, promise: str, faults: dict[str, Any], engine: Any
 ) -> None:

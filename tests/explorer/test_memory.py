@@ -151,7 +151,8 @@ print(report.stopped_by or "complete", peak <= limit)
 """
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory as Linux tells it")
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory from /proc")
 @pytest.mark.parametrize(
     ("model", "mebibytes", "end"), [("Raft(entries=2)", 24, "max_memory"), ("Switches()", 64, "complete")]
 )
