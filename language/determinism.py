@@ -145,10 +145,18 @@ def rebuild(value: Any) -> Any:
         return tuple([rebuild(item) for item in value])
     if kind is frozenset:
         return reordered(value)
-    if not attrs.has(kind):
+    if kind in _LEAF_TYPES or (fields := _fields_to_rebuild(kind)) is None:
         return value
-    fields = constructor_fields(kind)
-    return kind(**{alias: rebuild(getattr(value, name)) for name, alias in fields.items()})
+    return kind(**{alias: rebuild(getattr(value, name)) for name, alias in fields})
+
+
+_LEAF_TYPES = frozenset({int, str, bool, type(None)})
+
+
+@lru_cache(maxsize=1024)
+def _fields_to_rebuild(kind: type) -> tuple[tuple[str, str], ...] | None:
+    """Return the name and constructor argument of each field; None unless it is an attrs class."""
+    return tuple(constructor_fields(kind).items()) if attrs.has(kind) else None
 
 
 # Called by instrumented functions.
