@@ -111,7 +111,7 @@ class PaxosCommitWithFlags(PaxosCommit):
         return (m for m in COMMIT_MESSAGES if m[: len(prefix)] == prefix and now.msgs[m])
 
 
-SERVERS, TERMS = ("s1", "s2", "s3"), (1, 2, 3)
+SERVERS, TERMS = ("s1", "s2", "s3"), (1, 2)
 
 
 @frozen(order=True)
