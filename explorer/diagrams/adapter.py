@@ -21,14 +21,15 @@ from numpy.typing import NDArray
 from everyway.explorer.reads import Read
 from everyway.explorer.tables.kernel import _load_library as load_library
 from everyway.explorer.tables.protocol import ProtocolTables
-from everyway.explorer.tables.shared import SharedTables
+from everyway.explorer.tables.shared import SharedTables, _Cells
 from everyway.explorer.tables.transitions import TableMove
 from everyway.explorer.tables.verdicts import _lasting_violation as lasting_violation
 from everyway.explorer.time_limit import TimeLimit
 from everyway.invariants.consistency import EverSeen
+from everyway.language.behaviour import NeedsCell
 from everyway.language.faults import FAULT_KINDS
 from everyway.language.observer import Event
-from everyway.language.shared import Shared, acts
+from everyway.language.shared import Act, Shared, acts
 from everyway.language.system import System
 
 __all__ = ["lasting_violation", "load_library"]
@@ -118,6 +119,20 @@ class _ProtocolTables(ProtocolTables):
         return self._known_cuts[key]
 
 
+class _SharedTables(SharedTables):
+    """The tables begin every action at cell 0, which would put all events at one level."""
+
+    def first_lookup(self, act: Act) -> int:
+        """Return a lookup that begins an action at the first cell that it reads, or else at one that it writes."""
+        with self.time_limit:
+            steps = self._run(act, _Cells())
+        if isinstance(steps, NeedsCell):
+            cell = steps.place
+        else:
+            cell = min((cell for _, writes in steps for cell in writes), default=0)
+        return self.model.add_lookup(cell, partial(self._answer, act, {}, cell))
+
+
 class ModelAdapter:
     """The parts and steps of a protocol or of a model with shared variables.
 
@@ -128,7 +143,7 @@ class ModelAdapter:
 
     def __init__(self, system: System | Shared, time_limit: TimeLimit) -> None:
         self.system, self.time_limit = system, time_limit
-        kind: Any = SharedTables if isinstance(system, Shared) else _ProtocolTables
+        kind: Any = _SharedTables if isinstance(system, Shared) else _ProtocolTables
         self._tables = tables = kind(system, time_limit)
         self._model = tables.model
         self.nodes: list[int] = tables.nodes
@@ -208,13 +223,7 @@ class ModelAdapter:
         """Return where steps begin, given the channels that exist."""
         tables = self._tables
         if isinstance(self.system, Shared):
-            # The tables begin every action at cell 0, which would put all events at one level.
-            answers = [tables._answer(act, {}) for act in acts(self.system)]
-            return [
-                Source(Origin.ORDINARY, branch)
-                for one in answers
-                for branch, _ in self._decode(one, -1, False)
-            ]
+            return [Source(Origin.ORDINARY, Branch(tables.first_lookup(act))) for act in acts(self.system)]
         tables._arrange()
         origins = {
             Origin.ORDINARY: tables.ordinary,
