@@ -75,6 +75,7 @@ def test_the_first_thing_to_read_is_what_went_wrong_and_why(browser: Browser) ->
 
 
 @needs_browser
+@pytest.mark.slow
 def test_arrows_step_and_the_address_follows(browser: Browser) -> None:
     browser.press("ArrowLeft", "ArrowLeft", "k")
     assert browser.text("#dock .count button") == "Step 7 of 10"
@@ -87,6 +88,7 @@ def test_arrows_step_and_the_address_follows(browser: Browser) -> None:
 
 
 @needs_browser
+@pytest.mark.slow
 def test_an_alternative_step_can_be_taken_and_undone(browser: Browser) -> None:
     browser.press("Home", *["ArrowRight"] * 7)
     assert "1 safe step" in browser.text("#detail")
@@ -102,6 +104,7 @@ def test_an_alternative_step_can_be_taken_and_undone(browser: Browser) -> None:
 
 
 @needs_browser
+@pytest.mark.slow
 def test_every_promise_has_a_tab(browser: Browser, report: Report) -> None:
     names = browser("[...document.querySelectorAll('#promises button')].map((one) => one.innerText)")
     assert names == [verdict.property.name for verdict in report.verdicts]
@@ -111,6 +114,7 @@ def test_every_promise_has_a_tab(browser: Browser, report: Report) -> None:
 
 
 @needs_browser
+@pytest.mark.slow
 def test_the_page_has_the_layout_of_all_other_pictures(browser: Browser, report: Report) -> None:
     trace = report.trace(report["agreement"])
     found = browser("[...document.querySelectorAll('[data-track]')].map((one) => one.dataset.track)")
@@ -121,6 +125,7 @@ def test_the_page_has_the_layout_of_all_other_pictures(browser: Browser, report:
 
 
 @needs_browser
+@pytest.mark.slow
 def test_the_page_fits_a_phone(page: Path) -> None:
     with Browser(390, 844, "dark") as phone:
         phone.open(page)
@@ -170,6 +175,7 @@ def test_code_variables_and_the_start_are_shown_without_overlaps(tmp_path: Path)
 
 
 @needs_browser
+@pytest.mark.slow
 def test_each_row_shows_the_changed_shared_variables(tmp_path: Path) -> None:
     path = tmp_path / "jobs.html"
     path.write_text(run_page(check(model("job-table").variants()["read-then-write"]())), encoding="utf-8")
@@ -187,6 +193,7 @@ def test_each_row_shows_the_changed_shared_variables(tmp_path: Path) -> None:
 
 
 @needs_browser
+@pytest.mark.slow
 def test_a_model_without_promises_can_be_walked_through_too(tmp_path: Path) -> None:
     class Lamp:
         def initial(self) -> list[str]:
@@ -205,6 +212,7 @@ def test_a_model_without_promises_can_be_walked_through_too(tmp_path: Path) -> N
 
 
 @needs_browser
+@pytest.mark.slow
 def test_long_runs_fold_and_open(tmp_path: Path) -> None:
     class Clock:
         def initial(self) -> list[int]:
