@@ -9,6 +9,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable
 from enum import Enum
+from functools import partial
 from pathlib import Path
 from typing import Any, NoReturn, overload
 
@@ -282,8 +283,14 @@ def _property_of(
     words = name or function_name(predicate)
     if not words:
         raise ModelError("a property made from a lambda needs a name: always(lambda world: ..., name='...').")
-    lines = (predicate.__doc__ or "").strip().split("\n\n")[0]
-    return Property(words, kind, predicate, " ".join(lines.split()), when, repairs)
+    return Property(words, kind, predicate, summarize_docstring(predicate), when, repairs)
+
+
+def summarize_docstring(predicate: object) -> str:
+    """Return the first paragraph of a predicate's docstring as one line; for a ``partial``, that of its function."""
+    while isinstance(predicate, partial) and "__doc__" not in vars(predicate):
+        predicate = predicate.func
+    return " ".join((predicate.__doc__ or "").strip().split("\n\n")[0].split())
 
 
 def _decorator(

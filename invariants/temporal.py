@@ -14,7 +14,16 @@ from attrs import evolve, frozen
 from everyway.language.errors import ModelError
 from everyway.language.naming import function_name
 
-from .property import AMBIGUOUS_STRING, Predicate, Property, PropertyKind, Role, every_step, may_be_a_name
+from .property import (
+    AMBIGUOUS_STRING,
+    Predicate,
+    Property,
+    PropertyKind,
+    Role,
+    every_step,
+    may_be_a_name,
+    summarize_docstring,
+)
 
 
 @frozen
@@ -234,17 +243,14 @@ def _promise(
         raise ModelError(
             "a promise made from a lambda needs a name: eventually(lambda world: ..., name='...')."
         )
-    doc = getattr(predicate, "__doc__", None) if not isinstance(predicate, Property) else predicate.promise
-    lines = (doc or "").strip().split("\n\n")[0]
-    text = " ".join(lines.split()) or lead
+    text = (predicate.promise if isinstance(predicate, Property) else summarize_docstring(predicate)) or lead
     goal = predicate if callable(predicate) and not isinstance(predicate, Property) else _nothing
     return Property(words, PropertyKind.TEMPORAL, goal, text, when, formula=formula)
 
 
 def _from_promise(predicate: Predicate, promise: Property) -> Property:
     """Return the promise described by the predicate's docstring, if it has one."""
-    lines = (predicate.__doc__ or "").strip().split("\n\n")[0]
-    return evolve(promise, promise=" ".join(lines.split()) or promise.promise)
+    return evolve(promise, promise=summarize_docstring(predicate) or promise.promise)
 
 
 def has_goal(promise: Property) -> bool:
@@ -384,7 +390,7 @@ def never_again(predicate: Predicate | None = None, *, name: str = "") -> Any:
         return True if violation is None else violation if violation.reason or violation.nodes else False
 
     stays.__name__ = getattr(predicate, "__name__", "stays")
-    stays.__doc__ = predicate.__doc__
+    stays.__doc__ = summarize_docstring(predicate)
     vars(stays)["held"] = predicate
     made: Property = every_step(stays, name=name)
     return made
