@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import linecache
 import os
+import tokenize
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from attrs import frozen
@@ -17,6 +19,8 @@ from .messages import Request
 
 Line = tuple[str, int]
 """A file and a line number, which is 0 for a task that has not started."""
+MAX_STATEMENT_LINES = 12
+MAX_STATEMENT_CHARS = 100
 
 
 @frozen
@@ -28,12 +32,54 @@ class Position:
     line: Line
     calls: tuple[tuple[Request, Line], ...]
     """Its open calls, each with the line that made it; this may be in a task that it started."""
+    subtasks: tuple[Line, ...]
+    """The lines at which the tasks that it started wait."""
 
-    def source(self, sent: Sequence[Any]) -> str:
-        """Return the file, number and text of the line that made one of the calls ``sent``, or else of its own."""
-        file, number = next((line for call, line in self.calls if call in sent and line[1]), self.line)
-        text = linecache.getline(file, number).strip()
-        return f"{os.path.basename(file)}:{number} {text}".strip() if number else ""
+    def source(self, sent: Sequence[Any], before: Sequence[Position]) -> str:
+        """Return the line that made one of the calls ``sent``, or that a subtask has just reached, or else its own."""
+        earlier = [one for one in before if (one.request, one.caller) == (self.request, self.caller)]
+        calls = Counter(self.calls) - Counter(call for one in earlier for call in one.calls)
+        lines = [line for call, line in (*calls, *self.calls) if call in sent]
+        if any(one.line == self.line for one in earlier):
+            lines += Counter(self.subtasks) - Counter(line for one in earlier for line in one.subtasks)
+        return format_line(next((line for line in lines if line[1]), self.line))
+
+
+def format_line(line: Line) -> str:
+    """Return the file, number and text of a line, continued until the brackets that it opens are closed."""
+    file, number = line
+    if not number:
+        return ""
+    rows = [linecache.getline(file, number + offset).strip() + "\n" for offset in range(MAX_STATEMENT_LINES)]
+    return f"{os.path.basename(file)}:{number} {join_statement(rows)}".strip()
+
+
+def join_statement(rows: Sequence[str]) -> str:
+    r"""Return the first row, and those that continue it, as one line.
+
+    >>> join_statement(["n = await get(  # why\n", "'(',\n", "2,\n", ")\n", "return n\n"])
+    "n = await get('(', 2)"
+    """
+    depth, text, end = 0, "", (1, 0)
+    with suppress(tokenize.TokenError, SyntaxError):  # the rows may begin or end within a statement
+        for token in tokenize.generate_tokens(iter(rows).__next__):
+            if token.type in (tokenize.NEWLINE, tokenize.NL) and depth <= 0:
+                break
+            if token.type in (tokenize.NL, tokenize.COMMENT):
+                continue
+            is_bracket = token.type == tokenize.OP and token.string in "()[]{}"
+            closes = is_bracket and token.string in ")]}"
+            if token.start[0] == end[0]:
+                text += rows[end[0] - 1][end[1] : token.start[1]]
+            elif closes:
+                text = text.removesuffix(",")
+            elif not text.endswith(("(", "[", "{")):
+                text += " "
+            text, end = text + token.string.replace("\n", " "), token.end
+            depth += -1 if closes else is_bracket
+    if end[0] == 1:
+        return rows[0].strip()
+    return text if len(text) <= MAX_STATEMENT_CHARS and depth <= 0 else f"{text[: MAX_STATEMENT_CHARS - 1]}…"
 
 
 def moved_task(before: Sequence[Position], after: Sequence[Position]) -> tuple[Position, bool] | None:

@@ -101,6 +101,10 @@ class ControlledLoop:
             self.ready.popleft()
         return not self.ready
 
+    def tasks_of(self, job: Any) -> list[Task]:
+        """Return the unfinished tasks that serve a request."""
+        return [task for task in self._tasks if getattr(task, "job", None) is job]
+
     def is_fresh(self, timer: LoopTimer) -> bool:
         """Return whether no time can have passed since a timer was set."""
         return timer.moment == self._moment and not self.is_idle

@@ -17,6 +17,7 @@ from bisect import bisect_right
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
 from contextlib import nullcontext
 from functools import lru_cache
+from types import FrameType
 from typing import Any, TypeVar
 
 from attrs import define, evolve, frozen
@@ -59,6 +60,8 @@ class _Job:
     caller: NodeId | None
     request: Request
     task: Task | None = None
+    frame: FrameType | None = None
+    """The frame of the function, if the run records last lines."""
 
 
 @define(eq=False)
@@ -130,9 +133,14 @@ class Run:
         program: the program to run.
         id: the name of its node.
         sandbox: the sandbox, already entered.
+        records_last_lines: whether to fill ``last_lines``. This delays the release of local variables, so it is
+            for diagrams only.
     """
 
-    def __init__(self, program: Program, id: NodeId, sandbox: Sandbox) -> None:
+    def __init__(
+        self, program: Program, id: NodeId, sandbox: Sandbox, records_last_lines: bool = False
+    ) -> None:
+        self._records_last_lines = records_last_lines
         self.program, self.id, self._sandbox = program, id, sandbox
         self.history: History = ()
         self.outcomes: list[tuple[str, Result | Failure]] = []
@@ -154,6 +162,8 @@ class Run:
         """Forget the effects of the previous step."""
         self._sends: list[Send] = []
         self._ended: list[tuple[str, Result | Failure]] = []
+        self.last_lines: dict[Request, Line] = {}
+        """The line at which each function that ended in this step returned or raised."""
         self._latest: _Job | None = None
         """The job that this step has started."""
         self._timers_before = self.timers if self._loop.timers else []
@@ -322,6 +332,7 @@ class Run:
                 job.caller,
                 _line_of(job.task),
                 tuple((one.request, _line_of(one.task)) for one in calls if one.job is job),
+                tuple(_line_of(task) for task in self._loop.tasks_of(job) if task is not job.task),
             )
             for job in self._jobs
         )
@@ -395,11 +406,16 @@ class Run:
                 f"{code.co_name} (line {code.co_firstlineno}) is a generator, so calling it runs none of its code.\n"
                 f"Give the process an async def function that iterates over it."
             )
+        if self._records_last_lines:
+            job.frame = getattr(found, "cr_frame", None)
         return found if inspect.isawaitable(found) else _as_awaitable(found)
 
     def _end(self, job: _Job, outcome: Any) -> None:
         message = answer(outcome, job.name)
         self.outcomes.append((job.name, message))
+        if job.frame is not None:
+            self.last_lines[job.request] = job.frame.f_code.co_filename, job.frame.f_lineno or 0
+            job.frame = None
         if job.caller is None:
             self._ended.append((job.name, message))
         else:

@@ -31,7 +31,7 @@ from everyway.language.node import Server
 from everyway.language.step import Step
 from everyway.language.timers import ANY_TIME, TimerUpdate
 
-from .captions import moved_task
+from .captions import format_line, moved_task
 from .clean_replay import prepare_replay
 from .messages import Failure, Request, Result, decode_value, exact
 from .program import Answered, Event, Fired, NodeReference, Program, Requested, Resumed, Started
@@ -136,15 +136,24 @@ class Code(ReportsErrors, Server):
         return (value.id for value in self.runner.program.given.values() if isinstance(value, NodeReference))
 
     def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
-        tasks = self.progress.positions
-        if moved := moved_task(before.progress.positions, tasks):
+        describe_end = partial(self._caption_end, before, received, sent)
+        earlier, tasks = before.progress.positions, self.progress.positions
+        if moved := moved_task(earlier, tasks):
             task, has_ended = moved
-            return self._describe_end(task.request) if has_ended else str(task.request), task.source(sent)
+            return (
+                describe_end(task.request) if has_ended else (str(task.request), task.source(sent, earlier))
+            )
         if isinstance(received, Request):  # it began and ended in this step
-            return self._describe_end(received), ""
+            return describe_end(received)
         # A task that repeats a call is back at the same position.
         found = [one for one in tasks if len(tasks) == 1 or any(call in sent for call, _ in one.calls)]
-        return (str(found[0].request), found[0].source(sent)) if found else ("", "")
+        return (str(found[0].request), found[0].source(sent, earlier)) if found else ("", "")
+
+    def _caption_end(
+        self, before: Self, received: Any, sent: Sequence[Any], request: Request
+    ) -> tuple[str, str]:
+        line = self.runner.last_line(self.id, before.progress, self.progress, request, received, sent)
+        return self._describe_end(request), format_line(line)
 
     def _describe_end(self, request: Request) -> str:
         return f"{request} ends"
@@ -200,7 +209,7 @@ class Client(Code):
 
     def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
         for name in self.begun - before.begun - {one.request.method for one in self.progress.positions}:
-            return self._describe_end(Request(name)), ""  # it began and ended in this step
+            return self._caption_end(before, received, sent, Request(name))  # it began and ended in this step
         return super()._caption(before, received, sent)
 
     def _describe_end(self, request: Request) -> str:

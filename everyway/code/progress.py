@@ -83,11 +83,17 @@ def _describe_tasks(function: str, lines: list[int]) -> str:
     return f"{function} {position}" + (f" ({len(lines)} tasks)" if len(lines) > 1 else "")
 
 
-def with_run(program: Program, id: NodeId, history: History, work: Callable[[Run, Sandbox], T]) -> T:
+def with_run(
+    program: Program,
+    id: NodeId,
+    history: History,
+    work: Callable[[Run, Sandbox], T],
+    records_last_lines: bool = False,
+) -> T:
     """Replay a history in a sandbox, and return the result of ``work(run, sandbox)``."""
 
     def sandboxed(sandbox: Sandbox) -> T:
-        run = Run(program, id, sandbox)
+        run = Run(program, id, sandbox, records_last_lines)
         try:
             run.replay(history)
             program.traced.add(history)

@@ -9,13 +9,15 @@ from typing import Any
 
 from everyway.language import ModelError, NodeId
 from everyway.language.determinism import confirming, is_repeating, set_order_was_used
+from everyway.language.message import Call
 from everyway.language.naming import enumerated
 
+from .captions import Line
 from .choices import Choices, each_execution
 from .coverage import Coverage
 from .execution import Effects, Run
-from .messages import at_node
-from .program import Event, History, Program, Resumed, Turn
+from .messages import Request, at_node
+from .program import Answered, Event, History, Program, Requested, Resumed, Turn
 from .progress import Progress, with_run
 from .sandbox import Sandbox
 
@@ -60,7 +62,7 @@ class Runner:
     """Runs a program, and caches the results."""
 
     _is_compared_exactly = True
-    __slots__ = ("_confirmed", "_impure_call", "_known", "coverage", "effects", "program")
+    __slots__ = ("_confirmed", "_endings", "_impure_call", "_known", "coverage", "effects", "program")
 
     def __init__(self, program: Program) -> None:
         self.program = program
@@ -68,6 +70,8 @@ class Runner:
         self.effects: dict[tuple[NodeId, History], Effects] = {}
         """The effects of the last step of each history that was run."""
         self.coverage: defaultdict[NodeId, Coverage] = defaultdict(Coverage)
+        self._endings: defaultdict[tuple[NodeId, Progress, Progress], list[History]] = defaultdict(list)
+        """For the states before and after a step in which a function ends: the histories that end with such a step."""
         self._confirmed: set[Any] = set()
         self._impure_call = ""
 
@@ -96,6 +100,34 @@ class Runner:
                 self._confirm(id, progress, self._known[key])
         return self._known[key]
 
+    def last_line(
+        self,
+        id: NodeId,
+        before: Progress,
+        after: Progress,
+        request: Request,
+        received: Any,
+        sent: Sequence[Any],
+    ) -> Line:
+        """Return the line at which a step ended the function for ``request``; line 0 if that is not certain."""
+
+        def matches(history: History) -> bool:
+            event = history[-1].event
+            if isinstance(event, Answered) and event.answer != received:
+                return False
+            if isinstance(event, Requested) and event.request != received:
+                return False
+            return [send.message for send in self.effects[id, history].sends] == list(sent)
+
+        lines = {
+            with_run(
+                self.program, id, history, lambda run, _: run.last_lines.get(request), records_last_lines=True
+            )
+            for history in self._endings.get((id, before, after), ())
+            if matches(history)
+        }
+        return (lines.pop() if len(lines) == 1 else None) or ("", 0)
+
     def _successors(self, id: NodeId, progress: Progress, event: Event) -> Successors:
         def execute(choices: Choices) -> list[tuple[Effects, Progress]]:
             run = partial(with_run, self.program, id, progress.history)
@@ -116,6 +148,8 @@ class Runner:
             self.program.traced.add(after.history)
             self.effects[id, after.history] = effects
             self.coverage[id].record_step(effects, after)
+            if effects.ended or any(send.call is Call.ANSWER for send in effects.sends):
+                self._endings[id, progress, after].append(after.history)
         return tuple(sorted(found, key=lambda step: step[0].is_paused))
 
     def _run_to_end(
