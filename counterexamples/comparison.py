@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from enum import Enum
 from functools import partial
 from typing import Any
@@ -21,7 +21,7 @@ from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.world import World
 
-from .expressions import MAX_SOURCE_CHARS, format_source, format_value, truncate
+from .expressions import MAX_SOURCE_CHARS, contrast, format_source, format_value, truncate
 from .invocation import decide
 from .scope import Origin, Scope, same_state
 
@@ -228,6 +228,8 @@ def _condition(expression: ast.expr, scope: Scope, is_true: bool) -> tuple[Condi
         return (Condition(", ".join(one.brief for one in operands), operands),) if operands else ()
     source, values = format_source(expression, scope), ", ".join(one.brief for one in operands)
     match expression:
+        case ast.Compare() if exact := _contrast_sides(expression, scope):
+            values = exact
         case ast.Compare(ops=[ast.Eq() | ast.Is()]) if is_true and len(operands) == 1:
             return (Condition(values, operands),)
         case ast.Compare(ops=ops) if sum(len(one.source) for one in operands) > MAX_REPEATED_CHARS:
@@ -235,6 +237,20 @@ def _condition(expression: ast.expr, scope: Scope, is_true: bool) -> tuple[Condi
             values = ast.unparse(ast.Compare(first, ops, others))
     outcome = f"{source} {'is true' if is_true else 'failed'}"
     return (Condition(f"{outcome}: {values}" if values else outcome, operands, not is_true),)
+
+
+def _contrast_sides(comparison: ast.Compare, scope: Scope) -> str:
+    """Return a comparison with exact values, if different values in it would look the same; otherwise nothing."""
+    if len(comparison.ops) > 1:
+        return ""
+    left, right = scope.evaluate(comparison.left), scope.evaluate(comparison.comparators[0])
+    texts = None
+    if not isinstance(comparison.ops[0], (ast.In, ast.NotIn)):
+        texts = contrast(left, right)
+    elif isinstance(right, Collection) and not isinstance(right, (str, bytes, range)) and left not in right:
+        similar = next(filter(None, (contrast(left, item) for item in right)), None)
+        texts = similar and (similar[0], f"({similar[1]}{', …' * (len(right) > 1)})")
+    return ast.unparse(ast.Compare(ast.Name(texts[0]), comparison.ops, [ast.Name(texts[1])])) if texts else ""
 
 
 def _with_values(expression: ast.expr, scope: Scope) -> ast.expr:

@@ -89,8 +89,10 @@ def find_evidence(
         if premise.conditions:
             when = "" if at == len(steps) else f" after step {at}" if at else " at the start"
             notes.append(f"Premise{when}: {_join([one.text for one in premise.conditions])}.")
-    writes = (_last_write(one, states[: position + 1], steps) for one in operands[:MAX_OPERANDS])
-    found = [one for one in writes if one is not None]
+    found = []
+    for operand in operands[:MAX_OPERANDS]:
+        if write := _last_write(operand, states[: position + 1], steps):
+            found.append(evolve(write, is_lasting=loop is not None and _lasts(operand, states[position:])))
     again = (_last_rewrite(one, steps[:position]) for one in found)
     return Evidence(headline, (*notes, *queries), (*found, *filter(None, again)))
 
@@ -146,6 +148,15 @@ def _last_write(operand: Operand, states: Sequence[Any], steps: Sequence[TraceSt
     return None
 
 
+def _lasts(operand: Operand, states: Sequence[Any]) -> bool:
+    """Return whether an operand is known to have its value in all of the states."""
+    origin = operand.origin
+    try:
+        return origin is not None and all(format_value(origin(state)) == operand.value for state in states)
+    except Exception:  # the value no longer exists, or cannot be determined
+        return False
+
+
 def _last_rewrite(write: Cause, steps: Sequence[TraceStep]) -> Cause | None:
     """Return the last step that wrote the same value to a shared variable again, as in a lost update."""
     entry = write.field.replace("'", "") + f" = {write.value}"
@@ -156,13 +167,27 @@ def _last_rewrite(write: Cause, steps: Sequence[TraceStep]) -> Cause | None:
 def _describe_queries(predicate: Any, arguments: Sequence[Any]) -> Iterator[str]:
     """Yield a sentence for each of the last queries that a predicate runs, with its rows."""
     if isinstance(arguments[0], World) and any(hasattr(type(node), "query") for node in arguments[0]):
-        yield from list(
-            dict.fromkeys(map(_describe_query, invoke(inspect.unwrap(predicate), arguments).queries))
-        )[-MAX_QUERIES:]
+        queries = invoke(inspect.unwrap(predicate), arguments).queries
+        texts = (_describe_query(one, _moment_of(one, arguments)) for one in queries)
+        yield from list(dict.fromkeys(texts))[-MAX_QUERIES:]
 
 
-def _describe_query(query: Query) -> str:
+def _moment_of(query: Query, arguments: Sequence[Any]) -> str:
+    """For a step property, return which of the two states has the rows of a query, unless both do."""
+
+    def has_rows(world: Any) -> bool:
+        try:
+            return list(world[query.node].query(query.sql, *query.parameters)) == list(query.rows)
+        except Exception:  # the table may exist in only one of the states
+            return False
+
+    if len(arguments) == 1 or (was := has_rows(arguments[0])) == has_rows(arguments[-1]):
+        return ""
+    return " before the step" if was else " after the step"
+
+
+def _describe_query(query: Query, moment: str) -> str:
     rows = [truncate(format_value(tuple(row))) for row in query.rows[:MAX_ROWS]]
     more = f" and {len(query.rows) - MAX_ROWS} more" if len(query.rows) > MAX_ROWS else ""
     parameters = f" with {format_value(query.parameters)}" if query.parameters else ""
-    return f"{query.node}: {' '.join(query.sql.split())}{parameters} → {', '.join(rows) or 'no rows'}{more}."
+    return f"{query.node}{moment}: {' '.join(query.sql.split())}{parameters} → {', '.join(rows) or 'no rows'}{more}."

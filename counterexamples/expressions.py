@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Mapping, MappingView
+from enum import Enum
 from typing import Any
 
 from everyway.language.naming import order_key, shown
@@ -16,6 +17,8 @@ from .scope import Scope, stored_names
 
 MAX_VALUE_CHARS = 60
 MAX_SOURCE_CHARS = 90
+CONTEXT_CHARS = 12
+"""The length of the text that is kept before the first difference of two long values."""
 MAX_LOOP_CHARS = 30
 """A longer comprehension is shown without its ``for`` clause."""
 
@@ -38,6 +41,31 @@ def format_value(value: Any) -> str:
 def truncate(text: str, length: int = MAX_VALUE_CHARS) -> str:
     """Shorten text to ``length`` characters."""
     return text if len(text) <= length else f"{text[: length - 1]}…"
+
+
+def contrast(left: Any, right: Any) -> tuple[str, str] | None:
+    """Return texts that tell two values apart, if they differ but their usual texts do not.
+
+    >>> contrast("1", 1), contrast([1], (1,)), contrast(1, 2)
+    (("'1'", '1'), ('[1]', '(1,)'), None)
+    """
+    one, other = format_value(left), format_value(right)
+    if left == right or truncate(one) != truncate(other):
+        return None
+    if one == other:
+        one, other = _format_exactly(left), _format_exactly(right)
+    if max(len(one), len(other)) > MAX_VALUE_CHARS:
+        differences = (at for at, (a, b) in enumerate(zip(one, other, strict=False)) if a != b)
+        start = next(differences, min(len(one), len(other))) - CONTEXT_CHARS
+        if start > 0:
+            one, other = f"…{one[start:]}", f"…{other[start:]}"
+    return (truncate(one), truncate(other)) if one != other else None
+
+
+def _format_exactly(value: Any) -> str:
+    if isinstance(value, (set, frozenset)):  # the order of ``repr`` differs between runs
+        return f"{{{', '.join(sorted(map(_format_exactly, value)))}}}" if value else "set()"
+    return f"{type(value).__name__}.{value.name}" if isinstance(value, Enum) else repr(value)
 
 
 def format_source(expression: ast.expr, scope: Scope) -> str:

@@ -117,7 +117,9 @@ def describe_write(cause: Cause) -> str:
     """Describe the value that a step wrote: "C's phase is committed", "B's queue is empty", "done[1] = 2"."""
     node, field, value = cause.node, cause.field, cause.value
     if cause.is_compared:
-        return f"{field} = {value}" + ("" if cause.step else " (no step changed it)")
+        if not cause.step:
+            return f"{field} = {value} (no step changed it)"
+        return f"{field} = {value}" + (" (no later step changed it)" if cause.is_lasting else "")
     if value in ("()", "{}"):
         value = "empty"
     if not field:

@@ -199,6 +199,8 @@ class Cause:
     """Whether the step is blamed because an observer recorded it, and the property reads that record."""
     is_compared: bool = False
     """Whether ``field`` is the source of an expression that the property compared."""
+    is_lasting: bool = False
+    """For a liveness property: whether the compared value stays for the rest of the run."""
 
 
 @frozen

@@ -9,8 +9,8 @@ import pytest
 from faulty_models import Migration, Webhooks, counterexample
 from test_layout import words_of
 
-from everyway import Protocol, always
-from everyway.code import client, service
+from everyway import Protocol, always, every_step
+from everyway.code import client, process, service
 from everyway.code.messages import Request, Result, encode_value
 from everyway.counterexamples.abbreviations import abbreviate
 from everyway.counterexamples.explanation import describe_causes
@@ -33,7 +33,7 @@ def test_a_step_of_code_shows_its_task_and_its_line(webhooks):
         ("webhook id=evt_2…", update),
         ("sub_1 cancelled", ""),
         ("sub_1 active", ""),
-        ("webhook id=evt_2… ends", update),
+        ("webhook id=evt_2… ends", "return 200"),
         ("cancelled → 200", deliver),
     ]
     assert re.search(rf"faulty_models.py:\d+ {re.escape(update)}", to_text(webhooks))
@@ -91,6 +91,82 @@ def test_a_call_from_a_subtask_shows_the_line_of_the_subtask():
 
     first, _ = counterexample(Cron(), always(lambda w: not w["mail"].sent, name="p")).steps
     assert (first.label, first.source.partition(" ")[2]) == ("run", "await mail.send()")
+
+
+class Tally:
+    total = 0
+
+    def add(self, amount):
+        self.total += amount
+        return self.total
+
+
+def lines_of(function, predicate, **others):
+    class Model(Protocol):
+        def nodes(self):
+            return {
+                "ann": client(function, **{name: name for name in others or ["tally"]}),
+                "tally": service(Tally),
+            } | others
+
+    trace = counterexample(Model(), always(predicate, name="p"))
+    return [step.source.partition(" ")[2] for step in trace.steps if step.source]
+
+
+def test_a_task_that_ends_shows_where_it_returned_or_raised():
+    async def pay(tally):
+        if await tally.add(1):
+            raise ValueError("no")
+
+    async def ping():
+        return "pong"
+
+    async def run(api):
+        await api.ping()
+        try:
+            await api.pay()
+        except ValueError:
+            return "refused"
+        return "paid"
+
+    assert lines_of(run, lambda w: w["ann"].results["run"] is ..., api=process(pay, ping, tally="tally")) == [
+        "await api.ping()",
+        'return "pong"',
+        "await api.pay()",
+        "if await tally.add(1):",
+        'raise ValueError("no")',
+        'return "refused"',
+    ]
+
+
+def test_a_subtask_that_sleeps_shows_its_own_line_and_a_long_call_all_its_lines():
+    async def work(tally):
+        await tally.add(
+            1,  # the first
+        )
+        await asyncio.sleep(1)
+        await tally.add(2)
+
+    async def run(tally):
+        async with asyncio.TaskGroup() as group:
+            group.create_task(work(tally))
+
+    assert lines_of(run, lambda w: w["tally"].total < 3) == [
+        "await tally.add(1)",
+        "await asyncio.sleep(1)",
+        "await tally.add(2)",
+    ]
+
+
+def test_the_rows_of_a_step_property_say_which_state_they_are_from():
+    def stays(before, action, after):
+        sql = "SELECT status FROM subs"
+        return before["db"].query(sql) == after["db"].query(sql)
+
+    assert counterexample(Webhooks(), every_step(stays)).notes == (
+        "db before the step: SELECT status FROM subs → (new).",
+        "db after the step: SELECT status FROM subs → (active).",
+    )
 
 
 def call(method, *arguments, **named):

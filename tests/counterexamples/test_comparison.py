@@ -1,5 +1,6 @@
 """A violation without a reason shows the values that its predicate compared, and the steps that wrote them."""
 
+from enum import Enum
 from functools import partial
 
 import pytest
@@ -156,14 +157,14 @@ def test_the_headline_has_the_compared_values(predicate, sentence):
             leads_to(lambda w: w["A"].sent, lambda w: w["B"].pings == 2, name="p"),
             "B.pings == 2 failed: B.pings = 1; the run can stop after step 3.",
             ("Premise after step 1: A.sent = yes.",),
-            ["step 2: B.pings = 1"],
+            ["step 2: B.pings = 1 (no later step changed it)"],
         ),
         (
             eventually(lambda w: not w["A"].sent, name="p")
             & eventually_always(lambda w: is_idle(w["C"]), name="q"),
             "C.pings == 0 failed: C.pings = 1; the run can stop after step 3.",
             (),
-            ["step 3: C.pings = 1"],
+            ["step 3: C.pings = 1 (no later step changed it)"],
         ),
     ],
 )
@@ -254,3 +255,51 @@ def test_a_model_without_nodes_has_its_start_and_its_writers():
     trace = counterexample(Stock(), always(lambda s: s.sold <= s.stock, name="in stock"))
     assert trace.notes == ("Start: stock = 1.",)
     assert describe_causes(trace) == ["at the start: stock = 1 (no step changed it)", "step 2: sold = 2"]
+
+
+class Status(Enum):
+    PAID = 1
+
+
+@pytest.mark.parametrize(
+    ("left", "right", "equality", "membership"),
+    [
+        ("1", 1, "'1' == 1", "'1' in (1, …)"),
+        (Status.PAID, "paid", "Status.PAID == 'paid'", "Status.PAID in ('paid', …)"),
+        ((1,), [1], "(1,) == [1]", "(1,) in ([1], …)"),
+        (
+            "x" * 70 + "a",
+            "x" * 70 + "b",
+            f"…{'x' * 12}a == …{'x' * 12}b",
+            f"…{'x' * 12}a in (…{'x' * 12}b, …)",
+        ),
+    ],
+)
+def test_different_values_never_look_the_same(left, right, equality, membership):
+    assert trace_to(lambda w: left == right, kind=always).sentence == f"left == right failed: {equality}."
+    some = [None, right]
+    assert trace_to(lambda w: left in some, kind=always).sentence == f"left in some failed: {membership}."
+
+
+@pytest.mark.parametrize("kind", [always, eventually, never_again])
+def test_a_partial_is_described_by_the_docstring_of_its_function(kind):
+    def is_small(limit, world):
+        """It stays small."""
+
+    assert kind(partial(is_small, 1), name="p").promise == "It stays small."
+
+
+def test_a_liveness_violation_says_that_the_awaited_write_never_came():
+    class Request(Shared):
+        def variables(self):
+            return {"phase": "idle"}
+
+        @action
+        def ask(self, now):
+            if now.phase == "idle":
+                now.phase = "waiting"
+
+    trace = counterexample(
+        Request(), leads_to(lambda s: s.phase == "waiting", lambda s: s.phase == "served", name="p")
+    )
+    assert describe_causes(trace) == ["step 1: phase = waiting (no later step changed it)"]
