@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 import transfer as accounts
@@ -39,6 +41,18 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
         result.stdout.replace("'", "").split()
     )
     assert result.stdout.isascii()
+
+
+@pytest.mark.slow
+def test_the_sample_in_the_manual_is_the_end_of_the_report(everyway):
+    def without_survived_faults(text):  # these grow with the budget
+        return re.sub(r"(?s)survives .*?(?=known limit| [✓!] )", "", text)
+
+    page = (Path(__file__).parents[2] / "docs" / "frontier.md").read_text(encoding="utf-8")
+    sample = page.partition("```text\n")[2].partition("```")[0]
+    result = everyway("check", "2pc", "--max-work", 1, "--on", 1)
+    assert result.exit_code == 0
+    assert without_survived_faults(result.stdout).endswith(without_survived_faults(sample))
 
 
 def test_json_has_the_frontier(everyway, transfer):
