@@ -61,7 +61,7 @@ def _load_coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | No
     return Coverage(**stored) if isinstance(stored, Mapping) else stored
 
 
-def _load_effort(stored: Effort | Mapping[str, int]) -> Effort:
+def _load_effort(stored: Effort | Mapping[str, Any]) -> Effort:
     return Effort(**stored) if isinstance(stored, Mapping) else stored
 
 
@@ -224,6 +224,7 @@ class CachedChecker:
                 search.statistics.depth + discarded.depth + 1,
                 len(actions),
                 sum(prop.kind is PropertyKind.TEMPORAL for prop in properties),
+                is_reduced=is_reduced,
             ),
             is_reduced=is_reduced,
         )

@@ -26,6 +26,8 @@ PER_LIVENESS_TRANSITION = 3e-7
 PER_MOVE = 2.5e-5
 PER_NEW_MOVE = 3.2e-4
 """A move that is not in the tables yet needs a call of the model's handler."""
+REDUCTION_FACTOR = 2.2
+"""How much more a check takes for the same counts if it must find the dead messages and validate its guesses."""
 
 MAX_SECONDS = 600.0
 """Safety limit on the wall-clock time of a search with the default budget. It grows with a larger budget."""
@@ -47,6 +49,8 @@ class Effort:
     liveness_properties: int = 0
     diagram_work: float = 0.0
     """The work of a check with decision diagrams, as counted by that engine."""
+    is_reduced: bool = False
+    """Whether it removed dead messages."""
 
 
 @define
@@ -67,7 +71,7 @@ class WorkBudget:
 
     def charge(self, effort: Effort, parameters: Hashable) -> float:
         """Add the work of a check with some parameters, and return it."""
-        work = (
+        work = (REDUCTION_FACTOR if effort.is_reduced else 1) * (
             PER_MODEL * (parameters not in self._moves)
             + PER_LEVEL * effort.levels
             + PER_STATE * effort.states

@@ -25,7 +25,7 @@ from .strategy import has_late_timeouts
 Changes = Mapping[str, int]
 """By how many levels some axes differ from their defaults."""
 Choices = Sequence[tuple[float, Changes]]
-"""Alternative changes, with weights that add up to 1."""
+"""Alternative changes, with weights that add up to 1; none if nothing applies to the model."""
 
 
 @frozen
@@ -74,11 +74,12 @@ def _families(system: Any, axes: Sequence[Axis]) -> Iterator[tuple[float, Choice
 
     faults = _relevant_faults(system, axes)
     crashes = _only({kind: 2 for kind in faults if kind in ("crashes", "restarts")})
-    others = _only({kind: 2 for kind in faults if kind not in ("crashes", "restarts")})
+    other_faults = {kind: 2 for kind in faults if kind not in ("crashes", "restarts")}
+    others = [(1, other_faults)] if other_faults else []
     triggers = _triggers(system, axes)
     yield 22, _combine(triggers, one_counter(2))
     yield 18, _combine(triggers, _raise_one(sizes, 1), one_counter(1))
-    yield 14, crashes
+    yield 15, crashes
     yield 8, _combine(triggers, _raise_one(sizes, 1), one_counter(2))
     yield 8, _combine(triggers, _raise_one(sizes, 2), one_counter(1))
     yield 8, _combine(triggers, all_counters(1), _raise_one(counters, 2))
@@ -90,7 +91,7 @@ def _families(system: Any, axes: Sequence[Axis]) -> Iterator[tuple[float, Choice
     yield 4, _combine(triggers, _only({axis.name: 1 for axis in sizes}), _raise_one(sizes, 2))
     yield 4, _combine(triggers, one_counter(3))
     yield 3, _combine(crashes, _raise_one(sizes, 1))
-    yield 2, _combine(crashes, others)
+    yield 6, _combine(crashes, others)
     yield 2, _combine(_only(dict.fromkeys(faults, 1)), features, all_counters(1))
     yield 2, _combine(triggers, all_counters(2))
 

@@ -14,7 +14,7 @@ from attrs import define, field, frozen
 from .bounds import Bounds
 from .strategy import Strategy
 
-FIRST_WORK, WORK_GROWTH, MAX_WORK = 4.0, 1.3, 15.0
+FIRST_WORK, WORK_GROWTH, MAX_WORK = 4.5, 1.2, 15.0
 """The work of a configuration's first attempt, the factor for each further one, and the limit."""
 
 STRATEGIES = (

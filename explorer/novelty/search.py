@@ -48,11 +48,11 @@ TIE_BREAKERS = 8
 # Work is an estimate of the CPU seconds with empty tables. It depends neither on the clock nor on what is cached.
 WORK_PER_BATCH = 1.5e-3
 WORK_PER_STATE = 2e-6
-WORK_PER_STEP = 3e-7
-WORK_PER_PAIR = 4e-9
+WORK_PER_STEP = 6e-7
+WORK_PER_PAIR = 6e-9
 WORK_PER_MOVE = 4e-4
 """For each distinct move, which stands for the calls of handlers."""
-WORK_PER_VALUE = 2e-4
+WORK_PER_VALUE = 3e-4
 """For each distinct value of a part, which stands for its facts and for the calls of observers and predicates."""
 
 

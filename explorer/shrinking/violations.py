@@ -15,7 +15,7 @@ from everyway.language.fairness import fairness_classes
 SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
 """The kinds of properties that a single state or step violates."""
 
-MAX_TRAP_STATES = 3_000
+MAX_TRAP_STATES = 1_000
 """How many states are expanded in all to prove that states are trapped. After that, none counts as trapped."""
 
 
