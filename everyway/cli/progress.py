@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from everyway.explorer import ProgressCallback, Statistics
+from everyway.language.naming import counted
 from everyway.language.printable import printable
 
 ADVICE_SECONDS = 2.0
@@ -34,7 +35,7 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
             # Only the queue's length is known, not how many more states it leads to.
             where = f"depth {statistics.depth:,} · {frontier:,} queued · {rate:,.0f}/s"
             if statistics.engine == "diagrams":
-                counts, where = f"at least {statistics.states:,} states", "decision diagrams"
+                counts, where = f"at least {counted(statistics.states, 'state')}", "decision diagrams"
             if statistics.memory:
                 where += f" · {format_size(statistics.memory)}"
             lines = [Text(f"{counts} · {where}", no_wrap=True, overflow="ellipsis")]
