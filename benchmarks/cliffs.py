@@ -7,6 +7,7 @@ in alternation, and the least time of several rounds counts.
 from __future__ import annotations
 
 import argparse
+import shlex
 from collections.abc import Callable, Iterator
 from operator import attrgetter
 from pathlib import Path
@@ -16,24 +17,23 @@ from rich.console import Console
 from rich.table import Table
 from suite import Run, Version
 
+from everyway.invariants.property import PropertyKind
+from everyway.models import catalogue
+
 HERE = Path(__file__).resolve().parent
 SYMMETRY_TARGET, SETS_TARGET, DEPTH_TARGET = 1.2, 2.0, 1.0
 NODES = (3, 4, 5)
 SYMMETRIC = (
     "2pc --participants {}",
-    "3pc --participants {}",
     "abd --servers {} --reads 1",
     "acid --servers {}",
-    "cap --replicas {more} --reads 0",
     "cluster --copies {}",
-    "election --voters {}",
     "gray-lamport --managers {}",
     "job-table --workers {}",
     "leader-workers --workers {}",
     "lease-lock --clients {}",
     "load-shedding --workers {}",
     "multi-paxos --acceptors {} --slots 1",
-    "or-set --replicas {} --updates 1",
     "paxos --acceptors {}",
     "paxos-commit --acceptors {} --managers 1",
     "pn-counter --replicas {} --updates 1",
@@ -41,10 +41,9 @@ SYMMETRIC = (
     "raft --servers {} --terms 2 --entries 0",
     "redlock --servers {}",
     "replicated-account --replicas {}",
-    "session-store --readers {} --reads 1",
     "tcc --services {}",
 )
-"""The library's models that declare interchangeable nodes. ``{}`` is their number, and ``{more}`` one more."""
+"""The library's models whose states are reduced by symmetry, and are few enough. ``{}`` is the number of nodes."""
 SETS = (
     ("PaxosCommit", "PaxosCommitWithFlags"),
     ("Election", "ElectionWithFlags"),
@@ -84,12 +83,20 @@ Measure = Callable[[str, str], tuple[Run | str, Run | str]]
 def symmetry(measure: Measure) -> Iterator[Comparison]:
     """Compare each model with and without symmetry, up to the first size whose baseline exceeds the time limit."""
     for words in SYMMETRIC:
+        promises = without_liveness(words.split()[0])
         for nodes in NODES:
-            name = words.format(nodes, more=nodes + 1)
-            run, baseline = measure(name, f"{name} --no-symmetry")
+            name = words.format(nodes)
+            run, baseline = measure(f"{name} {promises}", f"{name} {promises} --no-symmetry")
             yield Comparison(name, run, baseline, SYMMETRY_TARGET)
             if isinstance(baseline, str):
                 break
+
+
+def without_liveness(name: str) -> str:
+    """Return the options that leave out a model's liveness properties, which would turn symmetry off."""
+    promises = list(catalogue.model(name)().promises())
+    kept = [promise.name for promise in promises if promise.kind is not PropertyKind.TEMPORAL]
+    return "" if len(kept) == len(promises) else " ".join(f"-p {shlex.quote(one)}" for one in kept)
 
 
 def sets(measure: Measure) -> Iterator[Comparison]:

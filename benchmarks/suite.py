@@ -12,6 +12,7 @@ import argparse
 import json
 import os
 import resource
+import shlex
 import signal
 import subprocess
 import sys
@@ -102,7 +103,7 @@ class Version:
             "-P",
             *self.program,
             "check",
-            *words.split(),
+            *shlex.split(words),
             "--json",
             *self.options,
         ]
