@@ -8,7 +8,7 @@ diagram engine (``diagrams/``) runs on request, and when the table engine stops 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, cast
@@ -159,13 +159,17 @@ def _search_on_tables(
     spent: float = 0.0,
 ) -> Explored:
     """Search on the table engine. Start again without symmetry reduction if the model turns out not to be symmetric."""
-    from .reduction.applicability import reducible_networks
     from .tables.search import TableSearch
     from .tables.symmetry import NotSymmetricError, interchangeable
 
     kind: Callable[..., TableSearch] = partial(TableSearch, check.system, check.properties)
     symmetry, reason = check.symmetry, ""
-    networks, obstacle = reducible_networks(check.system, check.properties) if check.reduce else ((), "")
+    networks: Collection[object] = ()
+    obstacle = ""
+    if check.reduce:
+        from .reduction.applicability import reducible_networks
+
+        networks, obstacle = reducible_networks(check.system, check.properties)
     if networks:
         from .reduction.search import ReducedSearch
 
