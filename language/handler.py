@@ -5,6 +5,7 @@ A handler with an extra parameter named ``now`` reads and writes the protocol's 
 
 from __future__ import annotations
 
+import dis
 import inspect
 from collections.abc import Callable, Iterable
 from enum import Enum
@@ -298,7 +299,22 @@ def _argument_count(kind: type[Node], name: str, trigger: Trigger) -> int:
             f"{kind.__name__}.{name} takes {counted(len(needed), 'argument')} besides self, but a handler for a "
             f"{trigger.occasion.value} is called with {takes[maximum]}."
         )
+    takes_sender_first = trigger.occasion is Occasion.DELIVERY and [p.name for p in positional[:1]] == [
+        "sender"
+    ]
+    if takes_sender_first and _mentions(getattr(kind, name), "sender"):
+        raise ModelError(
+            f"{kind.__name__}.{name} calls its first argument 'sender', but that argument is the message.\n"
+            f"The sender comes second: def {name}(self, message, sender)."
+        )
     return min(len(positional), maximum)
+
+
+def _mentions(method: Callable[..., Any], name: str) -> bool:
+    """Return whether a method's bytecode refers to a name. From Python 3.13 on, one instruction may have two names."""
+    code = getattr(inspect.unwrap(method), "__code__", None)
+    operands = [instruction.argval for instruction in dis.get_instructions(code)] if code else []
+    return any(name in (operand if isinstance(operand, tuple) else (operand,)) for operand in operands)
 
 
 def message_types(kinds: Iterable[type[Node]]) -> tuple[type, ...]:
