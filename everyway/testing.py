@@ -150,7 +150,11 @@ def assert_violated(
     for verdict in _requested_verdicts(report) or report.verdicts:
         if verdict.outcome is not Outcome.VIOLATED:
             outcome = "it holds" if verdict.outcome is Outcome.HOLDS else "it is unknown"
-            why = f" ({verdict.why})" if verdict.why else f" in all {report.statistics.states:,} states"
+            why = (
+                f" ({verdict.why})"
+                if verdict.why
+                else f" in all {counted(report.statistics.states, 'state')}"
+            )
             text = f"{verdict.property.name} was expected to be violated, but {outcome}{why}"
             text += "".join(f"; {one!r}" for one in report.verdicts if is_implicit(one.property))
             raise AssertionError(printable_lines(f"{text}: {report.system}; {report.check.conditions}"))

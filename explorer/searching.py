@@ -8,6 +8,7 @@ from typing import Any, Self
 
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.errors import ModelError
+from everyway.language.naming import counted
 
 from .implicit import is_implicit
 from .limits import Limits
@@ -137,7 +138,7 @@ class BoundedSearch:
     def limit_description(self) -> str:
         """Why the search was incomplete, as text; empty if it was complete."""
         if self.stopped_by == StopReason.MAX_SECONDS and self.time_limit.is_shortened:
-            return f"stopped at {self.statistics.states:,} states, to leave time for drawing"
+            return f"stopped at {counted(self.statistics.states, 'state')}, to leave time for drawing"
         text = describe_limit(self.stopped_by, self.limits, self.statistics)
         if self.stopped_by == StopReason.MAX_SECONDS and self.time_limit.stuck_call:
             return f"{text}: {self.time_limit.stuck_call}"

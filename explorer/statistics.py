@@ -9,6 +9,7 @@ from attrs import define, field, frozen
 
 from everyway.invariants.property import Broken, Property
 from everyway.language.action import Action, Kind
+from everyway.language.naming import counted
 from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
 
 from .bottleneck import Bottleneck
@@ -115,10 +116,10 @@ def judge_unreached(prop: Property, statistics: Statistics) -> Verdict:
 
 def describe_limit(stopped_by: str, limits: Limits, statistics: Statistics) -> str:
     """Describe the limit that made a search incomplete; empty if it was complete."""
-    seen = f"{statistics.states:,} states"
+    seen = counted(statistics.states, "state")
     match stopped_by:
         case StopReason.MAX_STATES:
-            return f"stopped at the limit of {limits.max_states:,} states"
+            return f"stopped at the limit of {counted(limits.max_states or 0, 'state')}"
         case StopReason.MAX_SECONDS:
             return f"stopped after {limits.max_seconds:g} s, at {seen}"
         case StopReason.MAX_MEMORY:
@@ -136,5 +137,6 @@ def describe_limit(stopped_by: str, limits: Limits, statistics: Statistics) -> s
         case StopReason.DECIDED:
             return f"stopped at {seen}, as soon as every property was decided"
     if statistics.cut:
-        return f"cut at depth {limits.max_depth}: {statistics.cut:,} states have unexplored successors"
+        subject = counted(statistics.cut, "state has", "states have")
+        return f"cut at depth {limits.max_depth}: {subject} unexplored successors"
     return ""

@@ -31,7 +31,9 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
 
         def show(statistics: Statistics, frontier: int) -> None:
             rate = statistics.states / statistics.seconds if statistics.seconds else 0.0
-            counts = f"{statistics.states:,} states · {statistics.transitions:,} transitions"
+            counts = (
+                f"{counted(statistics.states, 'state')} · {counted(statistics.transitions, 'transition')}"
+            )
             # Only the queue's length is known, not how many more states it leads to.
             where = f"depth {statistics.depth:,} · {frontier:,} queued · {rate:,.0f}/s"
             if statistics.engine == "diagrams":

@@ -21,6 +21,7 @@ from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.boundary import boundary_of
 from everyway.language.errors import ModelError
+from everyway.language.naming import counted
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
@@ -201,7 +202,7 @@ class DiagramSearch(BoundedSearch):
     def limit_description(self) -> str:
         """Why the search was incomplete, as text; empty if it was complete."""
         if self.stopped_by == StopReason.MAX_SECONDS and self.work > self._max_work:
-            return f"stopped at the limit on work, at {self.statistics.states:,} states"
+            return f"stopped at the limit on work, at {counted(self.statistics.states, 'state')}"
         return super().limit_description
 
     def _is_decided(self) -> bool:

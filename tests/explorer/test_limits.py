@@ -24,7 +24,9 @@ from everyway import (
     recoverable,
     volatile,
 )
-from everyway.explorer import Exploration
+from everyway.explorer import Exploration, Statistics
+from everyway.explorer.statistics import describe_limit
+from everyway.explorer.stop_reason import StopReason
 from everyway.invariants import no_deadlock
 
 never_seven = always(lambda state: state != 7, name="never seven")
@@ -66,7 +68,7 @@ def test_nothing_is_cut_if_all_successors_are_known(search):
 def test_a_cut_reports_its_depth_and_number_of_states(search):
     report = check(LINE, [never_seven], search=search, limits=Limits(max_depth=5))
     assert outcomes(report) == [Outcome.UNKNOWN]
-    assert report.verdicts[0].why == "cut at depth 5: 1 states have unexplored successors"
+    assert report.verdicts[0].why == "cut at depth 5: 1 state has unexplored successors"
     assert report.stopped == report.verdicts[0].why
 
 
@@ -120,7 +122,8 @@ def test_a_limit_on_states_stops_the_search(search, max_states):
     assert report.statistics.states == max_states
     assert not report.is_complete
     assert outcomes(report) == [Outcome.UNKNOWN]
-    assert report.verdicts[0].why == f"stopped at the limit of {max_states} states"
+    noun = "state" if max_states == 1 else "states"
+    assert report.verdicts[0].why == f"stopped at the limit of {max_states} {noun}"
 
 
 def test_a_limit_of_exactly_the_number_of_states_stops_nothing():
@@ -312,3 +315,15 @@ def test_the_report_states_all_its_bounds():
     report = check(System(Pair(), Faults(crashes=1)), [], limits=Limits(max_states=10))
     assert report.check.bounds == "crashes ≤ 1, late timeouts, bag network; states ≤ 10"
     assert check(Graph({0: [(fault(), 1)]}), []).check.bounds == "states ≤ 20,000,000"
+
+
+@pytest.mark.parametrize(
+    ("reason", "words"),
+    [
+        (StopReason.MAX_STATES, "stopped at the limit of 1 state"),
+        (StopReason.MAX_SECONDS, "stopped after 2 s, at 1 state"),
+        (StopReason.DECIDED, "stopped at 1 state, as soon as every property was decided"),
+    ],
+)
+def test_one_state_is_singular(reason, words):
+    assert describe_limit(reason, Limits(max_states=1, max_seconds=2), Statistics(states=1)) == words
