@@ -9,6 +9,7 @@ import dis
 import inspect
 from collections.abc import Callable, Iterable
 from enum import Enum
+from itertools import pairwise
 from functools import partial
 from typing import Any, TypeVar, overload
 
@@ -299,10 +300,8 @@ def _argument_count(kind: type[Node], name: str, trigger: Trigger) -> int:
             f"{kind.__name__}.{name} takes {counted(len(needed), 'argument')} besides self, but a handler for a "
             f"{trigger.occasion.value} is called with {takes[maximum]}."
         )
-    takes_sender_first = trigger.occasion is Occasion.DELIVERY and [p.name for p in positional[:1]] == [
-        "sender"
-    ]
-    if takes_sender_first and _mentions(getattr(kind, name), "sender"):
+    first = positional[0].name if positional and trigger.occasion is Occasion.DELIVERY else ""
+    if first == "sender" and _is_used_without_attributes(getattr(kind, name), first):
         raise ModelError(
             f"{kind.__name__}.{name} calls its first argument 'sender', but that argument is the message.\n"
             f"The sender comes second: def {name}(self, message, sender)."
@@ -310,11 +309,18 @@ def _argument_count(kind: type[Node], name: str, trigger: Trigger) -> int:
     return min(len(positional), maximum)
 
 
-def _mentions(method: Callable[..., Any], name: str) -> bool:
-    """Return whether a method's bytecode refers to a name. From Python 3.13 on, one instruction may have two names."""
+def _is_used_without_attributes(method: Callable[..., Any], name: str) -> bool:
+    """Return whether a method uses a local variable, but never reads an attribute of it."""
     code = getattr(inspect.unwrap(method), "__code__", None)
-    operands = [instruction.argval for instruction in dis.get_instructions(code)] if code else []
-    return any(name in (operand if isinstance(operand, tuple) else (operand,)) for operand in operands)
+    is_used = False
+    for load, following in pairwise(dis.get_instructions(code) if code else ()):
+        if "LOAD_FAST" in load.opname or load.opname == "LOAD_DEREF":
+            # From Python 3.13 on, one instruction may load two variables.
+            names = load.argval if isinstance(load.argval, tuple) else (load.argval,)
+            if names[-1] == name and following.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+                return False
+            is_used |= name in names
+    return is_used
 
 
 def message_types(kinds: Iterable[type[Node]]) -> tuple[type, ...]:

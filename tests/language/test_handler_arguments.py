@@ -22,6 +22,10 @@ def unused(self, sender):
     return self.stay()
 
 
+def reads_a_field(self, sender):
+    return self.send(sender.owner, sender)
+
+
 def lock_with(method):
     @frozen
     class Lock(Node):
@@ -36,5 +40,6 @@ def test_a_message_that_is_used_as_the_sender_is_refused(method):
         handlers_of(lock_with(method))
 
 
-def test_an_unused_parameter_may_have_any_name():
-    assert [handler.arguments for handler in handlers_of(lock_with(unused))] == [1]
+@pytest.mark.parametrize("method", [unused, reads_a_field])
+def test_a_parameter_that_is_unused_or_used_as_a_message_may_have_any_name(method):
+    assert [handler.arguments for handler in handlers_of(lock_with(method))] == [1]
