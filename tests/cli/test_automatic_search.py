@@ -214,3 +214,63 @@ def test_suggested_commands_keep_the_network_and_the_timeouts():
     found = climb(Idle(), within=60, workers=1, fairness="none")
     assert list(commands(found, ["idle.py"])) == ["everyway strength idle.py --fairness none"]
     assert list(commands(climb(Idle(), within=60, workers=1), ["idle.py"])) == ["everyway strength idle.py"]
+
+
+RETRIED_INCREMENT = """
+from attrs import frozen
+from everyway import *
+
+class Increment(Message): ...
+class Ack(Message): ...
+
+@frozen
+class Client(Node):
+    phase: str = durable("idle")
+
+    @choice
+    def start(self):
+        if self.phase == "idle":
+            return self.become(phase="waiting").send("S", Increment())
+
+    @timeout
+    def retry(self):
+        if self.phase == "waiting":
+            return self.send("S", Increment())
+
+    @on(Ack)
+    def finish(self):
+        return self.become(phase="done")
+
+@frozen
+class Server(Node):
+    count: int = durable(0)
+
+    @on(Increment)
+    def add(self, message, sender):
+        return self.become(count=self.count + 1).send(sender, Ack())
+
+@always
+def at_most_once(world):
+    return world["S"].count <= 1
+
+@frozen
+class Counter(Protocol):
+    def nodes(self):
+        return {"C": Client(), "S": Server()}
+
+    def promises(self):
+        return [at_most_once]
+"""
+
+
+@pytest.mark.slow
+def test_drawing_a_graph_without_the_dot_program_prints_no_traceback_at_exit(tmp_path):
+    model = tmp_path / "retried.py"
+    model.write_text(RETRIED_INCREMENT, encoding="utf-8")
+    arguments = ["check", str(model), "--on", "1", "--graph", str(tmp_path / "states.svg")]
+    environment = {**os.environ, "PATH": str(tmp_path)}
+    result = subprocess.run(
+        [sys.executable, "-m", "everyway", *arguments], capture_output=True, text=True, env=environment
+    )
+    assert (result.returncode, result.stderr.count("Traceback")) == (1, 0)
+    assert (tmp_path / "states.svg").exists()
