@@ -40,7 +40,7 @@ def test_a_violation_says_what_broke_and_how(everyway):
 
 
 def test_the_automatic_search_lists_what_each_promise_survives(everyway):
-    told = json.loads(everyway("check", "2pc", "--within", "2s", "--brief").stdout)
+    told = json.loads(everyway("check", "2pc", "--max-work", "0.6", "--on", "1", "--brief").stdout)
     assert "known limit: broken by 1 crash, 2 steps" in told["promises"]["non-blocking"]
     assert any(command.startswith("everyway check 2pc --crashes 1") for command in told["next"])
 
