@@ -9,8 +9,8 @@ import dis
 import inspect
 from collections.abc import Callable, Iterable
 from enum import Enum
-from itertools import pairwise
 from functools import partial
+from itertools import pairwise
 from typing import Any, TypeVar, overload
 
 from attrs import frozen

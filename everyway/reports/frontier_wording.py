@@ -135,7 +135,9 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
             yield "not seen yet", LineKind.UNDECIDED
         return
     if standing.survived:
-        yield survived(standing, frontier.kinds), LineKind.PLAIN
+        is_size_dependent = any(one.combination.parameters for one in bugs)
+        scope = "with the default parameters, " * is_size_dependent
+        yield scope + survived(standing, frontier.kinds), LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
     if standing.known_limits:
@@ -200,6 +202,8 @@ def survived(standing: Standing, kinds: Collection[str]) -> str:
         parts[0] += f", though no run has more than {enumerated(fewer, 'or')}"
     beyond = [one for one in standing.survived if _is_beyond(one, number, alone)]
     parts += [_describe_survived(standing, one, kinds) for one in beyond[:MAX_BEYOND]]
+    if len(beyond) > MAX_BEYOND:
+        parts.append(f"and {counted(len(beyond) - MAX_BEYOND, 'other combination')}")
     return f"survives {'; '.join(parts)}" if parts else "holds with nothing failing"
 
 

@@ -352,3 +352,22 @@ class Hanging(Silent):
 def test_nothing_holds_without_memory():
     found = search(Silent(), max_memory="1M")
     assert (found.outcome, found.is_done, found.is_out_of_memory) == (Outcome.UNKNOWN, False, True)
+
+
+@frozen
+class Member(Node): ...
+
+
+@frozen
+class Club(Protocol):
+    members: int = parameter(2)
+
+    def nodes(self):
+        return {f"N{number}": Member() for number in range(self.members)}
+
+
+def test_what_is_survived_names_its_scope_if_a_larger_size_has_a_bug():
+    found = search(Club(), always(lambda world: len(world) < 3, name="small"), max_work=1)
+    first, second = described(found, "small")
+    assert first.startswith("broken with nothing failing (members = 3) from the start")
+    assert second.startswith("with the default parameters, ")
