@@ -11,6 +11,7 @@ from attrs import evolve, frozen
 
 from everyway.invariants.fair_runs import deciding_atoms
 from everyway.invariants.property import Broken, Property, PropertyKind
+from everyway.invariants.state_constraint import stated_premise
 from everyway.invariants.temporal import held_predicate
 from everyway.language.world import World
 
@@ -67,7 +68,8 @@ def find_evidence(
         predicate, arguments = (
             (held, arguments) if held else (predicate, (states[-2], steps[-1].action, states[-1]))
         )
-    premises = [(prop.when, arguments, position)] if prop.when else []
+    stated = stated_premise(prop)
+    premises = [(stated, arguments, position)] if stated else []
     if prop.kind is PropertyKind.TEMPORAL:
         atoms = deciding_atoms(prop.formula, states, len(steps) if loop is None else loop)
         if not atoms:

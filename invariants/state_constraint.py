@@ -12,6 +12,7 @@ reaches it satisfies every temporal property.
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Iterable
 from typing import Any
 
@@ -79,6 +80,15 @@ def _apply_constraint(prop: Property, is_within: Predicate) -> Property:
     if prop.kind is PropertyKind.RECOVERABLE:
         return evolve(prop, when=is_premise)
     return _true_outside(prop, is_within) if prop.kind is PropertyKind.NO_DEADLOCK else prop
+
+
+def stated_premise(prop: Property) -> Predicate | None:
+    """Return the premise that the user gave to a property, without the state constraint that was added to it."""
+    premise = prop.when
+    # The wrapper has no attribute for this, because fingerprints in stored checkpoints include a function's attributes.
+    while inspect.isfunction(premise) and premise.__code__ in _apply_constraint.__code__.co_consts:
+        premise = inspect.getclosurevars(premise).nonlocals["premise"]
+    return premise
 
 
 def _apply_boundary(prop: Property, boundary: Property) -> Property:

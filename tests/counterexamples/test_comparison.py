@@ -180,6 +180,20 @@ def test_recoverable_names_the_part_of_the_goal_that_stays_false():
     assert trace.sentence == "C2.is_served = no; the goal is unreachable from here."
 
 
+@frozen
+class BoundedPings(Pings):
+    def state_constraint(self, world):
+        return world["B"].pings < 5
+
+
+@pytest.mark.parametrize(
+    ("when", "notes"), [(None, ()), (lambda w: w["A"].sent, ("Premise: A.sent = yes.",))]
+)
+def test_the_state_constraint_is_not_shown_as_a_premise(when, notes):
+    goal = recoverable(lambda w: w["B"].pings == 2, name="p", when=when)
+    assert counterexample(BoundedPings(), goal).notes == notes
+
+
 def test_the_step_that_wrote_a_wrong_value_is_blamed_although_no_earlier_value_was_right():
     trace = counterexample(Migration())
     assert trace.sentence == "new == last failed: new = 0, last = 1."
