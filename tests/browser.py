@@ -28,15 +28,16 @@ class Browser:
         """The errors that the page reported."""
 
     def __enter__(self) -> Self:
+        import fcntl  # not on Windows, where this module is imported but its tests are skipped
+
         assert PROGRAM is not None
         to_browser, self._to = os.pipe()
         self._from, from_browser = os.pipe()
 
         def wired() -> None:
-            # Chromium reads from fd 3 and writes to fd 4. Duplicate both ends first, so that neither overwrites the
-            # other.
-            ends = os.dup(to_browser), os.dup(from_browser)
-            ends = os.dup2(ends[0], 33), os.dup2(ends[1], 44)
+            # Chromium reads from fd 3 and writes to fd 4. Duplicate both ends to free descriptors above these
+            # first, so that neither overwrites the other.
+            ends = [fcntl.fcntl(end, fcntl.F_DUPFD, 5) for end in (to_browser, from_browser)]
             os.dup2(ends[0], 3)
             os.dup2(ends[1], 4)
 
