@@ -23,7 +23,7 @@ from everyway.explorer.diagrams.search import DiagramSearch
 from everyway.invariants import PropertyKind, no_deadlock
 from everyway.invariants.consistency import EverSeen
 
-FEW = Limits(max_states=250)
+FEW = Limits(max_states=400)
 SETTINGS = {
     "default": [],
     "short stages": [(mdd, "WORK_PER_POLL", 20), (search, "FIRST_STAGE_WORK", 300)],
@@ -113,7 +113,7 @@ def compare(case, properties, setting):
     return True
 
 
-@tried(3, 22, case=cases(), goal=st.integers(1, 5), setting=settings)
+@tried(12, 70, case=cases(), goal=st.integers(1, 5), setting=settings)
 def test_protocols_have_the_same_counts_and_verdicts(case, goal, setting):
     # Drawing a case takes as long as comparing it, so each is used twice.
     if compare(case, properties_for(case, Question(goal, True)), setting):
@@ -136,7 +136,7 @@ def test_every_fault_and_network_gives_the_same_counts_and_verdicts(case, goal):
         compare(Case(case.protocol, *conditions), properties_for(case, Question(goal, True)), setting)
 
 
-@tried(10, 100, rules=rules, firsts=st.sampled_from([(0,), (0, 1)]), setting=settings)
+@tried(20, 200, rules=rules, firsts=st.sampled_from([(0,), (0, 1)]), setting=settings)
 def test_shared_variables_have_the_same_counts_and_verdicts(rules, firsts, setting):
     model = Ruled(rules, firsts)
     properties = [prop for prop in promises() if prop.kind is not PropertyKind.TEMPORAL]
