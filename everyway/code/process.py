@@ -178,8 +178,11 @@ class Results(Map[str, Any]):
 
     def __eq__(self, other: object) -> bool:
         if isinstance(other, Results):
-            return super().__eq__(other) and exact(tuple(self.entries)) == exact(tuple(other.entries))
+            return super().__eq__(other) and self._exact_values() == other._exact_values()
         return super().__eq__(other) if isinstance(other, Map) else dict(self) == other
+
+    def _exact_values(self) -> dict[str, str]:
+        return {name: exact(value) for name, value in self.entries}
 
     __hash__ = Map.__hash__
 

@@ -48,6 +48,16 @@ def test_two_requests_of_one_caller_run_concurrently():
     assert ends((order, again), sell_one) >= {(1, 2, 2), (2, 1, 2)}
 
 
+def test_a_client_may_have_three_functions():
+    async def again(agent):
+        return await agent.sell_one()
+
+    async def once_more(agent):
+        return await agent.sell_one()
+
+    assert ends((order, again, once_more), sell_one) >= {(1, 2, 3, 3), (3, 2, 1, 3)}
+
+
 def test_an_exception_reaches_the_awaiting_caller():
     async def careless(shop):
         await shop.fail()
