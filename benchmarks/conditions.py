@@ -14,7 +14,7 @@ from pathlib import Path
 from child import HERE
 from race import Settings
 
-from everyway.language.naming import counted
+from everyway.support.naming import counted
 
 
 def conditions(settings: Settings, load: float) -> list[str]:

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from everyway.language.naming import counted
+from everyway.support.naming import counted
 
 SPIN_FLAGS = ("-O2", "-DSAFETY", "-DNOREDUCE")
 """Safety only, and no partial-order reduction: all states are to be counted."""

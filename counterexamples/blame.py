@@ -16,10 +16,10 @@ import attrs
 from attrs import evolve
 
 from everyway.invariants.property import Broken, Property, PropertyKind
-from everyway.language.errors import EverywayError
-from everyway.language.naming import shown
 from everyway.language.shared import State
 from everyway.language.world import World
+from everyway.support.errors import EverywayError
+from everyway.support.naming import shown
 
 from .trace import Cause, TraceStep
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import html
 from typing import Literal
 
-from everyway.language.printable import printable
+from everyway.support.printable import printable
 
 from .metrics import pinned_width, text_width
 from .theme import Theme, ThemeName, style_sheet

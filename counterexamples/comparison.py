@@ -16,10 +16,10 @@ from typing import Any
 from attrs import evolve, frozen
 
 from everyway.invariants.quantified import Quantified
-from everyway.language.naming import enumerated
 from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.world import World
+from everyway.support.naming import enumerated
 
 from .expressions import MAX_SOURCE_CHARS, contrast, format_source, format_value, truncate
 from .invocation import decide

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from everyway.language.printable import printable
+from everyway.support.printable import printable
 
 from .layout import PAD, STORY_WIDTH, lay_out
 from .theme import THEMES, ThemeName

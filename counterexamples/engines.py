@@ -19,7 +19,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any
 
-from everyway.language.errors import UsageError
+from everyway.support.errors import UsageError
 
 from .metrics import pinned_width, text_width
 

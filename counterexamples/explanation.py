@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from attrs import frozen
 
-from everyway.language.naming import counted, enumerated
+from everyway.support.naming import counted, enumerated
 
 from .story import describe_write
 from .trace import Trace

@@ -8,10 +8,10 @@ from collections.abc import Mapping, MappingView
 from enum import Enum
 from typing import Any
 
-from everyway.language.naming import order_key, shown
 from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.world import World
+from everyway.support.naming import order_key, shown
 
 from .scope import Scope, stored_names
 

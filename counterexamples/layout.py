@@ -17,8 +17,8 @@ from typing import Literal
 
 from attrs import evolve, field, frozen
 
-from everyway.language.duration import fitting_unit, format_time
-from everyway.language.naming import enumerated, shown
+from everyway.support.duration import fitting_unit, format_time
+from everyway.support.naming import enumerated, shown
 
 from .explanation import describe_causes
 from .folding import folds

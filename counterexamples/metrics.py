@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable
 
-from everyway.language.printable import printable, printable_lines
+from everyway.support.printable import printable, printable_lines
 
 # Advance widths of the characters 32 to 126 in thousandths of the font size (Adobe's published metrics).
 _WIDTHS = (

@@ -9,10 +9,10 @@ from typing import Any
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.action import Kind
 from everyway.language.fairness import describe_fairness
-from everyway.language.naming import counted, enumerated
 from everyway.language.system import System
-from everyway.language.timing import Timing
+from everyway.language.time.timing import Timing
 from everyway.language.world import World
+from everyway.support.naming import counted, enumerated
 
 from .parts import variables_of
 from .recording import Recording

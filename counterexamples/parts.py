@@ -7,8 +7,8 @@ from typing import Any
 
 import attrs
 
-from everyway.language.naming import shown
 from everyway.language.world import World
+from everyway.support.naming import shown
 
 Parts = tuple[tuple[str, str], ...]
 """The name and the value of each component, as text."""

@@ -13,10 +13,10 @@ from attrs import define, evolve, field, frozen
 
 from everyway.language.action import Action, Kind
 from everyway.language.message import Call, Envelope
-from everyway.language.naming import spaced
 from everyway.language.node import Server
 from everyway.language.system import System
 from everyway.language.world import World
+from everyway.support.naming import spaced
 
 from .abbreviations import Abbreviations, abbreviate
 from .story import capitalized, told

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from everyway.language.errors import UsageError
+from everyway.support.errors import UsageError
 
 from .digraph import to_graphviz
 from .engines import svg_to_pdf, svg_to_png

@@ -15,11 +15,11 @@ from attrs import evolve
 
 from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property, PropertyKind
-from everyway.language.errors import EverywayError
 from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
-from everyway.language.timed_system import TimedSystem
-from everyway.language.timing import Timing
+from everyway.language.time.timed_system import TimedSystem
+from everyway.language.time.timing import Timing
+from everyway.support.errors import EverywayError
 
 from .blame import causes, merge_causes
 from .evidence import Evidence, find_evidence

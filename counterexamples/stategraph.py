@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any
 import attrs
 from attrs import define, field, frozen
 
-from everyway.language.errors import UsageError
-from everyway.language.naming import counted
-from everyway.language.printable import printable
+from everyway.support.errors import UsageError
+from everyway.support.naming import counted
+from everyway.support.printable import printable
 
 from .engines import graphviz_svg, svg_to_pdf, svg_to_png
 from .parts import Parts, parts_of

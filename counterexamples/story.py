@@ -8,7 +8,7 @@ from typing import Any
 
 from everyway.language.action import Action, Kind
 from everyway.language.message import Call
-from everyway.language.naming import enumerated, spaced
+from everyway.support.naming import enumerated, spaced
 
 from .trace import Cause
 

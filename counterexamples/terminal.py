@@ -16,9 +16,9 @@ from attrs import define, field, frozen
 from rich.cells import cell_len
 from rich.text import Text
 
-from everyway.language.deprecation import accept_old_keywords, alias_attribute, deprecated
-from everyway.language.naming import enumerated
-from everyway.language.printable import printable
+from everyway.support.deprecation import accept_old_keywords, alias_attribute, deprecated
+from everyway.support.naming import enumerated
+from everyway.support.printable import printable
 
 from .explanation import HEADINGS, Explanation
 from .layout import WRITES_HEADING, Mark, Route, lay_out

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from attrs import frozen
 from rich.cells import cell_len, set_cell_size
 
-from everyway.language.printable import printable
+from everyway.support.printable import printable
 
 from .canvas import PAD, Canvas
 from .metrics import shorten, text_width, wrapped

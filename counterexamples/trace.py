@@ -15,8 +15,8 @@ from typing import Any
 from attrs import field, frozen
 
 from everyway.language.action import Kind
-from everyway.language.deprecation import Call, accept_old_keywords, deprecated, warn, with_old_arguments
 from everyway.language.protocol import Tone
+from everyway.support.deprecation import Call, accept_old_keywords, deprecated, warn, with_old_arguments
 
 __all__ = [
     "Cause",

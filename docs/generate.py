@@ -28,10 +28,10 @@ from everyway.claims.statement import describe_model, statement
 from everyway.explorer.check import as_system
 from everyway.explorer.frontier.climb import stop_after
 from everyway.language import Model, Network, Protocol, Timeouts
-from everyway.language.naming import counted
 from everyway.models.catalogue import PLACES, SUMMARIES, model
 from everyway.reports.frontier_wording import describe_standing
 from everyway.reports.wording import summaries
+from everyway.support.naming import counted
 
 HERE = Path(__file__).resolve().parent
 LIBRARY = HERE / "library.md"

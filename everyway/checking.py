@@ -3,7 +3,7 @@
 from everyway.api.check import check, probability
 from everyway.api.report import Report
 from everyway.explorer.check import as_system, promised
-from everyway.language.deprecation import warn
+from everyway.support.deprecation import warn
 
 warn("everyway.checking is deprecated: import from everyway.")
 

@@ -43,10 +43,10 @@ from everyway.explorer.implementations.conformance import (
 )
 from everyway.language import EverywayError, Kind, Protocol, UsageError, did_you_mean
 from everyway.language.declaration import signature_of
-from everyway.language.naming import enumerated, shown
 from everyway.language.plain import plain, plain_fields
-from everyway.language.printable import printable_lines
-from everyway.language.quantity import Count
+from everyway.support.naming import enumerated, shown
+from everyway.support.printable import printable_lines
+from everyway.support.quantity import Count
 
 T = TypeVar("T")
 

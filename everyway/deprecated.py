@@ -7,6 +7,7 @@ packages: ``models/language/``, ``told`` in ``proofs/language/``, and a few in `
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 from typing import Any
 
@@ -23,7 +24,7 @@ from everyway.explorer import (
 )
 from everyway.explorer.searching import BoundedSearch
 from everyway.language import Timing, UsageError
-from everyway.language.deprecation import (
+from everyway.support.deprecation import (
     Call,
     accept_old_keywords,
     alias_attribute,
@@ -32,6 +33,7 @@ from everyway.language.deprecation import (
     warn,
     with_old_arguments,
 )
+from everyway.support.moved_modules import MovedModuleFinder
 
 THREADS_ADVICE = "it has no effect. A search runs on one thread; --on mpi:N spreads it over N processes"
 _EXPLORE_KEYWORDS = {
@@ -121,6 +123,7 @@ def _report_arguments(report: Any, /, *args: Any, **kwargs: Any) -> Call:
 
 def install(reports: Sequence[type[Any]]) -> None:
     """Add the deprecated names to ``everyway.explorer`` and the report classes. Called by ``everyway/__init__.py``."""
+    sys.meta_path.append(MovedModuleFinder())
     for kind in reports:
         kind.__init__ = with_old_arguments(
             kind.__init__, dict.fromkeys(("system", "limits", "timing")), _report_arguments, optional="check"

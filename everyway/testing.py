@@ -23,16 +23,16 @@ from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
 from everyway.explorer.check import Properties
+from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
-from everyway.language.errors import forbid_exit
-from everyway.language.naming import counted
-from everyway.language.printable import printable_lines
-from everyway.language.quantity import Count, Duration, parse_count, parse_duration
+from everyway.support.errors import forbid_exit
+from everyway.support.naming import counted
+from everyway.support.printable import printable_lines
+from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 if TYPE_CHECKING:
     from everyway.api.trace_validation import LogReport

@@ -1,7 +1,7 @@
 """Explores the reachable states of a system and decides its properties.
 
 ``check.py`` defines a check: the system, the properties and the search options. ``engine.py`` runs it on one of two
-engines that must agree: ``reference.py``, a plain search, or ``tables/``, the fast one. Both respect ``limits.py`` and
+engines that must agree: ``reference.py``, a plain search, or ``tables/``, the fast one. Both respect ``control/`` and
 ``time_limit.py``, and return the types of ``verdict.py`` and ``statistics.py``.
 
 Other kinds of search:
@@ -18,13 +18,13 @@ Analyses around a search:
 - ``bottleneck.py``: the part of the state that makes a search slow.
 - ``purity.py``: impure predicates. ``distance.py``: each state's distance to a violation.
 - ``recording.py``: the parts of a state that a predicate reads.
-- ``provenance.py``: whether a stored search is still valid.
+- ``provenance/``: whether a stored search is still valid.
 """
 
 from .check import Check, CheckOptions, Engine, Search
+from .control.limits import DEFAULT_MAX_STATES, Limits
 from .engine import Explored, explore
 from .growth import Growth, fastest_growing
-from .limits import DEFAULT_MAX_STATES, Limits
 from .recoverability import Edge, trapped_states
 from .reference import Exploration, TransitionSystem
 from .statistics import CountedAction, Statistics

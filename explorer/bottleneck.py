@@ -13,8 +13,8 @@ from typing import Any
 import attrs
 from attrs import frozen
 
-from everyway.language.naming import enumerated
 from everyway.language.network import Link
+from everyway.support.naming import enumerated
 
 MIN_VALUES = 1_000
 """A part with fewer values is no bottleneck. It is also the size of the sample from which fields are counted."""

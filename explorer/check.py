@@ -31,13 +31,13 @@ from everyway.language import (
     did_you_mean,
 )
 from everyway.language.declaration import call_declaration
-from everyway.language.deprecation import warn
 from everyway.language.fairness import describe_fairness
-from everyway.language.naming import shown
-from everyway.language.timing import Timing
+from everyway.language.time.timing import Timing
+from everyway.support.deprecation import warn
+from everyway.support.naming import shown
 
+from .control.limits import Limits
 from .implicit import implicit_promises, promises_of_nodes
-from .limits import Limits
 from .unused_names import declared_unused
 
 Search = Literal["bfs", "dfs", "walks"]

@@ -15,12 +15,12 @@ import numpy as np
 
 from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import EverywayError
+from everyway.support.errors import EverywayError
 
-from .deadline import AbortedError, run_until
+from .control.deadline import AbortedError, run_until
 from .tables.arrays import MAX_ROWS
 from .tables.kernel import Mask, Numbers
-from .tables.symmetry import NotSymmetricError
+from .tables.symmetry.symmetry import NotSymmetricError
 from .verdict import Outcome, Verdict
 
 NEVER, UNKNOWN = -1, -2

@@ -14,22 +14,22 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from everyway.invariants.property import PropertyKind
-from everyway.language.errors import UsageError
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.support.errors import UsageError
 
 from .check import Check
+from .control.memory import reduced_gc
+from .control.stop_reason import StopReason
 from .growth import Growth
-from .memory import reduced_gc
 from .reference import Exploration
 from .statistics import Statistics
-from .stop_reason import StopReason
 from .time_limit import ProgressCallback, TimeLimit
 from .verdict import Verdict
 
 if TYPE_CHECKING:
     from .large.ranks import Ranks
-    from .tables.checkpoint import Checkpoints
+    from .tables.checkpoints.checkpoint import Checkpoints
 
 
 class Explored(Protocol):
@@ -130,7 +130,7 @@ def explore(
             if is_worth_an_attempt(check, tables):
                 return cast(Explored, attempt_on_diagrams(check, tables, on_progress))
         return tables
-    from .tables.checkpoint import Checkpoints
+    from .tables.checkpoints.checkpoint import Checkpoints
 
     keeper = Checkpoints(Path(checkpoints), request=request or {})
     keeper.note_sources(system, properties)
@@ -160,7 +160,7 @@ def _search_on_tables(
 ) -> Explored:
     """Search on the table engine. Start again without symmetry reduction if the model turns out not to be symmetric."""
     from .tables.search import TableSearch
-    from .tables.symmetry import NotSymmetricError, interchangeable
+    from .tables.symmetry.symmetry import NotSymmetricError, interchangeable
 
     kind: Callable[..., TableSearch] = partial(TableSearch, check.system, check.properties)
     symmetry, reason = check.symmetry, ""

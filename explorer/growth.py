@@ -8,10 +8,10 @@ from typing import Any
 import attrs
 from attrs import frozen
 
-from everyway.language.naming import shown
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
 from everyway.language.world import World
+from everyway.support.naming import shown
 
 MIN_NEW_VALUES = 3
 """Number of new values in the second half of the search that count as growth."""

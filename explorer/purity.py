@@ -17,14 +17,14 @@ from typing import Any
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.boundary import boundary_of
-from everyway.language.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
-from everyway.language.errors import ModelError
-from everyway.language.model_code import ModelCode
-from everyway.language.naming import enumerated
+from everyway.language.purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
+from everyway.language.purity.model_code import ModelCode
 from everyway.language.system import System
+from everyway.support.errors import ModelError
+from everyway.support.naming import enumerated
 
+from .control.limits import Limits
 from .implicit import is_implicit
-from .limits import Limits
 from .vacuity import Finding
 
 MAX_STATES = 300

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Literal, NamedTuple
 
+from everyway.language.code_timers import Clock
 from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
 from everyway.language.observer import Observer
-from everyway.language.timers import Clock
 from everyway.language.world import Roster, World
 
 Part = Literal[

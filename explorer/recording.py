@@ -18,10 +18,10 @@ from typing import Any, TypeVar
 
 import attrs
 
+from everyway.language.code_timers import Clock
 from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Mailbox, in_flight
 from everyway.language.node import Node
-from everyway.language.timers import Clock
 from everyway.language.world import World
 
 from .reads import Part, Parts, Read

@@ -13,18 +13,18 @@ from typing import TYPE_CHECKING, Any, Protocol
 from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.boundary import boundary_of
-from everyway.language.equality import describe_difference, difference_of, refuse_difference
-from everyway.language.errors import ModelError
 from everyway.language.fairness import fairness_classes
+from everyway.language.purity.equality import describe_difference, difference_of, refuse_difference
 from everyway.language.system import System
+from everyway.support.errors import ModelError
 
 from .check import Search
+from .control.limits import Limits
+from .control.stop_reason import StopReason
 from .growth import Growth, fastest_growing
-from .limits import Limits
 from .recoverability import Edge, trapped_states
 from .searching import BoundedSearch, add_schedule_to_error
 from .statistics import judge_unreached
-from .stop_reason import StopReason
 from .time_limit import UNDECIDED, ProgressCallback, SearchAborted, TimeLimit
 from .verdict import Outcome, Path, Verdict, Visit
 

@@ -16,7 +16,7 @@ from typing import Any
 
 import attrs
 
-from everyway.language.equality import difference_of
+from everyway.language.purity.equality import difference_of
 
 MAX_CACHED_VALUES = 10_000
 """Maximum number of serialised values in a cache."""

@@ -7,14 +7,14 @@ from collections.abc import Sequence
 from typing import Any, Self
 
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import ModelError
-from everyway.language.naming import counted
+from everyway.support.errors import ModelError
+from everyway.support.naming import counted
 
+from .control.limits import Limits
+from .control.memory import MemoryBudget
+from .control.stop_reason import StopReason
 from .implicit import is_implicit
-from .limits import Limits
-from .memory import MemoryBudget
 from .statistics import Statistics, describe_limit
-from .stop_reason import StopReason
 from .time_limit import ProgressCallback, SearchAborted, TimeLimit
 from .verdict import Path
 

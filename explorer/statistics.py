@@ -9,12 +9,12 @@ from attrs import define, field, frozen
 
 from everyway.invariants.property import Broken, Property
 from everyway.language.action import Action, Kind
-from everyway.language.naming import counted
-from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
+from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS
+from everyway.support.naming import counted
 
 from .bottleneck import Bottleneck
-from .limits import Limits
-from .stop_reason import StopReason
+from .control.limits import Limits
+from .control.stop_reason import StopReason
 from .verdict import Outcome, Verdict
 
 

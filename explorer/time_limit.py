@@ -15,11 +15,11 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TypeVar
 
-from .deadline import Interruption, lost_interruptions, raise_deferred, raise_in, receive_pending
+from .control.deadline import Interruption, lost_interruptions, raise_deferred, raise_in, receive_pending
+from .control.stop_reason import StopReason
+from .control.stuck_calls import CallSampler
+from .control.watchdog import Watchdog
 from .statistics import Statistics
-from .stop_reason import StopReason
-from .stuck_calls import CallSampler
-from .watchdog import Watchdog
 
 T = TypeVar("T")
 ProgressCallback = Callable[[Statistics, int], None]

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
-from everyway.language.errors import ModelError, did_you_mean
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.message import Message
 from everyway.language.node import Node
 from everyway.language.shared import Shared, action_names
 from everyway.language.system import System
+from everyway.support.errors import ModelError, did_you_mean
 
 
 def declared_unused(system: Any) -> list[type | str]:

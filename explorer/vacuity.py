@@ -13,11 +13,11 @@ from everyway.language.action import Kind
 from everyway.language.faults import Timeouts
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
-from everyway.language.naming import counted, enumerated, hyphenated, spaced
 from everyway.language.network import Network
 from everyway.language.node import Process, Server, role_of
 from everyway.language.shared import Shared, action_names
 from everyway.language.system import System
+from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .implicit import is_implicit
 from .statistics import CountedAction, Statistics

@@ -12,7 +12,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.invariants.property import Broken, Property
-from everyway.language.printable import printable
+from everyway.support.printable import printable
 
 
 class Outcome(Enum):

@@ -13,9 +13,9 @@ from enum import Enum
 from typing import Any
 
 from everyway.language.action import Action
-from everyway.language.naming import enumerated
 from everyway.language.node import Node
 from everyway.language.world import World
+from everyway.support.naming import enumerated
 
 from .property import Property, always, broken, every_step, possible, recoverable
 

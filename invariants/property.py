@@ -15,9 +15,9 @@ from typing import Any, NoReturn, overload
 
 from attrs import field, frozen
 
-from everyway.language.errors import EverywayError, ModelError, origin
-from everyway.language.naming import function_name
 from everyway.language.node import Node
+from everyway.support.errors import EverywayError, ModelError, origin
+from everyway.support.naming import function_name
 
 Predicate = Callable[..., Any]
 

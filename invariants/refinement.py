@@ -12,8 +12,8 @@ from typing import Any, Protocol
 
 from attrs import field, frozen
 
-from everyway.language.errors import ModelError
-from everyway.language.naming import enumerated, shown, spaced
+from everyway.support.errors import ModelError
+from everyway.support.naming import enumerated, shown, spaced
 
 from .property import Broken, Property, PropertyKind, broken
 

@@ -19,9 +19,9 @@ from typing import Any
 from attrs import evolve
 
 from everyway.language.boundary import boundary_of
-from everyway.language.errors import ModelError
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.support.errors import ModelError
 
 from .property import Predicate, Property, PropertyKind
 from .temporal import Atom, Either, Formula, finally_, globally

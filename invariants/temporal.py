@@ -11,8 +11,8 @@ from typing import Any, NoReturn, overload
 
 from attrs import evolve, frozen
 
-from everyway.language.errors import ModelError
-from everyway.language.naming import function_name
+from everyway.support.errors import ModelError
+from everyway.support.naming import function_name
 
 from .property import (
     AMBIGUOUS_STRING,

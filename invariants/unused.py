@@ -13,10 +13,10 @@ from types import ModuleType
 from typing import Any
 
 from everyway.language.declaration import call_declaration
-from everyway.language.errors import EverywayError
 from everyway.language.finding import Finding
-from everyway.language.model_code import is_installed, is_trusted
+from everyway.language.purity.model_code import is_installed, is_trusted
 from everyway.language.system import System
+from everyway.support.errors import EverywayError
 
 from .property import Property
 

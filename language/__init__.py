@@ -4,21 +4,21 @@ A protocol (``protocol.py``) consists of nodes (``node.py``). Their methods are 
 steps (``step.py``) that send messages (``message.py``) over a network (``network.py``) or call other nodes
 (``calls.py``). A protocol and a fault budget (``faults.py``) form a system (``system.py``): a transition system whose
 states are worlds (``world.py``) and whose transitions are labelled with actions (``action.py``). Observers
-(``observer.py``) record history for properties. ``rounds.py`` finds the bottom SCCs in which late timeouts fire.
+(``observer.py``) record history for properties. ``livelocks.py`` finds the bottom SCCs in which late timeouts fire.
 
 Nodes may also share variables, such as a database table (``variables.py``). A model that has only variables
 (``shared.py``) is a transition system by itself. ``model.py`` has the base class of both kinds of model.
 
-``behaviour.py`` calls handlers and caches their results, so handlers must be pure. To enforce that, ``model_code.py``
-finds a model's functions and variables, in bytecode (``references.py``) and in objects (``contents.py``).
-``determinism.py`` recompiles the functions to expose dependence on set order, clocks and randomness.
+``behaviour.py`` calls handlers and caches their results, so handlers must be pure. ``purity/`` enforces that. ``time/``
+adds time bounds to a system.
 ``dropped_steps.py`` finds steps that are never returned, and ``equality.py`` rejects values that are equal but
 distinguishable.
 """
 
+from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean
+
 from .action import Action, Kind
 from .assumption import Assumption, assume
-from .errors import EverywayError, ModelError, UsageError, did_you_mean
 from .fairness import Fairness, Strength
 from .faults import FAULT_KINDS, NO_FAULTS, Budget, Faults, Timeouts, at_most
 from .handler import REMOVED, choice, on, restart, suspect, timeout
@@ -32,7 +32,7 @@ from .protocol import Protocol
 from .shared import Shared, action
 from .step import LATER, Step, Steps
 from .system import System
-from .timing import Timing
+from .time.timing import Timing
 from .variables import each, one_of
 from .world import World
 

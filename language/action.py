@@ -8,9 +8,10 @@ from fractions import Fraction
 
 from attrs import frozen
 
-from .deprecation import warn
+from everyway.support.deprecation import warn
+from everyway.support.naming import enumerated
+
 from .message import Call, Envelope, NodeId
-from .naming import enumerated
 from .variables import Entry
 from .watchable import Watchable
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from .errors import UsageError, did_you_mean
+from everyway.support.errors import UsageError, did_you_mean
+
 from .faults import FAULT_KINDS, Faults
 
 

@@ -19,20 +19,21 @@ import attrs
 from attrs import evolve, field, frozen
 from attrs.exceptions import FrozenInstanceError
 
+from everyway.support.errors import EverywayError, ModelError, PlacedError, did_you_mean, origin
+from everyway.support.naming import enumerated, order_key, shown
+
 from .action import Action, Kind
 from .calls import after_step, received
+from .code_timers import Wait
 from .declaration import check_declared
-from .determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
-from .equality import SeenValues
-from .errors import EverywayError, ModelError, PlacedError, did_you_mean, origin
 from .handler import Handler, Occasion, handlers_for, message_handlers
 from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope, NodeId
-from .model_code import ModelCode
-from .naming import enumerated, order_key, shown
 from .node import Node, Process, Server
+from .purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
+from .purity.equality import SeenValues
+from .purity.model_code import ModelCode
 from .step import LATER, Step
-from .timers import Wait
 from .variables import Entry, MissingCell, Now, Read, VariableLayout, run_with_each_pick
 
 KINDS = {

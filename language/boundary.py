@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import frozen
 
-from .errors import EverywayError, ModelError, origin
+from everyway.support.errors import EverywayError, ModelError, origin
 
 
 @frozen

@@ -6,9 +6,10 @@ from collections.abc import Iterable, Iterator
 
 from attrs import evolve
 
+from everyway.support.errors import ModelError
+
 from .action import Action
 from .call_changes import CallEnd, Change
-from .errors import ModelError
 from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope
 from .node import Node, Process, Server

@@ -11,7 +11,7 @@ from typing import Any
 
 import attrs
 
-from .errors import EverywayError, ModelError, UsageError, place_in_model
+from everyway.support.errors import EverywayError, ModelError, UsageError, place_in_model
 
 _declared: set[type] = set()
 """Classes already checked."""

@@ -14,9 +14,10 @@ from typing import Any
 import attrs
 from attrs import field, frozen
 
+from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.naming import enumerated
+
 from .action import Action, Kind
-from .errors import UsageError, did_you_mean
-from .naming import enumerated
 
 
 class Strength(Enum):

@@ -9,8 +9,8 @@ from typing import Any
 import attrs
 from attrs import field, frozen
 
-from .errors import UsageError
-from .quantity import Count, parse_count
+from everyway.support.errors import UsageError
+from everyway.support.quantity import Count, parse_count
 
 
 class Timeouts(Enum):

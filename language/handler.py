@@ -15,10 +15,11 @@ from typing import Any, TypeVar, overload
 
 from attrs import frozen
 
+from everyway.support.errors import ModelError
+from everyway.support.naming import counted, spaced
+
 from .declaration import signature_of
-from .errors import ModelError
 from .message import NodeId
-from .naming import counted, spaced
 from .node import Node, Process
 from .variables import Now
 

@@ -8,9 +8,9 @@ from attrs import evolve, frozen
 
 from .action import Action, Kind
 from .call_changes import Change
+from .code_timers import TimerUpdate
 from .message import Call, Envelope, NodeId
 from .node import Node
-from .timers import TimerUpdate
 
 
 @frozen

@@ -7,7 +7,7 @@ from typing import Any, Generic, TypeVar, overload
 
 from attrs import field, frozen
 
-from .naming import order_key, shown
+from everyway.support.naming import order_key, shown
 
 K = TypeVar("K")
 V = TypeVar("V")

@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 import attrs
 from attrs import frozen
 
-from .naming import hyphenated, order_key, shown
+from everyway.support.naming import hyphenated, order_key, shown
 
 NodeId: TypeAlias = str
 """A node's name, unique in its protocol, e.g. ``"C"`` or ``"P1"``."""

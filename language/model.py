@@ -11,11 +11,12 @@ from typing import Any, ClassVar, Literal, TypeVar, Union, get_args, get_origin,
 import attrs
 from attrs import field, frozen
 
-from .errors import ModelError, UsageError, did_you_mean
+from everyway.support.errors import ModelError, UsageError, did_you_mean
+from everyway.support.naming import spaced
+from everyway.support.quantity import parse_count
+from everyway.support.spelling import match_case
+
 from .fairness import Fairness
-from .naming import spaced
-from .quantity import parse_count
-from .spelling import match_case
 
 T = TypeVar("T")
 

@@ -23,8 +23,9 @@ from typing import TypeVar, assert_never
 
 from attrs import evolve, frozen
 
+from everyway.support.naming import order_key
+
 from .message import Call, Envelope, NodeId, in_order
-from .naming import order_key
 
 T = TypeVar("T")
 

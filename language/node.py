@@ -9,11 +9,12 @@ from typing import Any, ClassVar, TypeVar, cast
 import attrs
 from attrs import field, frozen
 
+from everyway.support.errors import ModelError, UndeclaredFieldError, did_you_mean
+from everyway.support.naming import shown, spaced
+
 from .declaration import constructor_fields, own_annotations
-from .errors import ModelError, UndeclaredFieldError, did_you_mean
 from .finding import Finding
 from .message import NodeId
-from .naming import shown, spaced
 from .step import Step
 from .watchable import Watchable
 

@@ -10,7 +10,8 @@ from typing import Any
 
 import attrs
 
-from .naming import order_key
+from everyway.support.naming import order_key
+
 from .node import Node, is_managed_field
 
 TYPE = "type"

@@ -8,8 +8,9 @@ from typing import Any, ClassVar, Literal, get_args
 
 from attrs import frozen
 
+from everyway.support.deprecation import warn
+
 from .assumption import Assumption
-from .deprecation import warn
 from .faults import Timeouts
 from .has_room import ORIGINAL_HAS_ROOM, bind, is_assigned_later, takes_world
 from .message import Envelope, NodeId

@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
 
-from .errors import ModelError
+from everyway.support.errors import ModelError
+from everyway.support.naming import order_key
+
 from .message import Call, NodeId
-from .naming import order_key
 
 if TYPE_CHECKING:
     from .call_changes import Change
-    from .timers import TimerUpdate
+    from .code_timers import TimerUpdate
 
 
 @frozen

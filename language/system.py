@@ -14,27 +14,28 @@ from typing import Any, TypeVar
 
 from attrs import evolve
 
+from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean
+from everyway.support.naming import hyphenated, order_key
+
 from .action import Action, Kind
 from .behaviour import NOTHING, Answer, Behaviour, NeedsCell, check_hashable
 from .boundary import boundary_of
 from .call_changes import Change
 from .calls import changes, endings
+from .code_timers import Clock, TimerUpdate, Wait, advance
 from .declaration import call_declaration, check_declared, own_annotations
-from .equality import SeenValues
-from .errors import EverywayError, ModelError, UsageError, did_you_mean
 from .fairness import Fairness
 from .faults import FAULT_KINDS, NO_FAULTS, Budget, Faults, Timeouts
 from .handler import Occasion, handler_groups, handlers_for, handlers_of, message_types
 from .handler_outcome import HandlerOutcome
+from .livelocks import BottomComponent, BottomComponents
 from .message import Envelope, NodeId
-from .model_code import ModelCode
-from .naming import hyphenated, order_key
 from .network import Link, Mailbox, Network
 from .node import Node, Process, Server, after_crash, role_of
 from .observer import Event, Observer
 from .protocol import TONES, Protocol
-from .rounds import BottomComponent, BottomComponents
-from .timers import Clock, TimerUpdate, Wait, advance
+from .purity.equality import SeenValues
+from .purity.model_code import ModelCode
 from .variables import lay_out_variables
 from .world import Roster, World
 
@@ -98,7 +99,7 @@ class System:
         """Groups of interchangeable nodes."""
         servers = frozenset(name for name, node in first.items() if isinstance(node, Server))
         self.clocked = servers if self.timeouts is Timeouts.LATE else frozenset()
-        """The nodes whose timers have durations and are ordered by a common clock (``timers.py``)."""
+        """The nodes whose timers have durations and are ordered by a common clock (``code_timers.py``)."""
         self._kinds = tuple({type(node): None for start in self._starts for node in start.values()})
         self._seen_values = SeenValues()
         for value in (node for start in self._starts for node in start.values()):
@@ -332,8 +333,8 @@ class System:
     def _timeouts(self, world: World, is_quiet: bool) -> Iterator[HandlerOutcome]:
         """Yield the timeouts that may fire.
 
-        A late timeout fires only in a bottom SCC (``rounds.py``) in which its node hears nothing from the nodes that it
-        awaits. It also waits for an awaited node that is about to time out; in a cycle of waiting nodes any may go
+        A late timeout fires only in a bottom SCC (``livelocks.py``) in which its node hears nothing from the nodes that
+        it awaits. It also waits for an awaited node that is about to time out; in a cycle of waiting nodes any may go
         first. Timeouts that change nothing, or only send messages that will be dropped, do not delay others.
         """
         ready = [] if self.timeouts is Timeouts.NEVER else list(self._running_timeouts(world))

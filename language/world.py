@@ -7,14 +7,15 @@ from typing import Any, TypeVar, overload
 
 from attrs import field, fields, frozen
 
-from .errors import ModelError, UsageError, did_you_mean
+from everyway.support.errors import ModelError, UsageError, did_you_mean
+from everyway.support.naming import shown
+
+from .code_timers import Clock
 from .faults import FAULT_KINDS
 from .message import Envelope, NodeId
-from .naming import shown
 from .network import Mailbox, Network, in_flight
 from .node import Node
 from .observer import Observer
-from .timers import Clock
 from .variables import VariableLayout, variable_of
 
 N = TypeVar("N", bound=Node)

@@ -39,7 +39,6 @@ from everyway.language import (
     restart,
     volatile,
 )
-from everyway.language.deprecation import warn
 from everyway.models.two_phase_commit import (
     Coordinator,
     ForgetfulParticipant,
@@ -48,6 +47,7 @@ from everyway.models.two_phase_commit import (
     Phase,
     Prepare,
 )
+from everyway.support.deprecation import warn
 
 
 class Read(Message):

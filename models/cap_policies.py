@@ -13,7 +13,6 @@ from attrs import evolve
 
 from everyway.invariants import Property
 from everyway.language import Faults, ModelError, at_most
-from everyway.language.deprecation import warn
 from everyway.models.cap_register import (
     Acknowledged,
     Cap,
@@ -23,6 +22,7 @@ from everyway.models.cap_register import (
     available,
     linearizable,
 )
+from everyway.support.deprecation import warn
 
 
 def policies() -> list[Policy]:

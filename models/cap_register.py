@@ -54,7 +54,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
-from everyway.language.naming import enumerated
+from everyway.support.naming import enumerated
 
 
 class Acknowledged(Enum):

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from everyway.language.errors import UsageError, did_you_mean
-from everyway.language.spelling import match_case
+from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.spelling import match_case
 
 PLACES: Mapping[str, str] = {
     "2pc": "everyway.models.two_phase_commit:TwoPhaseCommit",

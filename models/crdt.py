@@ -40,8 +40,8 @@ from everyway.language import (
     on,
     parameter,
 )
-from everyway.language.naming import shown
 from everyway.models import deprecated
+from everyway.support.naming import shown
 
 
 @frozen

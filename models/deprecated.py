@@ -13,7 +13,7 @@ from typing import Any, ClassVar, ParamSpec, TypeVar
 import attrs
 
 from everyway.language import NodeId, Parameter, Protocol, World
-from everyway.language.deprecation import warn
+from everyway.support.deprecation import warn
 
 P = ParamSpec("P")
 R = TypeVar("R")

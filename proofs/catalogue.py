@@ -12,8 +12,8 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.language.errors import UsageError, did_you_mean
-from everyway.language.spelling import match_case
+from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.spelling import match_case
 
 from .language import Theory
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from everyway.language.quantity import Duration, parse_duration
+from everyway.support.quantity import Duration, parse_duration
 
 DEFAULT_TIMEOUT = 10.0
 """Seconds for one query."""

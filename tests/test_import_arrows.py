@@ -15,33 +15,37 @@ import pytest
 ROOT = Path(__file__).resolve().parent.parent
 TOP_FOLDERS = ("language", "invariants", "explorer", "counterexamples", "models", "proofs", "docs")
 
-_BASE = {"language", "invariants"}
+_SUPPORT = {"support", "inspection"}
+_BASE = {*_SUPPORT, "language", "invariants"}
 _ENGINE = {*_BASE, "explorer", "counterexamples"}
 _API = {*_ENGINE, "api", "deprecated"}
 _REPORTS = {*_API, "reports", "models", "proofs", "proofs.language", "claims"}
 MAY_IMPORT = {
-    "language": set(),
-    "invariants": {"language"},
+    "support": set(),
+    "inspection": {"support"},
+    "postgres": {"support"},
+    "language": _SUPPORT,
+    "invariants": {*_SUPPORT, "language"},
     "explorer": _BASE,
     "counterexamples": _BASE,
     "models.claims": {"claims"},  # a released path, which only re-exports
     "models": _BASE,
-    "proofs.language": {"language"},
+    "proofs.language": {*_SUPPORT, "language"},
     "proofs": {*_ENGINE, "models", "proofs.language"},
-    "code": {*_BASE, "explorer"},
+    "code": {*_BASE, "explorer", "postgres"},
     "deprecated": _ENGINE,
     "api": _API,
     "claims": {*_API, "models"},
     "reports": _REPORTS,
-    "live": {*_REPORTS, "code", "testing"},
+    "live": {*_REPORTS, "postgres", "code", "testing"},
     "testing": {*_REPORTS, "conforms"},
     "conforms": _REPORTS,
     "pytest_plugin": {*_REPORTS, "testing", "live"},
-    "live_plugin": {"language", "live", "pytest_plugin"},
+    "live_plugin": {"support", "language", "live", "pytest_plugin"},
     "json_report": _REPORTS,
     "checking": _API,
     "": _API,
-    "cli": {*_REPORTS, "", "code", "conforms", "live"},
+    "cli": {*_REPORTS, "", "postgres", "code", "conforms", "live"},
     "__main__": {"cli"},
     "docs": {*_REPORTS, "", "cli"},
 }

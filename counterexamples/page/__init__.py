@@ -15,7 +15,7 @@ from typing import Any
 
 from everyway.counterexamples.canvas import escaped
 from everyway.counterexamples.theme import page_colours
-from everyway.language.printable import printable_lines
+from everyway.support.printable import printable_lines
 
 from .space import Space
 

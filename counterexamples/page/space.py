@@ -17,8 +17,8 @@ from everyway.counterexamples.parts import parts_of
 from everyway.counterexamples.recording import caption, diagram_story, mark_tone
 from everyway.counterexamples.story import calm, told
 from everyway.language.action import Action
-from everyway.language.naming import shown
 from everyway.language.world import World
+from everyway.support.naming import shown
 
 Distances = Callable[[Sequence[Any]], Sequence[tuple[int, ...]]]
 """Returns, for each given state, its distance to a violation of each property."""

@@ -23,14 +23,14 @@ from everyway.explorer import (
     vacuity,
 )
 from everyway.explorer.check import Properties, SystemOptions, as_system
+from everyway.explorer.control.memory import peak
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit, reported
-from everyway.explorer.memory import peak
 from everyway.explorer.purity import UNCONFIRMED, Purity
 from everyway.explorer.searching import RESUMABLE_REASONS
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import TimeLimit
-from everyway.language.errors import forbid_exit
-from everyway.language.quantity import Count, parse_count
+from everyway.support.errors import forbid_exit
+from everyway.support.quantity import Count, parse_count
 
 from .report import Report
 from .signals import interruptible

@@ -14,10 +14,10 @@ from attrs import evolve, fields, frozen, has
 
 from everyway.explorer import Limits, Outcome, Path
 from everyway.explorer.check import Check, Properties
-from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
+from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, UsageError
-from everyway.language.quantity import parse_duration
+from everyway.support.quantity import parse_duration
 
 from .check import check
 from .frontier import ClimbOptions, climb

@@ -20,7 +20,7 @@ from everyway.counterexamples.explanation import Explanation, Need
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict, explore
-from everyway.explorer.deadline import try_until
+from everyway.explorer.control.deadline import try_until
 from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, ViolationDistances
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import Property, PropertyKind

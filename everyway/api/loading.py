@@ -14,7 +14,7 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from everyway.language import ModelError, UsageError, did_you_mean
-from everyway.language.errors import place_in_model
+from everyway.support.errors import place_in_model
 
 MODULE_PREFIX = "everyway_model_"
 """Prefix for the module name of a file whose own name is taken or is not an identifier."""

@@ -22,10 +22,10 @@ from everyway.explorer import (
     explore,
 )
 from everyway.explorer.check import find_property
-from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.language import UsageError
-from everyway.language.printable import printable
+from everyway.support.printable import printable
 
 if TYPE_CHECKING:
     from everyway.counterexamples.explanation import Explanation

@@ -22,9 +22,9 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Action, Envelope, Kind, Message, Node, Shared, System, did_you_mean
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.message import Call
-from everyway.language.naming import enumerated, hyphenated, shown, spaced
 from everyway.language.node import Server
 from everyway.language.shared import Act, acts
+from everyway.support.naming import enumerated, hyphenated, shown, spaced
 
 MAX_REPLAYS = 100
 """Maximum number of matching runs to replay. If a schedule matches more, the promise is checked on all runs."""

@@ -9,12 +9,12 @@ from attrs import field, frozen
 from everyway.deprecated import progress_callback
 from everyway.explorer import Check, CheckOptions, Limits, Outcome, ProgressCallback
 from everyway.explorer.check import Properties
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import reported
 from everyway.explorer.purity import Purity
-from everyway.explorer.stop_reason import StopReason
 from everyway.language import UsageError
-from everyway.language.errors import forbid_exit
-from everyway.language.quantity import Count, Duration, parse_count, parse_duration
+from everyway.support.errors import forbid_exit
+from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .check import findings
 from .report import Report

@@ -14,14 +14,14 @@ from everyway.counterexamples.recording import record
 from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Outcome, Statistics, Verdict, Visit
+from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.frontier.axes import axes_of
 from everyway.explorer.implementations.log_search import Line, LogSearch, Obstacle
-from everyway.explorer.memory import reduced_gc
 from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
 from everyway.language.handler import handlers_of, message_types
-from everyway.language.naming import counted, enumerated, hyphenated, spaced
-from everyway.language.quantity import Duration, parse_duration
+from everyway.support.naming import counted, enumerated, hyphenated, spaced
+from everyway.support.quantity import Duration, parse_duration
 
 from .logs.records import CUT_OFF, read_records
 from .logs.sources import read_sources

@@ -15,7 +15,7 @@ from everyway.claims import (
     transactions,
     two_phase_commit,
 )
-from everyway.language.errors import UsageError, did_you_mean
+from everyway.support.errors import UsageError, did_you_mean
 
 from .claim import Calculation, Case, Claim, Expected, Ruling
 

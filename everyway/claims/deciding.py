@@ -22,7 +22,7 @@ from everyway.explorer.executors.local import cores, exit_with_parent
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Protocol, System
 from everyway.language.fairness import describe_fairness
-from everyway.language.naming import spaced
+from everyway.support.naming import spaced
 
 from .statement import describe_model, statement
 

@@ -11,7 +11,7 @@ import attrs
 from everyway.claims import SYSTEMS, Ruling
 from everyway.counterexamples.canvas import escaped as escape
 from everyway.counterexamples.document import document
-from everyway.language.naming import counted
+from everyway.support.naming import counted
 
 from .deciding import Decision, Judgement
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from everyway.language import Budget, Protocol, Strength, Timeouts
-from everyway.language.naming import counted, enumerated, spaced
+from everyway.support.naming import counted, enumerated, spaced
 
 from .claim import Case, Expected
 

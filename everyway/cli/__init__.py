@@ -22,7 +22,7 @@ from typing import Any
 
 def main() -> None:
     """Run the command line; the entry point of the program ``everyway``."""
-    from everyway.explorer.memory import reduced_gc
+    from everyway.explorer.control.memory import reduced_gc
 
     with reduced_gc():  # also during imports, which create many long-lived objects
         try:

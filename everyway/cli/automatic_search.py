@@ -13,14 +13,14 @@ from attrs import evolve, frozen
 
 from everyway.api.frontier import climb, strength, trace_of, validate_work
 from everyway.explorer import Limits, Outcome
-from everyway.explorer.deadline import overtime, try_until
+from everyway.explorer.control.deadline import overtime, try_until
+from everyway.explorer.control.limits import DEFAULT_MAX_STATES
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.frontier.work import DEFAULT_WORK
-from everyway.explorer.limits import DEFAULT_MAX_STATES
-from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Protocol, UsageError
-from everyway.language.printable import printable
-from everyway.language.quantity import parse_duration
+from everyway.support.printable import printable
+from everyway.support.quantity import parse_duration
 
 from .options import ModelOptions, PictureOptions, ReportOptions
 from .pictures import NOTHING_TO_DRAW, save_as_page, save_trace_pictures

@@ -13,9 +13,9 @@ import typer
 from typer.core import TyperCommand
 
 from everyway.language import EverywayError
-from everyway.language.errors import forbid_exit, place_in_model
-from everyway.language.printable import printable_lines
 from everyway.reports.exit_codes import USAGE_ERROR
+from everyway.support.errors import forbid_exit, place_in_model
+from everyway.support.printable import printable_lines
 
 from .options import normalize_choices, validate_options
 from .quantities import as_quantity
@@ -135,7 +135,7 @@ def _recording_if_stored(options: Mapping[str, Any]) -> AbstractContextManager[o
     """For a search with checkpoints, record the files that the model reads, starting with its import."""
     if options.get("checkpoint") is None:
         return nullcontext()
-    from everyway.explorer.inputs import recording_inputs
+    from everyway.explorer.provenance.inputs import recording_inputs
 
     return recording_inputs()
 

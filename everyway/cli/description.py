@@ -12,12 +12,12 @@ from everyway.invariants.property import Property
 from everyway.language import Model, Protocol, Shared, System, UsageError, role_of
 from everyway.language.declaration import call_declaration
 from everyway.language.handler import Handler, Occasion, handlers_of, message_types
-from everyway.language.naming import hyphenated, shown
 from everyway.language.node import is_managed_field, survives
 from everyway.language.shared import action_names
 from everyway.language.variables import describe_initial
 from everyway.models.catalogue import SUMMARIES
 from everyway.reports.wording import docstring, first_sentence
+from everyway.support.naming import hyphenated, shown
 
 from .parameters import default_instance
 from .terminal import say

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from attrs import evolve
 
-from everyway.language.naming import counted
-from everyway.language.printable import printable
+from everyway.support.naming import counted
+from everyway.support.printable import printable
 
 from .terminal import TO_ASCII, console, supports_unicode
 

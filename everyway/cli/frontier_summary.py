@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 from everyway.api.frontier import trace_of
 from everyway.explorer import Outcome
 from everyway.explorer.frontier.frontier import Break, Frontier, Standing
-from everyway.language.printable import printable
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_wording import (
@@ -28,6 +27,7 @@ from everyway.reports.frontier_wording import (
     visited_lines,
 )
 from everyway.reports.wording import subject
+from everyway.support.printable import printable
 
 from .options import ReportOptions
 from .summary import ASCII_MARKS, MARKS, STYLES, print_section

@@ -12,7 +12,7 @@ import typer
 from attrs import field, frozen
 
 from everyway.language import UsageError, did_you_mean
-from everyway.language.spelling import match_case
+from everyway.support.spelling import match_case
 
 _FAULTS, _TIME, _SEARCH, _OUTPUT = "Faults", "Time bounds", "Search", "Output"
 

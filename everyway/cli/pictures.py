@@ -16,7 +16,7 @@ import typer
 from everyway.api.report import Report
 from everyway.explorer import Outcome, Verdict
 from everyway.language import UsageError
-from everyway.language.printable import printable
+from everyway.support.printable import printable
 
 from .options import PictureOptions
 from .terminal import results

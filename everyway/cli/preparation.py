@@ -13,7 +13,7 @@ from everyway.deprecated import THREADS_ADVICE
 from everyway.explorer import Check, CheckOptions
 from everyway.explorer.check import OldEngine, SystemOptions
 from everyway.language import FAULT_KINDS, EverywayError, Model, UsageError
-from everyway.language.quantity import parse_size
+from everyway.support.quantity import parse_size
 
 from .description import print_parameters
 from .options import EnvironmentOptions, FaultOptions, ModelOptions

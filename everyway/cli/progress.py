@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from everyway.explorer import ProgressCallback, Statistics
-from everyway.language.naming import counted
-from everyway.language.printable import printable
+from everyway.support.naming import counted
+from everyway.support.printable import printable
 
 ADVICE_SECONDS = 2.0
 """A search that has run this long also shows its bottleneck."""
@@ -24,7 +24,7 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
     from rich.status import Status
     from rich.text import Text
 
-    from everyway.explorer.memory import format_size
+    from everyway.explorer.control.memory import format_size
 
     console = Console(stderr=True)
     with Status("searching", console=console) as status:

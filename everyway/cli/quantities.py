@@ -15,7 +15,7 @@ from typing import Annotated, Any, get_args, get_origin
 from typer.models import OptionInfo
 
 from everyway.language import UsageError
-from everyway.language.quantity import parse_count, parse_duration
+from everyway.support.quantity import parse_count, parse_duration
 
 DURATIONS = ("max_seconds", "timeout")
 

@@ -10,9 +10,7 @@ from everyway.api.report import Report
 from everyway.explorer import Outcome
 from everyway.explorer.vacuity import Unused
 from everyway.language import System
-from everyway.language.naming import counted
-from everyway.language.printable import printable
-from everyway.language.timing import Bounds
+from everyway.language.time.timing import Bounds
 from everyway.reports.check_json import as_json
 from everyway.reports.wording import (
     describe_action,
@@ -23,6 +21,8 @@ from everyway.reports.wording import (
     subject,
     violations,
 )
+from everyway.support.naming import counted
+from everyway.support.printable import printable
 
 from .options import ReportOptions
 from .terminal import TO_ASCII, console, print_json, say, supports_unicode

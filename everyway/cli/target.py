@@ -9,8 +9,8 @@ from typing import Any
 
 from everyway.api.loading import file_module, named_module
 from everyway.language import Model, Protocol, Shared, UsageError, did_you_mean
-from everyway.language.spelling import is_python_file, match_case
 from everyway.models.catalogue import PLACES, model
+from everyway.support.spelling import is_python_file, match_case
 
 
 def find_target(word: str, variant: str | None = None) -> type:

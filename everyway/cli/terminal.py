@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 import typer
 
-from everyway.language.printable import is_printable, printable, printable_lines
+from everyway.support.printable import is_printable, printable, printable_lines
 
 if TYPE_CHECKING:
     from rich.console import Console

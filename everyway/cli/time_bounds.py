@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from everyway.language import UsageError
-from everyway.language.duration import parse_interval
-from everyway.language.timing import Rule, Timing
+from everyway.language.time.timing import Rule, Timing
+from everyway.support.duration import parse_interval
 
 from .options import TimeOptions
 

@@ -17,9 +17,9 @@ import typer
 from attrs import frozen
 
 from everyway.language import UsageError
-from everyway.language.printable import printable
-from everyway.language.spelling import is_python_file
 from everyway.models.catalogue import PLACES
+from everyway.support.printable import printable
+from everyway.support.spelling import is_python_file
 
 
 @frozen
@@ -78,7 +78,7 @@ def suggesting_resume(command: str) -> Iterator[None]:
     if not command:
         yield
         return
-    from everyway.explorer.provenance import FolderInUseError
+    from everyway.explorer.provenance.provenance import FolderInUseError
 
     try:
         yield

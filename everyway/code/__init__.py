@@ -9,7 +9,7 @@ frames and equal memory (``snapshot.py``, ``memory.py``).
 """
 
 from .choices import pick
-from .database import sqlite
+from .databases.database import sqlite
 from .postgres import postgres
 from .process import client, no_mistakes, process, worker
 from .service import service

@@ -13,7 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language import NodeId
-from everyway.language.naming import shown
+from everyway.support.naming import shown
 
 from .messages import Request
 

@@ -20,11 +20,11 @@ from typing import Any, NoReturn
 
 from everyway.language import ModelError, NodeId
 
-from .execution import Effects, Run
 from .messages import at_node
 from .program import History
 from .progress import with_run
 from .runner import Runner, effects_of
+from .runtime.execution import Effects, Run
 
 MAX_REPLAYS = 6
 """The number of histories that are replayed for each node."""

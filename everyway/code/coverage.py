@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from typing import Any
 
 from everyway.language import NodeId
+from everyway.language.code_timers import MAX_OUTLIVED
 from everyway.language.finding import Finding
-from everyway.language.naming import enumerated
-from everyway.language.timers import MAX_OUTLIVED
+from everyway.support.naming import enumerated
 
-from .execution import Effects, Run
 from .messages import Failure
 from .program import Event, Fired, History, Program, Requested, Started
 from .progress import Progress
+from .runtime.execution import Effects, Run
 
 
 class Coverage:

@@ -14,11 +14,11 @@ from typing import Any
 
 from attrs import field, frozen, has
 
+from everyway.inspection.attributes import attributes_of, is_frozen, is_immutable
 from everyway.language import Message, ModelError, NodeId, did_you_mean
-from everyway.language.errors import PlacedError
-from everyway.language.naming import enumerated, order_key, shown
+from everyway.support.errors import PlacedError
+from everyway.support.naming import enumerated, order_key, shown
 
-from .layout import attributes_of, is_frozen, is_immutable
 from .programming_errors import PROGRAMMING_ERRORS, describe_error, origin_of
 
 

@@ -8,15 +8,15 @@ from pathlib import Path
 from typing import Any, cast
 
 from everyway.language import ModelError
+from everyway.postgres.lexer import split, stop_clock
 
-from .database import Database, read_schema
-from .database_engine import Content, DatabaseState, Engine
-from .postgres_cluster import import_psycopg
-from .postgres_drivers import Driver, intercepting
-from .postgres_functions import refuse_clock_literals
-from .postgres_scratch import Rows, Scratch, Template, borrow_scratch, template_for
-from .postgres_session import PostgresSession
-from .postgres_sql import split, stop_clock
+from .databases.database import Database, read_schema
+from .databases.engine import Content, DatabaseState, Engine
+from .databases.postgres.cluster import import_psycopg
+from .databases.postgres.drivers import Driver, intercepting
+from .databases.postgres.functions import refuse_clock_literals
+from .databases.postgres.scratch import Rows, Scratch, Template, borrow_scratch, template_for
+from .databases.postgres.session import PostgresSession
 
 
 class Postgres(Engine):

@@ -24,12 +24,12 @@ from everyway.language import (
     timeout,
     volatile,
 )
+from everyway.language.code_timers import ANY_TIME, TimerUpdate
 from everyway.language.finding import Finding
 from everyway.language.message import Call, Envelope
-from everyway.language.naming import enumerated, shown, spaced
 from everyway.language.node import Server
 from everyway.language.step import Step
-from everyway.language.timers import ANY_TIME, TimerUpdate
+from everyway.support.naming import enumerated, shown, spaced
 
 from .captions import format_line, moved_task
 from .clean_replay import prepare_replay

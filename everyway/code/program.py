@@ -9,14 +9,14 @@ from typing import Any
 
 from attrs import frozen
 
+from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language import NodeId
 from everyway.language.declaration import signature_of
-from everyway.language.model_code import ModelCode
+from everyway.language.purity.model_code import ModelCode
 
-from .memory import Memory
 from .messages import Request
-from .ownership import Owner, owner_of_class
-from .snapshot import Snapshot
+from .state.memory import Memory
+from .state.snapshot import Snapshot
 
 
 @frozen

@@ -9,7 +9,7 @@ from functools import lru_cache
 from pathlib import Path
 from types import FrameType
 
-from .ownership import Owner, owner_of, place_of
+from everyway.inspection.ownership import Owner, owner_of, place_of
 
 PROGRAMMING_ERRORS = (
     TypeError,

@@ -6,11 +6,11 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from everyway.language import NodeId
-from everyway.language.naming import enumerated, spaced
+from everyway.support.naming import enumerated, spaced
 
-from .execution import Run
 from .program import History, Program
-from .sandbox import Sandbox, run_sandboxed
+from .runtime.execution import Run
+from .runtime.sandbox import Sandbox, run_sandboxed
 
 T = TypeVar("T")
 

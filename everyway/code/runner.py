@@ -8,18 +8,18 @@ from functools import partial
 from typing import Any
 
 from everyway.language import ModelError, NodeId
-from everyway.language.determinism import confirming, is_repeating, set_order_was_used
 from everyway.language.message import Call
-from everyway.language.naming import enumerated
+from everyway.language.purity.determinism import confirming, is_repeating, set_order_was_used
+from everyway.support.naming import enumerated
 
 from .captions import Line
 from .choices import Choices, each_execution
 from .coverage import Coverage
-from .execution import Effects, Run
 from .messages import Request, at_node
 from .program import Answered, Event, History, Program, Requested, Resumed, Turn
 from .progress import Progress, with_run
-from .sandbox import Sandbox
+from .runtime.execution import Effects, Run
+from .runtime.sandbox import Sandbox
 
 MAX_PAUSES = 32
 """Maximum number of task switch points in one step; later points are reached by resuming from the last one."""

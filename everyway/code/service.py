@@ -10,22 +10,22 @@ from typing import Any, Self
 
 from attrs import field, frozen
 
+from everyway.inspection.attributes import is_immutable
 from everyway.language import Message, ModelError, Node, NodeId, Process, UsageError, durable, on
 from everyway.language.finding import Finding
-from everyway.language.naming import shown, spaced
 from everyway.language.step import Step
+from everyway.support.naming import shown, spaced
 
 from .captions import changed_fields
 from .choices import Choices, each_execution, use_choices
 from .choices import pick as pick
-from .event_loop import ControlledLoop
-from .layout import is_immutable
-from .locations import Cache
-from .memory import Memory, describe_change
 from .messages import Request, answer, at_node, method_of
 from .promise import ReportsErrors
-from .sandbox import Sandbox, run_sandboxed
-from .snapshot import Snapshot
+from .runtime.event_loop import ControlledLoop
+from .runtime.sandbox import Sandbox, run_sandboxed
+from .state.locations import Cache
+from .state.memory import Memory, describe_change
+from .state.snapshot import Snapshot
 
 
 class ServiceState:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from fractions import Fraction
 
 from everyway.counterexamples.trace import Cause, Kind, Lifeline, Tone, Trace, TraceStep
-from everyway.language.naming import counted
+from everyway.support.naming import counted
 
 from .events import Event, Failure
 from .scenario import Scenario

@@ -11,7 +11,7 @@ from typing import Any, cast
 from everyway.api.signals import interruptible
 from everyway.explorer.executors.local import processes
 from everyway.explorer.executors.pool import Job, Workers
-from everyway.language.naming import counted
+from everyway.support.naming import counted
 
 from .errors import DivergedError, EndlessError, OutOfTimeError
 from .report import LiveReport, Progress

@@ -10,8 +10,8 @@ from attrs import field, frozen
 
 from everyway.explorer import Outcome
 from everyway.language import UsageError
-from everyway.language.naming import counted, enumerated
-from everyway.language.printable import printable_lines
+from everyway.support.naming import counted, enumerated
+from everyway.support.printable import printable_lines
 
 from .counterexample import describe_failure, format_listing, make_trace
 from .events import Event, Failure

@@ -11,9 +11,9 @@ from typing import Any, TypedDict
 from attrs import frozen
 
 from everyway.language import Budget, Faults, UsageError
-from everyway.language.errors import did_you_mean
-from everyway.language.naming import counted, enumerated
-from everyway.language.quantity import Count, Duration, parse_count, parse_duration
+from everyway.support.errors import did_you_mean
+from everyway.support.naming import counted, enumerated
+from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .search.schedule import CLOCK, Move
 

@@ -9,7 +9,7 @@ from functools import lru_cache
 from attrs import define, field
 
 from everyway.language import UsageError
-from everyway.language.naming import counted, enumerated
+from everyway.support.naming import counted, enumerated
 
 from .actors.messages import Exit
 from .errors import EndlessError, OutOfTimeError

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 from everyway.api.report import Report
 from everyway.explorer import Finding, Outcome
 from everyway.explorer.vacuity import notices
-from everyway.language.naming import shown
-from everyway.language.printable import printable
+from everyway.support.naming import shown
+from everyway.support.printable import printable
 
 from .check_json import exit_code
 from .wording import describe_verdict, fairness_arguments, subject, violations

@@ -12,9 +12,9 @@ import attrs
 from everyway.api.report import Report
 from everyway.api.simulate import Simulation
 from everyway.explorer import Verdict
-from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.language import System
-from everyway.language.naming import shown
+from everyway.support.naming import shown
 
 from .exit_codes import exit_code_of
 

@@ -13,11 +13,11 @@ from everyway.counterexamples.canvas import escaped
 from everyway.counterexamples.document import document
 from everyway.counterexamples.svg import to_svg
 from everyway.explorer import Outcome
-from everyway.explorer.deadline import try_until
+from everyway.explorer.control.deadline import try_until
 from everyway.explorer.frontier.budgets import Counts, is_within
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing, plural
 from everyway.invariants.property import PropertyKind
-from everyway.language.naming import counted, enumerated
+from everyway.support.naming import counted, enumerated
 
 from .frontier_wording import (
     LineKind,

@@ -23,7 +23,7 @@ from everyway.explorer.frontier.frontier import (
 )
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Network, System
-from everyway.language.naming import counted, enumerated
+from everyway.support.naming import counted, enumerated
 
 from .wording import fairness_arguments
 

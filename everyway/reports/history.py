@@ -11,7 +11,7 @@ from everyway.counterexamples.metrics import common_prefix
 from everyway.counterexamples.timeline import Interval
 from everyway.explorer import Outcome
 from everyway.invariants.consistency import Operation
-from everyway.language.naming import counted
+from everyway.support.naming import counted
 
 from .exit_codes import exit_code_of
 

@@ -27,7 +27,7 @@ from everyway.api.schedules import spell
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Verdict
 from everyway.language import Model, System, UsageError
-from everyway.language.printable import printable
+from everyway.support.printable import printable
 
 from .wording import format_fairness
 

@@ -22,12 +22,12 @@ from everyway.counterexamples.recording import messages_of
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Outcome, Verdict
-from everyway.explorer.deadline import try_until
+from everyway.explorer.control.deadline import try_until
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN
-from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import Property, PropertyKind, always
 from everyway.language import EverywayError, Model, System, UsageError
-from everyway.language.duration import fitting_unit, format_time
+from everyway.support.duration import fitting_unit, format_time
 
 from .regression import as_test
 from .wording import describe_verdict, docstring

@@ -7,7 +7,7 @@ from typing import Any
 
 from everyway.counterexamples.page import as_html
 from everyway.counterexamples.trace import Trace
-from everyway.language.duration import format_time
+from everyway.support.duration import format_time
 
 _UNKNOWN_DISTANCE, _VIOLATED = -2, 0
 

@@ -11,13 +11,13 @@ import attrs
 
 from everyway.api.report import Report
 from everyway.explorer import CountedAction, Outcome, Path, Verdict
-from everyway.explorer.memory import format_size
+from everyway.explorer.control.memory import format_size
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
-from everyway.explorer.stop_reason import StopReason
 from everyway.invariants.property import PropertyKind
 from everyway.language import Fairness, Kind, System, Timeouts
-from everyway.language.naming import counted, enumerated, hyphenated, spaced
 from everyway.models.catalogue import PLACES, model
+from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 MIN_STATES_FOR_MEMORY_LINE = 10_000
 """Memory use is reported for searches with more states than this."""

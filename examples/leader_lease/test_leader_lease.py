@@ -1,8 +1,7 @@
 import pytest
 from leader_lease import LeaderLease, one_leader
 
-from everyway import Outcome, check
-from everyway.language.timing import Timing
+from everyway import Outcome, Timing, check
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 from .adapter import Branch, ModelAdapter, Operation, Origin, PartsChangedError, Source, UnsupportedError
 from .mdd import ANY, PROBE, Entry, Manager, Relation

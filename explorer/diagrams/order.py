@@ -13,7 +13,7 @@ from contextlib import suppress
 import numpy as np
 from numpy.typing import NDArray
 
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 from .adapter import Branch, ModelAdapter
 

@@ -16,7 +16,7 @@ import numpy as np
 
 from everyway.explorer.reads import Read
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 from .counting import size_of
 from .events import Assignment, Effect, Event, apply

@@ -10,20 +10,20 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.memory import release_freed_memory
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth import Growth
-from everyway.explorer.limits import Limits
-from everyway.explorer.memory import release_freed_memory
 from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.statistics import Statistics
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.boundary import boundary_of
-from everyway.language.errors import ModelError
-from everyway.language.naming import counted
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.support.errors import ModelError
+from everyway.support.naming import counted
 
 from .adapter import ModelAdapter, PartsChangedError, UnsupportedError
 from .counting import Census, count

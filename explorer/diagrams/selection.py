@@ -10,15 +10,15 @@ from typing import Any
 from attrs import evolve
 
 from everyway.explorer.check import Check
-from everyway.explorer.limits import DEFAULT_MAX_STATES
-from everyway.explorer.memory import release_freed_memory
-from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.control.limits import DEFAULT_MAX_STATES
+from everyway.explorer.control.memory import release_freed_memory
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.naming import enumerated
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.support.naming import enumerated
 
 from .adapter import UnsupportedError
 from .search import DiagramSearch

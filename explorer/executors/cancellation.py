@@ -6,7 +6,7 @@ import math
 import time
 from collections.abc import Callable
 
-from everyway.explorer.memory import in_use
+from everyway.explorer.control.memory import in_use
 
 ABORT_AT_MEMORY = 1.1
 """A task is aborted when its process uses this multiple of the memory limit."""

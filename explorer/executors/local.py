@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from everyway.language.declaration import call_declaration
-from everyway.language.errors import EverywayError
+from everyway.support.errors import EverywayError
 
 from .cancellation import set_cancel_condition
 

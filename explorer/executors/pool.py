@@ -11,8 +11,8 @@ from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
-from everyway.explorer.deadline import AbortedError
-from everyway.explorer.memory import DEFAULT_SHARE, available_memory, in_use
+from everyway.explorer.control.deadline import AbortedError
+from everyway.explorer.control.memory import DEFAULT_SHARE, available_memory, in_use
 from everyway.language import UsageError
 
 from .cluster import RemoteExecutor, connect, has_killed_workers

@@ -15,16 +15,16 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
-from everyway.explorer.limits import Limits
-from everyway.explorer.memory import reduced_gc
-from everyway.explorer.novelty.schedule import Attempt
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.memory import reduced_gc
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.frontier.novelty_schedule import Attempt
 from everyway.explorer.novelty.search import NoveltySearch, Sample
 from everyway.explorer.novelty.strategy import Strategy
 from everyway.explorer.purity import Purity
 from everyway.explorer.reduction.applicability import reducible_networks
 from everyway.explorer.reduction.search import ReducedSearch
 from everyway.explorer.statistics import Statistics
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.verdicts import decide_temporal, trapped

@@ -21,11 +21,11 @@ from typing import NamedTuple
 
 from attrs import evolve
 
-from everyway.explorer.deadline import AbortedError
+from everyway.explorer.control.deadline import AbortedError
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.executors.pool import Job, Workers
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.limits import Limits
-from everyway.explorer.stop_reason import StopReason
 from everyway.language import EverywayError, Faults, Model
 
 from .axes import Axis

@@ -26,7 +26,7 @@ from everyway.invariants.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
 from everyway.language.finding import Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
-from everyway.language.model_code import ModelCode
+from everyway.language.purity.model_code import ModelCode
 
 MESSAGE_FAULTS = ("losses", "duplicates", "partitions")
 """The faults that affect messages only. Whether they can do so depends on the link and the class of the message."""

@@ -11,9 +11,9 @@ from contextlib import suppress
 from attrs import define, field
 
 from everyway.explorer.check import Check
-from everyway.explorer.limits import Limits
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.purity import Purity
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome
 

@@ -9,13 +9,13 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.finding import Finding
-from everyway.language.naming import enumerated
+from everyway.support.naming import enumerated
 
 from .budgets import Counts, Survival
 from .cached_checker import Violation, normalize_path

@@ -18,10 +18,11 @@ from attrs import asdict, define, evolve, field
 from filelock import FileLock
 
 from everyway.explorer.check import Check
-from everyway.explorer.corrections import corrections_since
-from everyway.explorer.inputs import merge_inputs, recording_inputs
-from everyway.explorer.limits import Limits
-from everyway.explorer.provenance import (
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.provenance.corrections import corrections_since
+from everyway.explorer.provenance.inputs import merge_inputs, recording_inputs
+from everyway.explorer.provenance.provenance import (
     RESTARTED,
     FolderInUseError,
     OutdatedError,
@@ -29,9 +30,8 @@ from everyway.explorer.provenance import (
     announce_restart,
     model_changed,
 )
-from everyway.explorer.stop_reason import StopReason
-from everyway.explorer.tables.checkpoint import LOCK, lock_folder
-from everyway.explorer.tables.identity import budgets, changed_setting
+from everyway.explorer.tables.checkpoints.checkpoint import LOCK, lock_folder
+from everyway.explorer.tables.checkpoints.identity import budgets, changed_setting
 from everyway.language import EverywayError, Faults, System, UsageError
 
 from .axes import Axis, axes_of

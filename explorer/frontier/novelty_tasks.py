@@ -13,12 +13,12 @@ from typing import NamedTuple
 
 from attrs import evolve
 
-from everyway.explorer.deadline import AbortedError
+from everyway.explorer.control.deadline import AbortedError
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.executors.pool import Job, Workers
-from everyway.explorer.novelty.bounds import Bounds, choose_bounds
-from everyway.explorer.novelty.schedule import FIRST_WORK, Attempt, Schedule
+from everyway.explorer.frontier.novelty_bounds import Bounds, choose_bounds
+from everyway.explorer.frontier.novelty_schedule import FIRST_WORK, Attempt, Schedule
 from everyway.explorer.shrinking.violations import SAFETY
-from everyway.explorer.stop_reason import StopReason
 
 from .cached_checker import AttemptResult, Result
 from .configurations import Configuration

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
-from everyway.explorer.deadline import try_until
+from everyway.explorer.control.deadline import try_until
 from everyway.explorer.novelty.search import Sample
 from everyway.explorer.shrinking.bounds import (
     Counterexample,

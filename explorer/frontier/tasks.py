@@ -10,21 +10,21 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
-from everyway.explorer.deadline import AbortedError, run_until
+from everyway.explorer.control.deadline import AbortedError, run_until
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.memory import release_freed_memory
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.executors.cancellation import (
     abort_condition,
     is_cancelled,
     raise_if_cancelled,
     seconds_left,
 )
-from everyway.explorer.inputs import recording_inputs
-from everyway.explorer.limits import Limits
-from everyway.explorer.memory import release_freed_memory
-from everyway.explorer.novelty.schedule import Attempt
-from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.frontier.novelty_schedule import Attempt
+from everyway.explorer.provenance.inputs import recording_inputs
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.language import EverywayError, Faults
-from everyway.language.errors import UndeclaredFieldError, forbid_exit
+from everyway.support.errors import UndeclaredFieldError, forbid_exit
 
 from .cached_checker import CachedChecker, Result
 from .diagram_checks import check_with_diagrams

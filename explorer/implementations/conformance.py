@@ -17,8 +17,8 @@ import numpy as np
 from attrs import evolve, frozen
 
 from everyway.explorer.check import Check, SystemOptions
+from everyway.explorer.control.limits import Limits
 from everyway.explorer.engine import explore
-from everyway.explorer.limits import Limits
 from everyway.language import (
     Action,
     Kind,
@@ -34,9 +34,9 @@ from everyway.language.behaviour import Answer, NeedsCell
 from everyway.language.handler import Occasion, handler_groups, handlers_of
 from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Call, Envelope
-from everyway.language.naming import enumerated, spaced
 from everyway.language.node import after_crash
-from everyway.language.quantity import Count
+from everyway.support.naming import enumerated, spaced
+from everyway.support.quantity import Count
 
 DEFAULT_MAX_STATES = 1_000_000
 """Default state limit of the search that generates a suite."""

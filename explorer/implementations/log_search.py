@@ -40,8 +40,8 @@ from everyway.language import (
     World,
 )
 from everyway.language.handler import Occasion, handlers_for, handlers_of
-from everyway.language.naming import enumerated, shown, spaced
 from everyway.language.plain import agrees, alike, plain_fields
+from everyway.support.naming import enumerated, shown, spaced
 
 LOCAL_KINDS = frozenset({Kind.TIMEOUT, Kind.CHOICE, Kind.RESTART, Kind.CRASH})
 """The kinds of steps that depend on nothing but the node's own state."""

@@ -17,11 +17,11 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.memory import DiskFullError, MemoryBudget
+from everyway.explorer.control.memory import DiskFullError, MemoryBudget
 from everyway.explorer.tables.arrays import NONE, GrowingArray, RowSet, slices
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.layout import LayoutChange
-from everyway.language.errors import UsageError
+from everyway.support.errors import UsageError
 
 MIN_FREE_BYTES = 16 << 20
 """Bytes that a search leaves free on a disk."""

@@ -20,8 +20,8 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from everyway.explorer.check import Check
-from everyway.explorer.memory import MemoryBudget
-from everyway.explorer.sources import sources
+from everyway.explorer.control.memory import MemoryBudget
+from everyway.explorer.provenance.sources import sources
 from everyway.explorer.tables.kernel import Array, Mask, Numbers, Rows
 from everyway.explorer.tables.layout import LayoutChange, RowLayout
 from everyway.explorer.tables.properties import FOUND, Cases
@@ -33,7 +33,7 @@ from everyway.explorer.time_limit import SearchAborted, TimeLimit
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.invariants.state_constraint import boundary_atom
-from everyway.language.errors import ModelError, UsageError
+from everyway.support.errors import ModelError, UsageError
 
 from .disk import Disk
 from .ranks import RankExitedError, Ranks

@@ -18,7 +18,7 @@ import numpy as np
 
 from everyway.explorer.tables.layout import RowOverflowError
 from everyway.explorer.time_limit import SearchAborted
-from everyway.language.errors import EverywayError, UsageError
+from everyway.support.errors import EverywayError, UsageError
 
 T = TypeVar("T")
 SPIN_SECONDS, POLL_SECONDS = 0.02, 0.001

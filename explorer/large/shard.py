@@ -13,7 +13,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from everyway.explorer.memory import MemoryBudget
+from everyway.explorer.control.memory import MemoryBudget
 from everyway.explorer.tables import kernel
 from everyway.explorer.tables.arrays import NONE
 from everyway.explorer.tables.kernel import Array, Numbers, Rows

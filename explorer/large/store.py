@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.memory import MemoryBudget, release_freed_memory
+from everyway.explorer.control.memory import MemoryBudget, release_freed_memory
 from everyway.explorer.tables.arrays import NONE, GrowingArray, RowSet, slices
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.layout import LayoutChange

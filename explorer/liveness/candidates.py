@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from attrs import define
 
-from everyway.language.components import FEW, components
+from everyway.support.components import FEW, components
 
 from .graph import BLOCK_SIZE, NO_CLASS, StateGraph
 from .product import Product

@@ -15,8 +15,8 @@ import numpy as np
 from attrs import define
 
 from everyway.invariants.automaton import Automaton
-from everyway.language.components import components_of
 from everyway.language.fairness import Strength
+from everyway.support.components import components_of
 
 from .candidates import CandidateGraph, candidate_graph
 from .distinct import distinct, distinct_counts

@@ -13,9 +13,9 @@ from attrs import field, frozen
 
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.temporal import has_goal
-from everyway.language.errors import ModelError, UsageError
-from everyway.language.naming import enumerated, spaced
-from everyway.language.quantity import Count, parse_count
+from everyway.support.errors import ModelError, UsageError
+from everyway.support.naming import enumerated, spaced
+from everyway.support.quantity import Count, parse_count
 
 from .solver import Alternative, DecisionProcess
 

@@ -23,9 +23,9 @@ from attrs import frozen
 from everyway.explorer.check import as_system
 from everyway.language import Model, Node, System
 from everyway.language.declaration import own_annotations
-from everyway.language.determinism import codes_in, position_of
-from everyway.language.model_code import ModelCode
 from everyway.language.node import SURVIVES, survives
+from everyway.language.purity.determinism import codes_in, position_of
+from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared
 
 MAX_QUOTE_LENGTH = 60

@@ -19,7 +19,10 @@ import attrs
 from attrs import evolve, frozen
 
 from everyway.explorer.check import Check
-from everyway.explorer.deadline import AbortedError, run_until
+from everyway.explorer.control.deadline import AbortedError, run_until
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.memory import release_freed_memory
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
 from everyway.explorer.executors.pool import Job, Workers
 from everyway.explorer.frontier.axes import FAULTS, axes_of
@@ -28,12 +31,9 @@ from everyway.explorer.frontier.climb import Climb, stop_after
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, frontier_of
 from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.limits import Limits
-from everyway.explorer.memory import release_freed_memory
-from everyway.explorer.stop_reason import StopReason
 from everyway.language import Budget, EverywayError, Faults, Model, System
-from everyway.language.naming import enumerated, shown
 from everyway.language.world import World
+from everyway.support.naming import enumerated, shown
 
 from .mutants import Mutant, mutants_of
 

@@ -3,6 +3,6 @@
 - ``facts.py`` describes a state as a set of facts.
 - ``strategy.py`` says which steps a search skips.
 - ``search.py`` expands first the states with the rarest pair of facts.
-- ``bounds.py`` chooses the parameters and fault budgets to search under.
-- ``schedule.py`` divides the work among these bounds, in attempts that can run in any process.
+
+``frontier/`` chooses the bounds to search under, and divides the work among them.
 """

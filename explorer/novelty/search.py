@@ -16,7 +16,7 @@ from typing import Any, Self
 import numpy as np
 from attrs import frozen
 
-from everyway.explorer.limits import Limits
+from everyway.explorer.control.limits import Limits
 from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
 from everyway.explorer.tables import kernel
@@ -29,9 +29,9 @@ from everyway.explorer.tables.worker import Worker
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import ModelError
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.support.errors import ModelError
 
 from .facts import Facts
 from .strategy import StepFilter, Strategy

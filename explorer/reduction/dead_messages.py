@@ -20,12 +20,12 @@ from everyway.explorer.tables.parts import NodeValue
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.language.action import Action, Kind
 from everyway.language.behaviour import NeedsCell
-from everyway.language.errors import ModelError
 from everyway.language.faults import Faults
 from everyway.language.message import Envelope
 from everyway.language.network import Bag, Link, MessageSet, Network
 from everyway.language.node import Server
 from everyway.language.observer import Event
+from everyway.support.errors import ModelError
 
 
 class DeadMessages:

@@ -9,9 +9,9 @@ from typing import Any
 import numpy as np
 from attrs import evolve
 
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.statistics import Statistics
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.tables.kernel import Mask, Numbers, Rows
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.states import Successors
@@ -20,11 +20,11 @@ from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
-from everyway.language.errors import EverywayError
 from everyway.language.faults import Faults
 from everyway.language.network import Mailbox, Network
 from everyway.language.system import System
 from everyway.language.world import World
+from everyway.support.errors import EverywayError
 
 from .applicability import reducible_networks
 from .dead_messages import DeadMessages

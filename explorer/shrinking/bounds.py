@@ -12,10 +12,10 @@ from everyway.explorer.check import Check
 from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property
-from everyway.language.errors import EverywayError
 from everyway.language.faults import Faults
 from everyway.language.model import Model
 from everyway.language.system import System
+from everyway.support.errors import EverywayError
 
 from .replayer import Replayer
 from .steps import shrink_path

@@ -11,11 +11,11 @@ from typing import Any
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property
 from everyway.language.action import Action, Kind
-from everyway.language.errors import ModelError
 from everyway.language.faults import Timeouts
 from everyway.language.message import Envelope
 from everyway.language.shared import Act
 from everyway.language.system import System
+from everyway.support.errors import ModelError
 
 from .violations import SAFETY, ViolationTest
 

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from everyway.invariants.property import Property
-from everyway.language.errors import UsageError
 from everyway.language.system import System
+from everyway.support.errors import UsageError
 
 from .walks import ReferenceWalks, Walks
 
@@ -34,6 +34,6 @@ def walk(
         raise UsageError(f"fault_rate must be a number from 0 to 1, not {rate}.")
     if not isinstance(system, System) or engine == "reference":
         return ReferenceWalks(system, properties, **options).run()
-    from everyway.explorer.tables.walks import TableWalks
+    from everyway.explorer.simulation.table_walks import TableWalks
 
     return TableWalks(system, properties, **options).run()

@@ -15,17 +15,17 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.explorer.limits import Limits
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.reference import Exploration, starts_of
 from everyway.explorer.searching import BoundedSearch
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import EverywayError
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
-from everyway.language.naming import counted
+from everyway.support.errors import EverywayError
+from everyway.support.naming import counted
 
 from .rng import choose_step, key_stream, random_index, step_kind
 from .run_ends import MonitoredProperty, end_conditions, per_state_properties

@@ -6,12 +6,10 @@ The tables:
 
 The work on a block of states (``worker.py``):
     ``steps.py`` and ``expansion.py`` find the steps, with ``observers.py`` for observers, and ``timeouts.py`` and
-    ``livelocks.py`` for late timeouts. ``symmetry.py`` checks symmetry, ``canonical.py`` computes representatives, and
-    ``properties.py`` evaluates properties; with symmetry, ``property_orbits.py`` does so on the ``images.py`` of a
-    state. The inner loops are in ``kernel.c``.
+    ``livelocks.py`` for late timeouts. ``symmetry/`` checks symmetry and computes representatives, and
+    ``properties.py`` evaluates properties. The inner loops are in ``kernel.c``.
 
 The search:
     ``search.py`` expands blocks in an ``order.py`` and stores new states in ``states.py``. ``explored.py`` recovers
-    paths and edges, ``verdicts.py`` builds the verdicts, and ``checkpoint.py`` saves and resumes a search. ``walks.py``
-    takes random walks instead.
+    paths and edges, ``verdicts.py`` builds the verdicts, and ``checkpoints/`` saves and resumes a search.
 """

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.memory import MemoryBudget, release_freed_memory
+from everyway.explorer.control.memory import MemoryBudget, release_freed_memory
 
 from . import kernel
 from .kernel import Array, Mask, Numbers, Rows

@@ -9,13 +9,13 @@ from typing import Any, TypeVar
 
 import numpy as np
 
-from everyway.explorer.memory import MemoryBudget
+from everyway.explorer.control.memory import MemoryBudget
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.verdict import Path, Verdict, Visit
 from everyway.invariants.property import Property
-from everyway.language.errors import EverywayError, ModelError
 from everyway.language.system import System
+from everyway.support.errors import EverywayError, ModelError
 
 from .arrays import equal, slices
 from .expansion import Expander
@@ -27,7 +27,7 @@ from .properties import FOUND
 from .protocol import ProtocolTables
 from .states import Store
 from .steps import Steps
-from .symmetry import NotSymmetricError, Symmetry
+from .symmetry.symmetry import NotSymmetricError, Symmetry
 from .transitions import TransitionTables
 from .worker import EdgeBuffer, Edges, Worker
 

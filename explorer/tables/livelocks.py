@@ -12,14 +12,14 @@ from typing import Any
 import numpy as np
 from attrs import evolve
 
-from everyway.language.components import components_of
-from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS, is_sign_of_life
+from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS, is_sign_of_life
+from everyway.support.components import components_of
 
 from .arrays import NONE, RowSet, slices
 from .kernel import Mask, Numbers, Rows
 from .states import Store
 from .steps import Steps
-from .symmetry import Symmetry
+from .symmetry.symmetry import Symmetry
 from .timeouts import TimeoutFinder, as_matrix
 
 BLOCK_SIZE = 1 << 13

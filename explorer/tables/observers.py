@@ -16,7 +16,7 @@ from everyway.language.observer import Event, Observer
 from .arrays import GrowingArray, distinct
 from .kernel import Numbers, Rows
 from .parts import ProtocolParts
-from .symmetry import WORDING, WORDING_FIELDS, NotSymmetricError, Symmetry
+from .symmetry.symmetry import WORDING, WORDING_FIELDS, NotSymmetricError, Symmetry
 
 UNKNOWN = -1
 Reads = tuple[Read, ...]

@@ -16,9 +16,9 @@ from .property_cache import FOUND as FOUND
 from .property_cache import MOVE, Projection, PropertyCache, only
 from .property_cache import PREMISE as PREMISE
 from .property_cache import Cases as Cases
-from .property_orbits import OrbitEvaluator
 from .protocol import ProtocolTables
 from .steps import Steps
+from .symmetry.property_orbits import OrbitEvaluator
 
 STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.POSSIBLE)
 """The kinds of properties that are decided on single states."""

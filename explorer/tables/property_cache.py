@@ -13,16 +13,16 @@ import numpy as np
 
 from everyway.explorer.reads import Read
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 from . import kernel
 from .arrays import GrowingArray, RowSet
 from .encoding import attribute
-from .images import Images, Numbering
 from .kernel import KeyField, Numbers, Rows
 from .layout import LayoutChange, RowLayout
 from .protocol import ProtocolTables
-from .symmetry import WORDING, WORDING_FIELDS, NotSymmetricError
+from .symmetry.images import Images, Numbering
+from .symmetry.symmetry import WORDING, WORDING_FIELDS, NotSymmetricError
 
 PREMISE, FOUND, RAISED = 1, 2, 4
 """The bits of a result: the premise is true; the property is violated, or the goal reached; it raised an exception."""

@@ -17,19 +17,19 @@ from everyway.language.action import Action, Kind
 from everyway.language.behaviour import NOTHING, Answer, NeedsCell, Seen
 from everyway.language.call_changes import Change
 from everyway.language.calls import changes, endings
+from everyway.language.code_timers import TimerUpdate, Wait, advance
 from everyway.language.faults import FAULT_KINDS, Timeouts
 from everyway.language.handler import Handler, Occasion, handler_groups, handlers_for
 from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Envelope
-from everyway.language.naming import order_key
 from everyway.language.node import Node, Process, after_crash
 from everyway.language.system import System
-from everyway.language.timers import TimerUpdate, Wait, advance
+from everyway.support.naming import order_key
 
 from .encoding import NOBODY, Source
 from .observers import ObserverTable
 from .parts import NodeValue, ProtocolParts
-from .symmetry import Symmetry
+from .symmetry.symmetry import Symmetry
 from .transitions import TableMove, continue_with
 
 Reach = frozenset[str] | None

@@ -14,13 +14,13 @@ from contextlib import suppress
 import numpy as np
 
 from everyway.language.boundary import boundary_of
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 from .arrays import NONE
 from .encoding import Source
 from .protocol import ProtocolTables
 from .states import Store
-from .symmetry import Symmetry
+from .symmetry.symmetry import Symmetry
 
 MAX_QUEUE = 64
 """The scout stops when this many states are waiting; from there on, ordinary batches are faster."""

@@ -18,16 +18,16 @@ from typing import Any, Protocol
 
 import numpy as np
 
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.memory import DiskFullError, release_freed_memory
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth import Growth, growing_part
-from everyway.explorer.limits import Limits
-from everyway.explorer.memory import DiskFullError, release_freed_memory
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.errors import ModelError
-from everyway.language.rounds import MAX_LOOKAHEAD_WORLDS
+from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS
 from everyway.language.system import System
+from everyway.support.errors import ModelError
 
 from .arrays import NONE, distinct, equal, slices
 from .diagnosis import BottleneckFinder
@@ -37,7 +37,7 @@ from .kernel import Numbers
 from .order import Beam, BreadthFirst, DepthFirst
 from .scout import MAX_QUEUE, Scout
 from .states import MemoryStore, Store, Successors
-from .symmetry import NotSymmetricError
+from .symmetry.symmetry import NotSymmetricError
 from .verdicts import verdicts, violated_so_far
 from .worker import PRUNED, Tally, Worker
 

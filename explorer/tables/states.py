@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple, Protocol
 
 import numpy as np
 
-from everyway.explorer.memory import MemoryBudget
+from everyway.explorer.control.memory import MemoryBudget
 
 from .arrays import (
     NONE,

@@ -15,8 +15,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from everyway.explorer.memory import MemoryBudget
-from everyway.language.equality import refuse_difference
+from everyway.explorer.control.memory import MemoryBudget
+from everyway.language.purity.equality import refuse_difference
 
 from .arrays import NONE, GrowingArray, RowSet, slices
 from .layout import LayoutChange, RowLayout, RowOverflowError

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from everyway.explorer.memory import format_size, release_freed_memory
+from everyway.explorer.control.memory import format_size, release_freed_memory
 from everyway.explorer.statistics import judge_unreached
 from everyway.explorer.time_limit import UNDECIDED, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.fair_runs import ClassOf, premises_of
 from everyway.invariants.property import Broken, Property, PropertyKind
-from everyway.language.errors import EverywayError
 from everyway.language.fairness import fairness_classes
+from everyway.support.errors import EverywayError
 
 if TYPE_CHECKING:
     from everyway.explorer.liveness.graph import StateGraph
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 from .arrays import MAX_ROWS, NONE, slices
 from .explored import MAX_READ_BLOCK, ExploredStates
 from .kernel import Mask, Numbers
-from .symmetry import NotSymmetricError
+from .symmetry.symmetry import NotSymmetricError
 
 GRAPH_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
 FORWARD_LIMIT = 20_000

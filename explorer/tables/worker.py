@@ -26,7 +26,7 @@ from .protocol import ProtocolTables
 from .shared import SharedTables
 from .states import Successors
 from .steps import Steps
-from .symmetry import symmetry_of
+from .symmetry.symmetry import symmetry_of
 from .transitions import TransitionTables
 
 MAX_PENDING_COUNTS = 32

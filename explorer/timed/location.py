@@ -12,9 +12,9 @@ from typing import Literal
 from attrs import field, frozen
 
 from everyway.language.action import Action, Kind
-from everyway.language.clocks import Clocks, Timer
 from everyway.language.message import Envelope
-from everyway.language.timing import Rule
+from everyway.language.time.clocks import Clocks, Timer
+from everyway.language.time.timing import Rule
 from everyway.language.world import World
 
 

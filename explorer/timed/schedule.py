@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 
 from attrs import frozen
 
-from everyway.language.errors import EverywayError
-from everyway.language.timing import Bounds
+from everyway.language.time.timing import Bounds
+from everyway.support.errors import EverywayError
 
 from .location import Edge, Invariant, Limit
 

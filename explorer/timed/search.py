@@ -13,15 +13,15 @@ from typing import Any
 import numpy as np
 from attrs import field, frozen
 
-from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.boundary import boundary_of
-from everyway.language.clocks import Clocks
 from everyway.language.system import System
-from everyway.language.timing import Rule, Timing
+from everyway.language.time.clocks import Clocks
+from everyway.language.time.timing import Rule, Timing
 
 from ..growth import Growth, fastest_growing
-from ..limits import Limits
 from ..searching import BoundedSearch
 from ..statistics import judge_unreached
 from ..time_limit import ProgressCallback

@@ -10,10 +10,10 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+from everyway.explorer.control.limits import Limits
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
 
-from ..limits import Limits
 from .location import Location
 from .search import TimedSearch
 from .zone import Zone

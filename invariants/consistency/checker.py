@@ -9,7 +9,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from everyway.language.naming import shown
+from everyway.support.naming import shown
 
 from . import just_in_time
 from .depth_first import SearchResult, depth_first

@@ -7,8 +7,8 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from everyway.language.errors import UsageError
-from everyway.language.naming import shown
+from everyway.support.errors import UsageError
+from everyway.support.naming import shown
 
 
 @frozen

@@ -7,8 +7,8 @@ from typing import Any, ClassVar, Protocol
 
 from attrs import frozen
 
-from everyway.language.errors import UsageError
-from everyway.language.naming import enumerated
+from everyway.support.errors import UsageError
+from everyway.support.naming import enumerated
 
 from .history import Call, Operation
 from .values import freeze, normalize

@@ -19,10 +19,10 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from everyway.invariants.property import Property, always
-from everyway.language.errors import ModelError
-from everyway.language.naming import shown
 from everyway.language.observer import Event, Observer
 from everyway.language.world import World
+from everyway.support.errors import ModelError
+from everyway.support.naming import shown
 
 from .checker import Judgement, sequentially_consistent
 from .history import Call, Gone, Happening, History, Invoked, Operation, Returned

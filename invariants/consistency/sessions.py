@@ -12,8 +12,8 @@ import itertools
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import Any
 
-from everyway.language.errors import UsageError
-from everyway.language.naming import shown
+from everyway.support.errors import UsageError
+from everyway.support.naming import shown
 
 from .checker import Judgement
 from .history import History, Operation

@@ -6,7 +6,8 @@ from types import ModuleType
 
 from everyway import language
 from everyway.language import *  # noqa: F403
-from everyway.language.deprecation import warn
+from everyway.support.deprecation import warn
+from everyway.support.moved_modules import CURRENT_PATHS
 
 _MODULES = (
     *("action", "behaviour", "declaration", "duration", "errors", "fairness", "faults", "handler", "message"),
@@ -33,13 +34,18 @@ _MOVED = {
 __all__ = list(language.__all__)
 
 
+def _current_module(name: str) -> ModuleType:
+    path = f"{language.__name__}.{name}"
+    return importlib.import_module(CURRENT_PATHS.get(path, path))
+
+
 def _old_module(name: str) -> ModuleType:
     """Return a copy of a submodule of ``everyway.language`` that also has its former names."""
-    current = importlib.import_module(f"{language.__name__}.{name}")
+    current = _current_module(name)
     module = ModuleType(f"{__name__}.{name}", f"Deprecated: use ``{current.__name__}``.")
     vars(module).update({key: value for key, value in vars(current).items() if not key.startswith("_")})
     for old, (home, new) in _MOVED.get(name, {}).items():
-        setattr(module, old, getattr(importlib.import_module(f"{language.__name__}.{home}"), new))
+        setattr(module, old, getattr(_current_module(home), new))
     return module
 
 

@@ -14,7 +14,6 @@ from typing import Any
 
 from attrs import field, frozen
 
-from everyway.language.errors import UsageError
 from everyway.proofs.language.syntax import (
     And,
     Atom,
@@ -31,6 +30,7 @@ from everyway.proofs.language.syntax import (
     Sort,
     Truth,
 )
+from everyway.support.errors import UsageError
 
 Element = Hashable
 """An element of a finite sort: any hashable value, such as a node's id or a number."""

@@ -15,11 +15,11 @@ import attrs
 from attrs import field, frozen
 
 from everyway.language import Envelope, Node, NodeId, Observer, Protocol, World
-from everyway.language.errors import ModelError
 from everyway.proofs.language.specification import Specification
 from everyway.proofs.language.structure import Structure
 from everyway.proofs.language.syntax import Function, Relation, Sort
 from everyway.proofs.language.theory import Theory
+from everyway.support.errors import ModelError
 
 from .action_instance import format_element
 from .evaluation import Element

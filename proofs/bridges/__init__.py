@@ -6,10 +6,10 @@ import importlib
 from collections.abc import Mapping
 
 from everyway.language import Protocol
-from everyway.language.errors import UsageError, did_you_mean
-from everyway.language.spelling import match_case
 from everyway.proofs.bridge.mapping import Bridge
 from everyway.proofs.language import Theory
+from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.spelling import match_case
 
 BRIDGES: Mapping[str, str] = {
     "2pc": "two_phase_commit:TwoPhaseCommitBridge",

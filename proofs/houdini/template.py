@@ -17,12 +17,12 @@ from typing import Any
 
 from attrs import field, frozen
 
-from everyway.language.errors import UsageError
 from everyway.proofs.bridge.evaluation import Column, CompiledFormula, Elements, Structures, compile_formula
 from everyway.proofs.language.builders import all_of, any_of
 from everyway.proofs.language.specification import Conjunct, Specification
 from everyway.proofs.language.substitution import substitute
 from everyway.proofs.language.syntax import Atom, Defined, Equal, Exists, ForAll, Formula, Less, Not, Sort
+from everyway.support.errors import UsageError
 
 Clause = tuple[int, ...]
 """Literals in ascending order. A literal is twice the atom's index, plus one if it is negated."""

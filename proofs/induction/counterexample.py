@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from everyway.language.errors import EverywayError
 from everyway.proofs.language.specification import Action, Conjunct, Specification
 from everyway.proofs.language.structure import Structure, Values, after
 from everyway.proofs.language.syntax import Sort
+from everyway.support.errors import EverywayError
 
 
 class Disagreement(EverywayError):

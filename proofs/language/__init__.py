@@ -3,7 +3,7 @@
 These are plain values. A theory can be printed and evaluated on finite structures without z3.
 """
 
-from everyway.language.deprecation import deprecated
+from everyway.support.deprecation import deprecated
 
 from .builders import all_of, any_of, empty, exists, for_all, given, never
 from .specification import Action, Conjunct, Derived, Specification

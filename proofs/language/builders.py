@@ -8,7 +8,7 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 from .syntax import (
     FALSE,

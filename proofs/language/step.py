@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 from .builders import all_of, bound, variables_for
 from .syntax import TRUE, Atom, Equal, Formula, Function, Relation, Sort

@@ -8,7 +8,7 @@ from typing import Any
 
 from attrs import field, frozen
 
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 from .specification import Action, Specification
 from .step import Edit

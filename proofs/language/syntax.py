@@ -13,8 +13,8 @@ from typing import Any, ClassVar, Generic, NoReturn, TypeVar
 
 from attrs import field, frozen
 
-from everyway.language.errors import ModelError
-from everyway.language.naming import spaced
+from everyway.support.errors import ModelError
+from everyway.support.naming import spaced
 
 
 class Sort:

@@ -26,8 +26,8 @@ import inspect
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, ClassVar, TypeVar, get_type_hints
 
-from everyway.language.errors import ModelError
-from everyway.language.naming import spaced
+from everyway.support.errors import ModelError
+from everyway.support.naming import spaced
 
 from .specification import Action, Conjunct, Derived, Specification
 from .step import Step

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from everyway.language.naming import enumerated
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.prover import Obligation, Outcome, Part, Proof
 from everyway.proofs.language import TRUE, Step, Theory, format_formula
 from everyway.proofs.language.substitution import named, substitute
 from everyway.proofs.language.syntax import And, Equal
+from everyway.support.naming import enumerated
 
 from .state_table import instance_values
 

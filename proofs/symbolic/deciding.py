@@ -12,7 +12,7 @@ from attrs import frozen
 from everyway.explorer import Outcome, Visit
 from everyway.invariants.property import Broken, Property
 from everyway.language import System
-from everyway.language.quantity import Count, Duration, parse_count, parse_duration
+from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .automata import Automata
 from .bounded import BoundedChecker, search

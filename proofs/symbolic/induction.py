@@ -23,7 +23,7 @@ import attrs
 from attrs import define, field, frozen
 
 from everyway.language import World
-from everyway.language.naming import shown
+from everyway.support.naming import shown
 
 from .automata import Automata
 from .bounded import INITIAL_COUNTER_CAP

@@ -8,7 +8,7 @@ from attrs import evolve, frozen
 
 from everyway.explorer import Check, explore
 from everyway.language import Faults, System, at_most
-from everyway.language.quantity import Count, Duration, parse_count, parse_duration
+from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .demands import Demand, Promise, violations
 from .model import KEEPS_READING, SynthesisedRegister, convergent, protocol_of

@@ -15,7 +15,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language import UsageError
-from everyway.language.quantity import Count, Duration, parse_count, parse_duration
+from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .demands import Demand, violations
 from .relevance import relevant

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from attrs import field, frozen
 
 from everyway.language import UsageError
-from everyway.language.naming import counted
+from everyway.support.naming import counted
 
 WRITE, READ, TICK, RECEIVE = "write", "read", "tick", "receive"
 NOTHING = -1

@@ -16,7 +16,7 @@ from everyway.explorer import Limits, Outcome
 from everyway.explorer.timed.search import TimedSearch
 from everyway.invariants.property import Property
 from everyway.language.system import System
-from everyway.language.timing import Timing
+from everyway.language.time.timing import Timing
 
 from .inequality import Cell, Inequality
 from .region import Region

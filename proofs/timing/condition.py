@@ -5,7 +5,7 @@ from __future__ import annotations
 from everyway.explorer.check import as_system
 from everyway.invariants import Property
 from everyway.language import System, UsageError
-from everyway.language.timing import Timing
+from everyway.language.time.timing import Timing
 
 from .inequality import Cell, format_inequality
 from .parameters import parameters_of

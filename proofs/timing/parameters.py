@@ -15,11 +15,11 @@ from typing import Any
 import numpy as np
 from attrs import frozen
 
-from everyway.language.duration import Interval, format_time
-from everyway.language.errors import UsageError
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.system import System
-from everyway.language.timing import Bounds, Rule, Timing
+from everyway.language.time.timing import Bounds, Rule, Timing
+from everyway.support.duration import Interval, format_time
+from everyway.support.errors import UsageError
 
 from .inequality import Row
 

@@ -24,9 +24,9 @@ from attrs import define, evolve, field, frozen
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.timed.search import Assumptions, TimedSearch
 from everyway.invariants.property import Property
-from everyway.language.errors import EverywayError
-from everyway.language.quantity import Count, Duration, parse_count, parse_duration
 from everyway.language.system import System
+from everyway.support.errors import EverywayError
+from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .feasibility import feasible
 from .inequality import Cell, Inequality, Row, normalise, value

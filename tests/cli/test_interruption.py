@@ -14,7 +14,8 @@ import pytest
 from everyway import Outcome, check, recoverable, simulate
 from everyway.api import signals as interruption
 from everyway.api.signals import interrupt, interruptible
-from everyway.explorer import Statistics, memory
+from everyway.explorer import Statistics
+from everyway.explorer.control import memory
 from everyway.explorer.tables.arrays import GrowingArray
 
 

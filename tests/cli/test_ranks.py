@@ -13,7 +13,7 @@ MODEL = """
 import os, signal
 from attrs import frozen
 from everyway import Node, Protocol, always, choice, volatile
-from everyway.explorer.tables.checkpoint import Checkpoints
+from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
 
 Checkpoints.is_due = True
 MISHAP = os.environ.get("MISHAP") if os.environ.get("PMI_RANK") == "1" else None

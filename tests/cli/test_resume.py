@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from everyway.cli import trust
-from everyway.explorer.tables import checkpoint
+from everyway.explorer.tables.checkpoints import checkpoint
 
 STATES = "--max-states"
 

@@ -10,11 +10,12 @@ import pytest
 
 from everyway import Limits, Outcome, check, climb
 from everyway.cli.target import find_target
-from everyway.explorer import Check, provenance
+from everyway.explorer import Check
 from everyway.explorer.frontier import climb as climbing
 from everyway.explorer.frontier.axes import axes_of
 from everyway.explorer.frontier.journal import Journal
-from everyway.explorer.tables import checkpoint
+from everyway.explorer.provenance import provenance
+from everyway.explorer.tables.checkpoints import checkpoint
 from everyway.explorer.tables.states import MemoryStore
 from everyway.models.two_phase_commit import TwoPhaseCommit
 

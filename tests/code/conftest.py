@@ -3,7 +3,7 @@
 import pytest
 
 from everyway import UsageError
-from everyway.code.postgres_server import own_server
+from everyway.code.databases.postgres.server import own_server
 
 
 @pytest.fixture(scope="session")

@@ -14,8 +14,8 @@ from database_cases import PostgresSql, call, last_result
 
 from everyway import EverywayError, ModelError, UsageError
 from everyway.code import postgres
-from everyway.code.postgres_cluster import Cluster
-from everyway.code.postgres_server import own_server
+from everyway.code.databases.postgres.cluster import Cluster
+from everyway.code.databases.postgres.server import own_server
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("installed_postgres")]
 psycopg = pytest.importorskip("psycopg")

@@ -9,7 +9,7 @@ from database_cases import PostgresSql, after, call, last_result
 
 from everyway import ModelError, UsageError
 from everyway.code import postgres
-from everyway.code.postgres_server import _programs, own_server
+from everyway.code.databases.postgres.server import _programs, own_server
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("installed_postgres")]
 psycopg = pytest.importorskip("psycopg")

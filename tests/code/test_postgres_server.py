@@ -9,12 +9,12 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from everyway import UsageError
-from everyway.code.postgres_server import own_server
+from everyway.code.databases.postgres.server import own_server
 
 pytestmark = pytest.mark.slow
 
 PROGRAM = """
-from everyway.code.postgres_server import own_server
+from everyway.code.databases.postgres.server import own_server
 print(own_server(), flush=True)
 input()
 """

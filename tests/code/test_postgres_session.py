@@ -119,7 +119,7 @@ def test_an_interruption_within_a_callback_is_not_lost(monkeypatch, capfd):
         raise KeyboardInterrupt
 
     db = postgres(PostgresSql, SCHEMA)
-    monkeypatch.setattr("everyway.code.postgres_transactions.StatementLog.add", interrupted)
+    monkeypatch.setattr("everyway.code.databases.postgres.transactions.StatementLog.add", interrupted)
     with pytest.raises(KeyboardInterrupt):
         call(db, db.state, INSERT)
     monkeypatch.undo()

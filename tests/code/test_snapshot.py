@@ -10,7 +10,7 @@ from decimal import Decimal
 import pytest
 from attrs import define
 
-from everyway.code.snapshot import Snapshot
+from everyway.code.state.snapshot import Snapshot
 
 
 class Word(str):

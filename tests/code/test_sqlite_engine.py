@@ -218,7 +218,7 @@ def test_an_interruption_within_a_callback_is_not_lost(monkeypatch):
     def interrupted(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("everyway.code.sqlite_sandbox.SQLiteSandbox._time", interrupted)
+    monkeypatch.setattr("everyway.code.databases.sqlite.sandbox.SQLiteSandbox._time", interrupted)
     db = sqlite(SqliteSql, "CREATE TABLE interrupted (x)")
     for use in (db.query, partial(last_result, db)):
         with pytest.raises(KeyboardInterrupt):

@@ -1,5 +1,6 @@
 """Each name of release 0c5600c works, and warns at the line that uses it."""
 
+import importlib
 import json
 import subprocess
 import sys
@@ -17,6 +18,7 @@ from everyway.language.action import Kind
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.proofs import language as theories
+from everyway.support.moved_modules import CURRENT_PATHS
 from everyway.testing import assert_holds
 
 SMALL = TwoPhase(managers=1)
@@ -181,3 +183,10 @@ def test_the_old_word_for_a_timeout_resolves():
     assert caught[0].filename == __file__
     with pytest.raises(ValueError, match="not a valid Kind"):
         Kind("time out")
+
+
+@pytest.mark.parametrize(("former", "current"), CURRENT_PATHS.items())
+def test_a_moved_module_is_importable_from_its_former_path(former, current, monkeypatch):
+    monkeypatch.delitem(sys.modules, former, raising=False)
+    with pytest.warns(DeprecationWarning, match=f"import from {current}"):
+        assert importlib.import_module(former) is importlib.import_module(current)

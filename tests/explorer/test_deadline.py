@@ -10,8 +10,8 @@ import time
 
 import pytest
 
-from everyway.explorer import deadline
-from everyway.explorer.deadline import AbortedError, overtime, run_until, try_until
+from everyway.explorer.control import deadline
+from everyway.explorer.control.deadline import AbortedError, overtime, run_until, try_until
 from everyway.explorer.time_limit import SearchAborted, TimeLimit
 
 

@@ -11,8 +11,8 @@ from attrs import frozen
 
 from everyway import check
 from everyway.explorer import Exploration
+from everyway.explorer.control.limits import Limits
 from everyway.explorer.distance import NEVER, UNKNOWN, ViolationDistances
-from everyway.explorer.limits import Limits
 from everyway.models.catalogue import model
 
 

@@ -92,8 +92,8 @@ def test_a_checkpoint_that_cannot_be_written_is_reported(tmp_path, monkeypatch):
     def refuse(*_):
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr("everyway.explorer.tables.checkpoint._write_array", refuse)
-    monkeypatch.setattr("everyway.explorer.tables.checkpoint.MAX_INTERVAL_SECONDS", 0.0)
+    monkeypatch.setattr("everyway.explorer.tables.checkpoints.checkpoint._write_array", refuse)
+    monkeypatch.setattr("everyway.explorer.tables.checkpoints.checkpoint.MAX_INTERVAL_SECONDS", 0.0)
     limits = Limits(max_seconds=0)
     report = check(TwoPhase(2), limits=limits, checkpoints=tmp_path / "kept")
     assert "No space left on device" in report.statistics.checkpoint_error

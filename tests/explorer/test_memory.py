@@ -9,7 +9,7 @@ import pytest
 from attrs import frozen
 
 from everyway import Limits, Message, Node, Outcome, Protocol, always, check, choice, on, volatile
-from everyway.explorer import memory
+from everyway.explorer.control import memory
 from everyway.explorer.tables import verdicts as deciding
 from everyway.explorer.tables.arrays import GrowingArray
 from everyway.explorer.tables.states import MemoryStore
@@ -124,7 +124,7 @@ UNTIL_FULL = """
 import re
 from attrs import frozen
 from everyway import Limits, Node, Protocol, check, choice, volatile
-from everyway.explorer.memory import in_use
+from everyway.explorer.control.memory import in_use
 from everyway.invariants import eventually_always
 from everyway.models.raft import Raft
 

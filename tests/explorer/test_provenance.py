@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from everyway import Limits, UsageError, check, climb
-from everyway.explorer import inputs, provenance, sources
-from everyway.explorer.fingerprint import Fingerprints
 from everyway.explorer.frontier.climb import stop_after
+from everyway.explorer.provenance import inputs, provenance, sources
+from everyway.explorer.provenance.fingerprint import Fingerprints
 
 MODEL = """
 import functools, importlib, json, os, types

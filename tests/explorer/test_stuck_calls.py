@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from everyway.explorer.stuck_calls import CallSampler
+from everyway.explorer.control.stuck_calls import CallSampler
 
 
 def handler():

@@ -11,10 +11,10 @@ import threading
 
 import pytest
 
-from everyway.explorer import watchdog as watchdogs
-from everyway.explorer.deadline import AbortedError, run_until
+from everyway.explorer.control import watchdog as watchdogs
+from everyway.explorer.control.deadline import AbortedError, run_until
+from everyway.explorer.control.watchdog import Watchdog
 from everyway.explorer.time_limit import SearchAborted, TimeLimit
-from everyway.explorer.watchdog import Watchdog
 
 
 @pytest.fixture

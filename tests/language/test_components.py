@@ -4,8 +4,8 @@ import pytest
 from hypothesis import strategies as st
 from random_cases import tried
 
-from everyway.language import components as module
-from everyway.language.components import components_of
+from everyway.support import components as module
+from everyway.support.components import components_of
 
 EDGES = st.lists(st.tuples(st.integers(0, 7), st.integers(0, 7)), max_size=20)
 

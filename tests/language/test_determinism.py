@@ -24,7 +24,7 @@ from everyway import (
     on,
     volatile,
 )
-from everyway.language.determinism import instrumented_code
+from everyway.language.purity.determinism import instrumented_code
 
 
 @frozen

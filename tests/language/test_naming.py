@@ -6,7 +6,7 @@ from itertools import permutations
 from attrs import frozen
 
 from everyway import Node, volatile
-from everyway.language.naming import order_key
+from everyway.support.naming import order_key
 
 
 def test_names_are_sorted_by_their_numbers_and_never_in_the_same_place():

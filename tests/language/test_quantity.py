@@ -7,9 +7,9 @@ from fractions import Fraction
 import pytest
 
 from everyway import Limits, UsageError
-from everyway.language.duration import Interval, parse_interval
-from everyway.language.quantity import parse_count, parse_duration, parse_size
 from everyway.proofs.solver import SolverLimits
+from everyway.support.duration import Interval, parse_interval
+from everyway.support.quantity import parse_count, parse_duration, parse_size
 
 DURATIONS = {
     90: ["90", " 90 ", "+90", "90.", "9e1", "90s", "90 S", "1.5m", "1m30s", "1 min 30 sec", "90..90s"],

@@ -29,7 +29,7 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.language.timing import Bounds, Timing
+from everyway.language.time.timing import Bounds, Timing
 from everyway.models.lease_lock import LeaseLock
 
 

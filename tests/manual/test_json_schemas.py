@@ -12,7 +12,7 @@ import pytest
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
-from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.invariants.property import PropertyKind
 from everyway.language import Kind, Network, Timeouts
 

@@ -7,7 +7,7 @@ import pytest
 from async_programs import Requests, observed, random_script, run_for_real
 
 from everyway import Faults, Limits, System
-from everyway.code.execution import Run
+from everyway.code.runtime.execution import Run
 from everyway.explorer import Exploration
 
 pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")

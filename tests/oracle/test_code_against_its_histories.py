@@ -12,7 +12,7 @@ from random_cases import tried
 
 from everyway import Faults, Limits, Protocol, System, at_most
 from everyway.code import client, process, service
-from everyway.code.execution import Run
+from everyway.code.runtime.execution import Run
 from everyway.explorer import Exploration
 
 

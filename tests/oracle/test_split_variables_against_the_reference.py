@@ -13,7 +13,7 @@ from everyway.explorer import Check, Exploration, explore
 from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.tables.elements import splitter
 from everyway.explorer.tables.search import TableSearch
-from everyway.language.errors import ModelError
+from everyway.support.errors import ModelError
 
 PEERS = ("A", "B")
 

@@ -15,10 +15,11 @@ from random_cases import tried
 from everyway import Limits, Outcome, always, every_step, never, possible, recoverable
 from everyway.explorer import Check, Exploration, explore
 from everyway.explorer.large import disk, store
-from everyway.explorer.tables import checkpoint, worker
 from everyway.explorer.tables import search as table_search
 from everyway.explorer.tables import transitions as table_model
-from everyway.explorer.tables.checkpoint import Checkpoints
+from everyway.explorer.tables import worker
+from everyway.explorer.tables.checkpoints import checkpoint
+from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
 from everyway.explorer.tables.search import TableSearch
 from everyway.invariants import PropertyKind, no_deadlock
 

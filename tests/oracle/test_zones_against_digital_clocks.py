@@ -19,11 +19,11 @@ from random_cases import tried
 from everyway import Faults, Limits, Network, System, Timeouts, at_most
 from everyway.explorer import Exploration
 from everyway.explorer.timed.search import TimedSearch
-from everyway.language.duration import Interval
 from everyway.language.handler import Occasion, handlers_for
-from everyway.language.timed_system import TICK, TimedSystem
-from everyway.language.timing import Rule, Timing
+from everyway.language.time.timed_system import TICK, TimedSystem
+from everyway.language.time.timing import Rule, Timing
 from everyway.models.three_phase_commit import ThreePhaseCommit
+from everyway.support.duration import Interval
 
 MAX_STATES = 400
 

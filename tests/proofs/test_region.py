@@ -11,7 +11,7 @@ import pytest
 from everyway import Faults, Outcome, System, at_most
 from everyway.explorer.timed.search import TimedSearch
 from everyway.invariants.atomic_commit import agreement
-from everyway.language.timing import Timing
+from everyway.language.time.timing import Timing
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.proofs.timing.boundary import borders
 from everyway.proofs.timing.inequality import Cell, Inequality, format_inequality

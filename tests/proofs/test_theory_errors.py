@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from everyway.language.errors import ModelError
 from everyway.proofs.language import (
     Formula,
     Function,
@@ -24,6 +23,7 @@ from everyway.proofs.language import (
     initially,
     when,
 )
+from everyway.support.errors import ModelError
 
 
 class Node(Sort):

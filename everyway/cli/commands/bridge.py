@@ -29,11 +29,11 @@ from everyway.cli.proofs.refinement_report import as_report, print_refinement
 from everyway.cli.target import variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.language import UsageError
-from everyway.language.spelling import is_python_file, match_case
 from everyway.proofs.bridge.mapping import Bridge
 from everyway.proofs.bridge.refinement_check import check_refinement
 from everyway.proofs.bridges import bridge_from, protocol_of
 from everyway.reports.check_json import exit_code
+from everyway.support.spelling import is_python_file, match_case
 
 
 @command(

@@ -67,13 +67,13 @@ from everyway.cli.terminal import results
 from everyway.cli.time_bounds import timing_of
 from everyway.cli.trust import resume_command, suggesting_resume
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
-from everyway.explorer.deadline import AbortedError, overtime, run_until
+from everyway.explorer.control.deadline import AbortedError, overtime, run_until
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
-from everyway.explorer.stop_reason import StopReason
 from everyway.explorer.time_limit import reserving
 from everyway.language import UsageError
-from everyway.language.printable import printable
 from everyway.reports.check_json import exit_code
+from everyway.support.printable import printable
 
 
 @command(

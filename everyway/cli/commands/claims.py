@@ -15,8 +15,8 @@ from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.language import UsageError
-from everyway.language.naming import counted
 from everyway.reports.exit_codes import INTERRUPTED
+from everyway.support.naming import counted
 
 if TYPE_CHECKING:
     from rich.console import Console

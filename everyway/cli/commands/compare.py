@@ -22,12 +22,12 @@ from everyway.cli.preparation import environment_of
 from everyway.cli.summary import COLUMN
 from everyway.cli.target import find_target
 from everyway.cli.terminal import console, print_json, say, supports_unicode
-from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
+from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.language import Model
-from everyway.language.naming import counted
-from everyway.language.spelling import match_case
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_wording import MAX_LISTED, cause
+from everyway.support.naming import counted
+from everyway.support.spelling import match_case
 
 if TYPE_CHECKING:
     from rich.console import Console

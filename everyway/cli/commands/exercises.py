@@ -14,8 +14,8 @@ from everyway.cli.exercise_grader import Exercise, Grade, exercise, exercises, j
 from everyway.cli.summary import ASCII_MARKS, MARKS, STYLES
 from everyway.cli.terminal import console, say, supports_unicode
 from everyway.language import UsageError
-from everyway.language.naming import counted
 from everyway.reports.wording import describe_verdict
+from everyway.support.naming import counted
 
 if TYPE_CHECKING:
     from rich.console import Console

@@ -26,10 +26,10 @@ from everyway.cli.terminal import console, print_json, results, say, supports_un
 from everyway.counterexamples.story import told
 from everyway.explorer import Outcome
 from everyway.language import Protocol, UsageError
-from everyway.language.naming import counted
-from everyway.language.printable import printable
 from everyway.reports.check_json import trace_as_json
 from everyway.reports.exit_codes import exit_code_of
+from everyway.support.naming import counted
+from everyway.support.printable import printable
 
 SCHEMA = "everyway-logs/1"
 DEFAULT_MAX_SECONDS = 60.0

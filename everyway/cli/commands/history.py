@@ -22,7 +22,6 @@ from everyway.counterexamples.engines import svg_to_png
 from everyway.counterexamples.timeline import timeline_lines, timeline_svg
 from everyway.explorer import Outcome
 from everyway.language import UsageError
-from everyway.language.errors import did_you_mean
 from everyway.reports.history import (
     exit_code,
     headline,
@@ -32,6 +31,7 @@ from everyway.reports.history import (
     reason,
     summary,
 )
+from everyway.support.errors import did_you_mean
 
 DEFAULT_MAX_SECONDS = 60.0
 

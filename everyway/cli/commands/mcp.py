@@ -21,10 +21,10 @@ from everyway.cli.command import command
 from everyway.cli.manual import page
 from everyway.cli.terminal import results
 from everyway.language import UsageError
-from everyway.language.quantity import parse_duration
 from everyway.reports.error_json import SCHEMA as ERROR_SCHEMA
 from everyway.reports.error_json import error_as_json
 from everyway.reports.exit_codes import USAGE_ERROR
+from everyway.support.quantity import parse_duration
 
 MAX_SECONDS = 300
 MAX_CHARACTERS = 20_000

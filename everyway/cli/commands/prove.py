@@ -17,11 +17,11 @@ from everyway.cli.proofs.invariant import find_lemmas
 from everyway.cli.proofs.options import ProofOptions
 from everyway.cli.terminal import console, print_json, say
 from everyway.language import UsageError, did_you_mean
-from everyway.language.spelling import is_python_file, match_case
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.picture import validate_suffix
 from everyway.reports.exit_codes import INTERRUPTED
+from everyway.support.spelling import is_python_file, match_case
 
 
 class ProveCommand(TyperCommand):

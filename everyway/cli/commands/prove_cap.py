@@ -12,11 +12,11 @@ from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.terminal import TO_ASCII, console, print_json, say, supports_unicode
 from everyway.language import UsageError
-from everyway.language.naming import counted
 from everyway.proofs.synthesis import CapReport, TableAnswer, as_python
 from everyway.proofs.synthesis import prove_cap as decide_cap
 from everyway.proofs.synthesis.model import does_something, rows_of
 from everyway.proofs.synthesis.strategy import describe_reply, describe_trigger, format_sends, name_of
+from everyway.support.naming import counted
 
 if TYPE_CHECKING:
     from rich.console import Console

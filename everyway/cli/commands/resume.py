@@ -25,7 +25,7 @@ from everyway.cli.options import (
 from everyway.cli.preparation import ThreadsOption, warn_of_threads
 from everyway.cli.trust import Resumption
 from everyway.explorer.frontier import journal
-from everyway.explorer.tables.checkpoint import POINTER, stored_request
+from everyway.explorer.tables.checkpoints.checkpoint import POINTER, stored_request
 from everyway.language import UsageError
 
 from .check import check

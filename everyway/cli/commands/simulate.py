@@ -35,8 +35,8 @@ from everyway.cli.preparation import (
 from everyway.cli.progress import progress
 from everyway.cli.summary import print_report
 from everyway.language import System
-from everyway.language.naming import counted
 from everyway.reports.check_json import exit_code
+from everyway.support.naming import counted
 
 
 @command(

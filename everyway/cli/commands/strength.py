@@ -17,14 +17,14 @@ from everyway.cli.options import EnvironmentOptions, MemoryOption, ModelOptions,
 from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS
 from everyway.cli.terminal import console, print_json, say, supports_unicode
-from everyway.explorer.limits import DEFAULT_WITHIN_SECONDS
+from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.mutation.strength import MutantResult, Strength
-from everyway.language.naming import counted
-from everyway.language.quantity import parse_duration
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_brief_json import strength_in_brief
 from everyway.reports.frontier_json import strength_as_json
 from everyway.reports.wording import subject
+from everyway.support.naming import counted
+from everyway.support.quantity import parse_duration
 
 if TYPE_CHECKING:
     from everyway.explorer.mutation.strength import MutationRun

@@ -15,8 +15,8 @@ from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer.check import as_system, find_property, promised
 from everyway.invariants.property import PropertyKind
 from everyway.language import UsageError
-from everyway.language.naming import counted
 from everyway.proofs.symbolic import decide
+from everyway.support.naming import counted
 
 if TYPE_CHECKING:
     from rich.console import Console

@@ -23,13 +23,13 @@ from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.check import as_system, find_property, promised
 from everyway.explorer.timed.search import DECIDED
 from everyway.language import UsageError
-from everyway.language.naming import counted
-from everyway.language.timing import Bounds, Timing
+from everyway.language.time.timing import Bounds, Timing
 from everyway.proofs.timing.boundary import Sides, borders
 from everyway.proofs.timing.condition import format_cell
 from everyway.proofs.timing.inequality import Cell
 from everyway.proofs.timing.parameters import parameters_of
 from everyway.proofs.timing.region import Region, region
+from everyway.support.naming import counted
 
 UNKNOWN = 3
 _MAX_PRINTED_INEQUALITIES = 4

@@ -10,7 +10,7 @@ from everyway.cli.progress import progress
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import say, supports_unicode
 from everyway.explorer import Outcome
-from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import RefinementResult, check_refinement
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory

@@ -10,7 +10,6 @@ from attrs import evolve
 
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import console, print_json, say, supports_unicode
-from everyway.language.naming import counted
 from everyway.proofs.bridge.explored_structures import ExploredStructures
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.houdini.invariant import Dropped, Invariant, Stage
@@ -20,6 +19,7 @@ from everyway.proofs.induction.prover import Outcome, prove
 from everyway.proofs.language import Conjunct, Theory, format_formula
 from everyway.proofs.reports.wording import title
 from everyway.reports.exit_codes import exit_code_of
+from everyway.support.naming import counted
 
 from .induction import show_progress
 from .options import ProofOptions

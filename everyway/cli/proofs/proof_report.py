@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import TO_ASCII, say
-from everyway.language.naming import counted, enumerated
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.fragment import leaves_fragment
 from everyway.proofs.induction.prover import Obligation, Outcome, Part, Proof
@@ -30,6 +29,7 @@ from everyway.proofs.reports.wording import (
     reachability_note,
     title,
 )
+from everyway.support.naming import counted, enumerated
 
 if TYPE_CHECKING:
     from rich.console import Console

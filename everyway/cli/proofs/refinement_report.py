@@ -10,7 +10,7 @@ from everyway.cli.summary import COLUMN, print_report
 from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer import Check, Finding, Limits, Outcome
-from everyway.explorer.stop_reason import StopReason
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import RefinementResult
 from everyway.reports.check_json import as_json
 

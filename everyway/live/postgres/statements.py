@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from attrs import Factory, define
 
-from everyway.language.naming import counted
+from everyway.support.naming import counted
 
 from .values import format_value
 from .wire import Row, error_text, read_values

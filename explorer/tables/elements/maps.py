@@ -10,9 +10,9 @@ from collections.abc import Callable, Hashable, Iterable, Mapping
 from operator import itemgetter
 from typing import Any, NamedTuple
 
-from everyway.language.equality import difference_of
 from everyway.language.map import Map
-from everyway.language.naming import order_key
+from everyway.language.purity.equality import difference_of
+from everyway.support.naming import order_key
 
 from .views import CERTAIN, EVERY_ELEMENT, Reader, SetView, View, refuse, subset
 

@@ -7,8 +7,8 @@ from contextlib import suppress
 from typing import Any, TypeVar
 
 from everyway.explorer.reads import Read
-from everyway.language.errors import ModelError
 from everyway.language.shared import State
+from everyway.support.errors import ModelError
 
 from .rewriting import Instrumentation
 from .variables import SplitVariables, view_of

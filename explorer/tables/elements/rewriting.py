@@ -16,7 +16,7 @@ from functools import cache
 from types import CodeType, FunctionType
 from typing import Any
 
-from everyway.language.determinism import codes_in, position_of
+from everyway.language.purity.determinism import codes_in, position_of
 
 from . import hooks
 

@@ -8,7 +8,7 @@ from types import CodeType, FunctionType
 from everyway.explorer.tables.transitions import TransitionTables
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
-from everyway.language.model_code import ModelCode
+from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared, action_names
 
 from .variables import SplitVariables, elements_of

@@ -14,11 +14,11 @@ from typing import Any
 
 from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.tables.transitions import TransitionTables
-from everyway.language.equality import difference_of
 from everyway.language.map import Map
-from everyway.language.naming import order_key, shown
+from everyway.language.purity.equality import difference_of
 from everyway.language.shared import State
 from everyway.language.variables import VariableLayout
+from everyway.support.naming import order_key, shown
 
 from .maps import ElementParts, MapView, join_map, split_map
 from .views import EVERY_ELEMENT, Reader, SetView

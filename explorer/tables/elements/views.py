@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NoReturn
 
-from everyway.language.equality import difference_of
-from everyway.language.naming import order_key
+from everyway.language.purity.equality import difference_of
+from everyway.support.naming import order_key
 
 CERTAIN = -1
 """Replaces the part of an element that is in a set in every state, because the model has just added it."""

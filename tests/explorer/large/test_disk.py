@@ -8,7 +8,7 @@ import pytest
 
 from everyway import Limits, UsageError, check
 from everyway.explorer.large import disk
-from everyway.explorer.tables.checkpoint import checkpoints_in
+from everyway.explorer.tables.checkpoints.checkpoint import checkpoints_in
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 

@@ -24,7 +24,7 @@ from everyway import (
     parameter,
     volatile,
 )
-from everyway.explorer.tables.checkpoint import Checkpoints
+from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
 from everyway.explorer.tables.search import TableSearch
 from everyway.models.duel import Duel
 

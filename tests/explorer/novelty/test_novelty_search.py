@@ -6,8 +6,8 @@ from attrs import evolve, frozen
 from everyway import Faults, Message, ModelError, Node, Protocol, System, always, choice, durable, on
 from everyway.explorer.frontier.axes import axes_of
 from everyway.explorer.frontier.configurations import ConfigurationSpace
-from everyway.explorer.novelty.bounds import Bounds, choose_bounds
-from everyway.explorer.novelty.schedule import FIRST_WORK, STRATEGIES, Schedule
+from everyway.explorer.frontier.novelty_bounds import Bounds, choose_bounds
+from everyway.explorer.frontier.novelty_schedule import FIRST_WORK, STRATEGIES, Schedule
 from everyway.explorer.novelty.search import NoveltySearch
 from everyway.explorer.novelty.strategy import Strategy
 from everyway.explorer.tables.search import TableSearch

@@ -8,9 +8,9 @@ from everyway import Shared, System, action, eventually, simulate
 from everyway.explorer import Check
 from everyway.explorer.frontier.climb import Climb
 from everyway.explorer.frontier.frontier import frontier_of
+from everyway.explorer.frontier.novelty_schedule import STRATEGIES
 from everyway.explorer.frontier.shrunk_violations import add_sample
 from everyway.explorer.frontier.tasks import CheckTemplate
-from everyway.explorer.novelty.schedule import STRATEGIES
 from everyway.explorer.novelty.search import NoveltySearch
 from everyway.explorer.shrinking.bounds import Counterexample, lower_bounds
 from everyway.explorer.shrinking.steps import shrink_path

@@ -29,6 +29,7 @@ from everyway import (
 )
 from everyway.api.simulate import simulate
 from everyway.explorer.check import promised
+from everyway.explorer.simulation import table_walks as table_walks
 from everyway.explorer.simulation import walks as walks_module
 from everyway.explorer.simulation.engine import walk
 from everyway.explorer.simulation.rng import (
@@ -39,7 +40,6 @@ from everyway.explorer.simulation.rng import (
     random_index,
     random_indices,
 )
-from everyway.explorer.tables import walks as table_walks
 from everyway.invariants.refinement import implements
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.ring_election import RingElection

@@ -27,11 +27,12 @@ from everyway import (
     recoverable,
     volatile,
 )
-from everyway.explorer import Check, explore, searching, sources, time_limit
-from everyway.explorer.provenance import Provenance
-from everyway.explorer.tables import checkpoint
+from everyway.explorer import Check, explore, searching, time_limit
+from everyway.explorer.provenance import sources
+from everyway.explorer.provenance.provenance import Provenance
 from everyway.explorer.tables import search as table_search
-from everyway.explorer.tables.checkpoint import Checkpoints
+from everyway.explorer.tables.checkpoints import checkpoint
+from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
 from everyway.explorer.tables.states import MemoryStore
 from everyway.explorer.time_limit import SearchAborted, TimeLimit
 from everyway.invariants import PropertyKind

@@ -133,7 +133,7 @@ class Friends(Protocol):
 @pytest.mark.parametrize("in_kernel", [True, False])
 def test_ties_that_matter_are_resolved(monkeypatch, in_kernel):
     if not in_kernel:
-        monkeypatch.setattr("everyway.explorer.tables.canonical.MAX_TIED_ORDERS", 0)
+        monkeypatch.setattr("everyway.explorer.tables.symmetry.canonical.MAX_TIED_ORDERS", 0)
     everyone_has_chosen = possible(lambda world: all(node.likes for node in world), name="all chose")
     found = searched(Friends(), properties=[everyone_has_chosen])
     plain = Exploration(System(Friends()), limits=Everything).run()

@@ -11,8 +11,8 @@ from everyway import Faults, System, check, possible
 from everyway.counterexamples.replay import ReplayError, replayed
 from everyway.explorer.timed.search import TimedSearch
 from everyway.invariants.atomic_commit import agreement
-from everyway.language.timed_system import TimedSystem
-from everyway.language.timing import Timing
+from everyway.language.time.timed_system import TimedSystem
+from everyway.language.time.timing import Timing
 from everyway.models.catalogue import model
 from everyway.models.three_phase_commit import ThreePhaseCommit
 

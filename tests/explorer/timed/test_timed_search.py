@@ -13,7 +13,7 @@ import pytest
 
 from everyway import Faults, Outcome, Report, at_most, check
 from everyway.invariants.atomic_commit import agreement
-from everyway.language.timing import Timing
+from everyway.language.time.timing import Timing
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.testing import CounterexampleFound, assert_holds, assert_violated
 

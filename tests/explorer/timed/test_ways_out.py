@@ -10,7 +10,7 @@ from everyway import Faults, Kind, System, Timing
 from everyway.explorer.timed.search import TimedSearch
 from everyway.explorer.timed.ways_out import ways_out
 from everyway.invariants.atomic_commit import agreement
-from everyway.language.timed_system import TICK, TimedSystem
+from everyway.language.time.timed_system import TICK, TimedSystem
 from everyway.models.three_phase_commit import ThreePhaseCommit
 
 

@@ -1,0 +1,1 @@
+"""Databases as nodes, and the engines that run their adapters."""

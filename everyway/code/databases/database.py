@@ -1,0 +1,180 @@
+"""Databases as nodes: an adapter's own SQL, with each call as one transaction."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NoReturn, Self
+
+from attrs import frozen
+
+from everyway.code.captions import describe_row_changes
+from everyway.code.messages import Request, at_node
+from everyway.code.service import Service
+from everyway.language import ModelError, NodeId, Process, UsageError, durable, on, volatile
+from everyway.language.finding import Finding
+from everyway.language.node import Node, Server
+from everyway.language.step import Step
+from everyway.support.naming import enumerated
+
+from .engine import FROZEN_TIME, DatabaseState, Engine
+from .interruptions import reraising_interruptions
+from .sqlite.engine import SQLite
+
+
+@frozen
+class Database(Process):
+    """A node for a database and its adapter. Each call is one transaction, and committed data survives a crash."""
+
+    _is_under_test = True
+    engine: Engine
+    state: DatabaseState = durable()
+    """The durable state: what would remain after a crash."""
+    connected: DatabaseState | None = volatile(None)
+    """The full state, if the adapter or its connection holds state that a crash would lose; otherwise None."""
+
+    @on(Request)
+    def serve(self, request: Request) -> Step:
+        """Call a method of the adapter."""
+        before = self.connected or self.state
+        with at_node(self.id, self.engine.adapter):
+            after, message = self.engine.cached_call(before, request)
+        connected = None if after.session is None else after
+        step = self.stay() if after == before else self.become(state=after.after_crash(), connected=connected)
+        return step.answer(message).named(f"answer {message}")
+
+    def query(self, sql: str, *parameters: Any) -> list[tuple[Any, ...]]:
+        """Run a read-only query, for properties: ``world["db"].query("SELECT status FROM payments")``."""
+        with reraising_interruptions():
+            return self.engine.query(self.state, sql, parameters)
+
+    def _runs(self) -> tuple[Any, ...]:
+        return (self.engine.adapter,)
+
+    def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterator[Finding]:
+        # Two nodes may have equal engines, and the search may have used either one for both.
+        seen = [
+            node.engine.observed
+            for node in nodes.values()
+            if isinstance(node, Database) and node.engine == self.engine
+        ]
+        weak = sorted({text for one in seen for text in one.weak_isolation})
+        if weak and self._calls_may_overlap(nodes):
+            yield _assumption(
+                "database-calls-serial",
+                f"calls to {self.id} ran one at a time, so isolation anomalies were not explored: they can overlap, "
+                f"and ran {enumerated(weak)}, not as SERIALIZABLE transactions",
+            )
+        if any(one.reads_clock for one in seen):
+            yield _assumption(
+                "database-clock-still",
+                f"the SQL of {self.id} reads the clock, which stood still at {FROZEN_TIME} UTC, so nothing ever "
+                f"expired or became due",
+            )
+        if any(one.generates_ids for one in seen):
+            yield _assumption(
+                "database-ids-fixed",
+                f"the random ids of {self.id} were one fixed sequence of distinct values",
+            )
+        if any(one.changes_adapter for one in seen):
+            yield _assumption(
+                "database-adapter-shared",
+                f"the adapter of {self.id} changes its attributes; all callers shared one adapter, which only a crash "
+                f"of {self.id} reset",
+            )
+        if methods := sorted({method for one in seen for method in one.uncommitted}):
+            yield _assumption(
+                "database-writes-rolled-back",
+                f"what {enumerated(methods)} wrote to {self.id} without committing was rolled back after the call",
+            )
+        if any(one.bypasses_row_security for one in seen):
+            yield _assumption(
+                "database-row-security",
+                f"the row security policies of {self.id} applied only after SET ROLE",
+            )
+        if types := sorted({name for one in seen for name in one.unknown_types}):
+            yield Finding(
+                "database-adapter-unknown",
+                f"the adapter of {self.id} holds {enumerated(types)}, which cannot be compared, so no two histories of "
+                f"calls were merged",
+            )
+
+    def _calls_may_overlap(self, nodes: Mapping[NodeId, Node]) -> bool:
+        callers = [node for node in nodes.values() if _may_call(node, self.id)]
+        return len(callers) > 1 or any(node._may_overlap_calls(self.id) for node in callers)
+
+    def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
+        if self.state == before.state:
+            return "", ""
+        return describe_row_changes(before.state.content.rows(), self.state.content.rows()), ""
+
+    def _how_to_read(self) -> str:
+        return f'A promise reads a database with SQL: world["{self.id}"].query("SELECT ... FROM ...")'
+
+    if not TYPE_CHECKING:  # type checkers would otherwise accept any attribute
+
+        def __getattr__(self, name):
+            try:
+                return Process.__getattr__(self, name)
+            except AttributeError:
+                if name.startswith("_") or name in ("id", "engine", "state", "connected"):
+                    raise
+            raise AttributeError(f"a database has no attribute '{name}'. {self._how_to_read()}")
+
+    def __getitem__(self, key: Any) -> NoReturn:
+        raise ModelError(f"a database has no item {key!r}. {self._how_to_read()}.")
+
+    def __str__(self) -> str:
+        return str(self.state)
+
+
+def _assumption(code: str, text: str) -> Finding:
+    return Finding(code, text, is_assumption=True)
+
+
+def _may_call(node: Node, database: NodeId) -> bool:
+    """Return whether a node may call a database. Code can call only the nodes passed to it; a ``Process`` any."""
+    if isinstance(node, Server):
+        return database in node._knows()
+    return isinstance(node, Process) and not isinstance(node, Database | Service)
+
+
+def sqlite(
+    adapter: Callable[..., Any], schema: str | Path, *, connect: Callable[..., Any] = sqlite3.connect
+) -> Database:
+    """Return a node that runs an adapter's own SQL on an in-memory SQLite database.
+
+    >>> class Payments:
+    ...     def __init__(self, connection):
+    ...         self.connection = connection
+    ...     async def insert(self, key):
+    ...         with self.connection:
+    ...             self.connection.execute("INSERT INTO payments VALUES (?)", (key,))
+    >>> db = sqlite(Payments, "CREATE TABLE payments (id TEXT PRIMARY KEY)")
+
+    Each method call is one atomic transaction: a crash comes before it or after it. An exception such as
+    ``sqlite3.IntegrityError`` is raised in the caller, where the call is awaited. Promises read the tables with
+    ``world["db"].query("SELECT id FROM payments")``.
+
+    Args:
+        adapter: the adapter class, whose constructor takes a connection. Its methods may be ``async``.
+        schema: the SQL that creates the tables, or the ``Path`` of a file that contains it.
+        connect: the function that opens a database from a path, such as ``aiosqlite.connect``.
+
+    Raises ``UsageError`` if the schema cannot be read or fails, or if ``connect`` opens a file.
+    """
+    engine = SQLite(adapter, read_schema(schema), connect)
+    return Database(engine=engine, state=engine.created())
+
+
+def read_schema(schema: str | Path) -> str:
+    """Return the SQL of a schema, which may be in a file."""
+    if isinstance(schema, str):
+        if schema.endswith(".sql") and len(schema.split()) == 1:
+            raise UsageError(f"the schema must be SQL or a Path; for a file write Path({schema!r}).")
+        return schema
+    try:
+        return schema.read_text(encoding="utf-8-sig")
+    except (OSError, UnicodeDecodeError) as error:
+        raise UsageError(f"the schema {schema} cannot be read: {error}.") from None

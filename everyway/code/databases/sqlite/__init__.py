@@ -1,0 +1,1 @@
+"""Runs a database adapter on SQLite."""

@@ -1,0 +1,1 @@
+"""Runs production code: the event loop, the sandbox, and the execution of one process."""

@@ -1,0 +1,1 @@
+"""The state of running production code: finding, comparing and restoring it."""

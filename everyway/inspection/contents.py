@@ -1,0 +1,196 @@
+"""Lists the objects that an object contains, and takes snapshots to detect in-place changes."""
+
+from __future__ import annotations
+
+import functools
+import operator
+import random
+from array import array
+from collections import defaultdict, deque
+from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
+from contextvars import ContextVar
+from enum import Enum
+from types import (
+    BuiltinFunctionType,
+    FunctionType,
+    GeneratorType,
+    MappingProxyType,
+    MethodType,
+    MethodWrapperType,
+    ModuleType,
+)
+from typing import Any
+
+from everyway.support.errors import ModelError
+
+ATOMS = frozenset({int, str, bool, type(None), bytes})
+"""Immutable types that contain no other objects, and whose equal values are indistinguishable."""
+MAX_PARTS = 200_000
+"""Number of objects in a variable that are compared by content; any further ones are compared by identity."""
+
+IsModelType = Callable[[type], bool]
+
+_RECORDS = frozenset(
+    {
+        ("types", "SimpleNamespace"),
+        ("argparse", "Namespace"),
+        ("_thread", "_local"),
+        ("queue", "Queue"),
+        ("threading", "Event"),
+        ("threading", "Semaphore"),
+    }
+)
+"""Library classes, as (module, name), whose attributes hold user data and no caches."""
+_INTERNAL_ATTRIBUTES = frozenset({"__weakref__", "__dict__", "_attrs_cached_hash", "_watch"})
+CachedFunction = type(functools.cache(id))
+_CODE = (FunctionType, type, ModuleType, staticmethod, classmethod, property, CachedFunction)
+
+
+def is_code(value: Any) -> bool:
+    """Return whether a value is a function, a class or a module, as opposed to data."""
+    return issubclass(type(value), _CODE)  # isinstance would evaluate lazy proxies
+
+
+def parts_of(value: Any, is_model_type: IsModelType) -> list[Any] | None:
+    """Return the objects that a value contains; None if it is opaque.
+
+    Containers, bound methods and objects of the model's classes are transparent. Other objects of libraries, such as
+    loggers and paths, are opaque, because they keep caches that do not affect a model.
+    """
+    kind = type(value)
+    if kind in (list, tuple, set, frozenset):
+        return list(value)
+    if is_code(value) or issubclass(kind, Enum):
+        return None
+    parts = _builtin_parts(value)
+    if is_model_type(kind) or _is_library_container(kind):
+        return [*(parts or ()), *(part for pair in attributes_of(value) for part in pair)]
+    return parts
+
+
+def _builtin_parts(value: Any) -> list[Any] | None:
+    """Return what an object of a built-in class, or of a subclass, holds outside of its attributes."""
+    kind = type(value)
+    if issubclass(kind, (dict, MappingProxyType)):
+        items = dict.items(value) if issubclass(kind, dict) else value.items()
+        parts = [part for item in items for part in item]
+        return [*parts, value.default_factory] if issubclass(kind, defaultdict) else parts
+    for base in (list, tuple, set, frozenset, deque):
+        if issubclass(kind, base):
+            return list(base.__iter__(value))
+    if issubclass(kind, (functools.partial, functools.partialmethod)):
+        return [value.func, value.args, value.keywords]
+    if kind is MethodType:
+        return [value.__func__, value.__self__]
+    if kind in (BuiltinFunctionType, MethodWrapperType):
+        # Calls of the global random generator are reported separately, and unrelated code may advance it.
+        return None if value.__self__ is vars(random).get("_inst") else [value.__name__, value.__self__]
+    return [value.get(None)] if kind is ContextVar else None
+
+
+def _is_library_container(kind: type) -> bool:
+    """Return whether a library class keeps its user's data in attributes, as ``UserDict`` and ``Queue`` do."""
+    if issubclass(kind, Collection):
+        # Subclasses of built-in containers keep their items elsewhere, and os.environ belongs to the process.
+        is_python = kind.__module__ in ("collections", "weakref", "everyway.language.map")
+        return is_python or (kind.__module__ != "os" and _is_mutable_collection(kind))
+    return any((base.__module__, base.__name__) in _RECORDS for base in kind.__mro__)
+
+
+def _is_mutable_collection(kind: type) -> bool:
+    bases = {base.__name__ for base in kind.__mro__ if base.__module__ == "collections.abc"}
+    return not bases.isdisjoint({"MutableMapping", "MutableSequence", "MutableSet"})
+
+
+def attributes_of(value: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the names and values of an object's attributes, except for cached properties that are up to date."""
+    kind = type(value)
+    stored: dict[str, Any] = {}
+    with suppress(AttributeError):
+        stored = object.__getattribute__(value, "__dict__")
+    if any((base.__module__, base.__name__) == ("_thread", "_local") for base in kind.__mro__):
+        stored = vars(value)  # the attributes for the current thread
+    for name, part in list(stored.items()):
+        if name not in _INTERNAL_ATTRIBUTES and not _is_cached(value, name, part):
+            yield name, part
+    for base in kind.__mro__:
+        slots = vars(base).get("__slots__", ())
+        for name in (slots,) if isinstance(slots, str) else slots:
+            if name.startswith("__") and not name.endswith("__"):
+                name = f"_{base.__name__.lstrip('_')}{name}"
+            if name not in _INTERNAL_ATTRIBUTES:
+                with suppress(Exception):  # the slot may be unset, or a cached property of attrs may fail
+                    yield name, getattr(value, name)
+
+
+def _is_cached(owner: Any, name: str, value: Any) -> bool:
+    """Return whether an attribute is a ``cached_property`` that would be computed again with the same value.
+
+    Raises ``ModelError`` if the property is instrumented and impure.
+    """
+    declared = next((vars(base)[name] for base in type(owner).__mro__ if name in vars(base)), None)
+    if type(declared) is not functools.cached_property:
+        return False
+    has_equality = any("__eq__" in vars(base) for base in type(value).__mro__[:-1])
+    try:
+        return not has_equality or bool(declared.func(owner) == value)
+    except ModelError:
+        raise
+    except Exception:  # such as arrays, which have no plain equality
+        return True
+
+
+class _Identity:
+    """Compares an object by identity, and keeps it alive so that no other object gets its id."""
+
+    __slots__ = ("value",)
+
+    def __init__(self, value: Any) -> None:
+        self.value = value
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Identity) and other.value is self.value
+
+
+def snapshot(value: Any, is_model_type: IsModelType) -> list[Any]:
+    """Return a list that equals later snapshots as long as nothing in ``value`` has changed."""
+    found: list[Any] = []
+    seen: dict[int, tuple[int, Any]] = {}
+    waiting = [value]
+    while waiting:
+        part = waiting.pop()
+        kind = type(part)
+        if kind in ATOMS:
+            found.append((kind, part))
+        elif kind in (float, complex):
+            found.append((kind, repr(part)))
+        elif id(part) in seen:
+            found.append(seen[id(part)][0])
+        elif len(seen) >= MAX_PARTS:
+            found.append(_Identity(part))
+        else:
+            seen[id(part)] = len(seen), part
+            parts, state = parts_of(part, is_model_type), _hidden_state(part)
+            is_opaque = parts is None and state is None
+            found.append(_Identity(part) if is_opaque else (kind, state, len(parts or ())))
+            waiting += parts or ()
+    return found
+
+
+def _hidden_state(value: Any) -> Any:
+    """Return the state of a buffer, an iterator or a random number generator; None for other objects."""
+    kind = type(value)
+    if issubclass(kind, random.Random):
+        return None if issubclass(kind, random.SystemRandom) else value.getstate()
+    if issubclass(kind, (bytearray, array)):
+        return bytes(value)
+    if kind is GeneratorType:
+        return id(value), value.gi_frame and value.gi_frame.f_lasti
+    if issubclass(kind, Iterator):
+        return id(value), operator.length_hint(value, -1), repr(value)
+    if (kind.__module__, kind.__name__) == ("numpy", "ndarray"):
+        return value.shape, value.tobytes()
+    if kind.__name__ in ("Generator", "RandomState") and str(kind.__module__).startswith("numpy.random"):
+        return repr(value.bit_generator.state if kind.__name__ == "Generator" else value.get_state())
+    return None

@@ -1,0 +1,1 @@
+"""Limits on a search, and the means of stopping it."""

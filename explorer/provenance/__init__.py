@@ -1,0 +1,1 @@
+"""What a stored search depends on, and whether that has changed."""

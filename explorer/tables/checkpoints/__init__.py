@@ -1,0 +1,1 @@
+"""Saving a table search, and resuming it."""

@@ -1,0 +1,1 @@
+"""Symmetry reduction for the table engine."""

@@ -1,0 +1,1 @@
+"""Checks that a model's code is pure and deterministic."""

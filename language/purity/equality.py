@@ -1,0 +1,202 @@
+"""Checks that equal values in a model's states are indistinguishable.
+
+A search keeps only one of several equal states. But in Python ``0 == False`` and ``1 == 1.0``, members of different
+``IntEnum`` classes may be equal, and attrs fields may be excluded from comparison. A handler that distinguishes such
+values would behave differently in a state that the search skips as visited, and a violation could be missed.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Hashable, Iterable, Mapping
+from datetime import date, time
+from decimal import Decimal
+from enum import Enum
+from functools import cache
+from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
+from typing import Any
+
+import attrs
+
+from everyway.support.errors import ModelError
+from everyway.support.naming import shown
+
+MAX_NESTING = 100
+"""Maximum nesting depth of a value. Python's recursion limit is 1000, and traversal takes several calls per level."""
+
+
+class SeenValues:
+    """Interns states and messages, and records every value that each of their fields has taken.
+
+    Raises ``ModelError`` for a value that equals an earlier one but is distinguishable from it, and for mutable values
+    that are compared by identity.
+    """
+
+    def __init__(self) -> None:
+        self._values: dict[tuple[str, type], list[tuple[str, dict[Hashable, Any]]]] = {}
+        """For each owner and class: the interned instances, followed by the interned values of each field."""
+
+    def add(self, state: Any, of: str = "") -> Any:
+        """Intern an instance of an attrs class, such as a node's state or a message, and each of its fields.
+
+        Returns the first instance seen that equals ``state``. Because fields are interned too, a field that a step did
+        not change is recognised by identity, without a deep comparison.
+
+        Args:
+            state: the instance.
+            of: its owner, if instances of different owners may differ in fields excluded from comparison.
+        """
+        kind: Any = type(state)
+        if _declared(kind) is None:
+            kind = object  # a message may be any value, so it may equal a value of another class
+        if (of, kind) not in self._values:
+            # Some classes compare exactly (True differs from 1), so their fields may hold both.
+            declared = () if getattr(kind, "_is_compared_exactly", False) else _declared(kind) or ()
+            self._values[of, kind] = [(name, {}) for name in ("", *declared)]
+        (_, instances), *fields = self._values[of, kind]
+        first = instances.setdefault(state, state)
+        if first is not state:
+            refuse_difference(first, state, "a message" if kind is object else kind.__name__)
+            return first
+        for name, known in fields:
+            value, count = getattr(state, name), len(known)
+            found = known.setdefault(value, value)
+            if found is not value:
+                refuse_difference(found, value, f"{kind.__name__}.{name}")
+                object.__setattr__(state, name, found)
+            elif len(known) > count:
+                _refuse_mutable(value, f"{kind.__name__}.{name}")
+        return state
+
+
+def refuse_lookalikes(values: Iterable[Hashable], where: str) -> None:
+    """Raise ``ModelError`` if any two of the values are equal but distinguishable."""
+    seen: dict[Hashable, Hashable] = {}
+    for value in values:
+        refuse_difference(seen.setdefault(value, value), value, where)
+
+
+def refuse_difference(first: Any, value: Any, where: str) -> None:
+    """Raise ``ModelError`` if two equal values are distinguishable; ``where`` names their location for the message."""
+    if (difference := difference_of(first, value)) is not None:
+        raise ModelError(describe_difference(difference, where))
+
+
+def describe_difference(difference: tuple[str, Any, Any], where: str) -> str:
+    """Return the error message for two equal but distinguishable values found at ``where``."""
+    path, one, other = difference
+    place = f"{where}{path}"
+    if one != other:
+        return (
+            f"{place} is {_describe(one)} in one state and {_describe(other)} in another, but it is left out when "
+            f"states are compared, so the two would count as one.\n"
+            f"Remove eq=False or the custom comparison, or keep the value out of the state."
+        )
+    return (
+        f"{place} is {_describe(one)} in one state and {_describe(other)} in another, which are equal in Python, so "
+        f"the two states would count as one.\nUse values of one type, or distinct ones such as members of an Enum."
+    )
+
+
+def _describe(value: Any) -> str:
+    if isinstance(value, Enum):
+        return f"{type(value).__name__}.{value.name}"
+    if isinstance(value, (bool, int, float, str)):
+        return f"{value!r}"
+    return f"{shown(value)} (a {type(value).__name__})"
+
+
+_COMPARED_BY_REPR = (float, complex, Decimal, date, time)
+"""Types whose equal values may differ, visibly in their repr: 0.0 and -0.0, Decimal("1") and Decimal("1.0")."""
+
+
+def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
+    """Return the first difference between two equal values: its path and both parts; None if there is none.
+
+    >>> difference_of((1, frozenset({"a", 0})), (1, frozenset({"a", False})))
+    ('[1]', 0, False)
+    >>> difference_of((1, "a"), (1, "a"))
+    """
+    if one is other:
+        return None
+    if isinstance(one, frozenset):  # instrumented code uses a subclass for sets
+        if set(map(id, one)).issuperset(map(id, other)):
+            return None
+        counterparts = {item: item for item in other}
+        return next((found for item in one if (found := difference_of(item, counterparts[item]))), None)
+    kind = type(one)
+    if kind is not type(other):
+        return "", one, other
+    if kind is str or kind is int or getattr(kind, "_is_compared_exactly", False):
+        return None
+    if isinstance(one, tuple):
+        for position, (left, right) in enumerate(zip(one, other, strict=True)):
+            if left is not right and (found := difference_of(left, right)) is not None:
+                return f"[{position}]{found[0]}", *found[1:]
+        return None
+    if isinstance(one, _COMPARED_BY_REPR):
+        return None if repr(one) == repr(other) else ("", one, other)
+    if isinstance(one, Mapping) and not attrs.has(kind):
+        values = (
+            difference_of(one[key], other[key]) for key in one if key in other and one[key] == other[key]
+        )
+        return next(filter(None, values), None)
+    for name in _attributes(one):
+        left, right = getattr(one, name, None), getattr(other, name, None)
+        if left is not right:
+            if left != right:
+                return f".{name}", left, right
+            if (found := difference_of(left, right)) is not None:
+                return f".{name}{found[0]}", *found[1:]
+    return None
+
+
+def _attributes(value: Any) -> Iterable[str]:
+    """Return the names of an object's attributes, without attrs' cached hash."""
+    kind: Any = type(value)
+    declared = _declared(kind)
+    if declared is not None:
+        return declared
+    if dataclasses.is_dataclass(kind) and not hasattr(value, "__dict__"):
+        return [declared.name for declared in dataclasses.fields(kind)]
+    return () if isinstance(value, Enum) else getattr(value, "__dict__", ())
+
+
+@cache
+def _declared(kind: Any) -> tuple[str, ...] | None:
+    return tuple(declared.name for declared in attrs.fields(kind)) if attrs.has(kind) else None
+
+
+_STATELESS = (type, Enum, FunctionType, BuiltinFunctionType, MethodType, ModuleType)
+
+
+def _refuse_mutable(value: Any, place: str, depth: int = 0) -> None:
+    """Raise ``ModelError`` for a mutable object compared by identity, and for values nested too deeply.
+
+    Changing such an object would also change states visited before.
+    """
+    if depth > MAX_NESTING:
+        raise ModelError(
+            f"{place} holds a value that is nested more than {MAX_NESTING} deep.\n"
+            f"If each state contains the previous one, keep less history; otherwise use a flat tuple."
+        )
+    kind: Any = type(value)
+    if kind is str or kind is int:
+        return
+    if isinstance(value, (tuple, frozenset)):
+        for item in value:
+            _refuse_mutable(item, place, depth + 1)
+        return
+    for name in _declared(kind) or ():
+        _refuse_mutable(getattr(value, name), place, depth + 1)
+    is_compared_by_identity = vars(object)["__eq__"] is kind.__eq__ and not isinstance(value, _STATELESS)
+    if is_compared_by_identity and (getattr(value, "__dict__", None) or _has_slots(kind)):
+        raise ModelError(
+            f"{place} holds a {kind.__name__}, which is compared by identity and can be changed in place: changing it "
+            f"would change states that were seen before.\n"
+            f"Decorate {kind.__name__} with @frozen, and make a new one for each change."
+        )
+
+
+def _has_slots(kind: type) -> bool:
+    return any(vars(base).get("__slots__") for base in kind.__mro__)

@@ -1,0 +1,1 @@
+"""Systems with time bounds on delays and timeouts."""

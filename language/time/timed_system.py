@@ -1,0 +1,151 @@
+"""A timed system: a system with time bounds on message delays and timeouts.
+
+This is the reference semantics of time, with integer clocks:
+
+- A message can be delivered or dropped once its age reaches the minimum delay, and must be before its age exceeds the
+  maximum. A blocked message (deferred by its receiver, behind a partition, or behind an older one in a queue) does not
+  stop time; if it is overdue when unblocked, it arrives at once.
+- A timeout fires when its timer lies within its bounds. The timer starts when the timeout is enabled, and is reset as
+  ``timeout(since=...)`` says.
+- Everything else takes no time and can happen at any moment: choices, faults, repairs, suspicions, unbounded timeouts.
+
+As all bounds are closed, integer times reach the same worlds as real times (Henzinger, Manna & Pnueli, "What good are
+digital clocks?", 1992). So this semantics decides the same properties as zones, only more slowly.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.language.action import Action, Kind
+from everyway.language.message import Envelope
+from everyway.language.system import System
+from everyway.language.world import World
+
+from .clocks import Clocks, Timer
+from .timing import Timing
+
+TICK = Action(Kind.OTHER, label="a tick passes")
+
+
+@frozen(cache_hash=True)
+class TimedWorld:
+    """A world with clock values, in ticks."""
+
+    world: World
+    copies: tuple[tuple[Envelope, int], ...] = ()
+    """Messages in flight that have a clock, with their ages."""
+    timers: tuple[tuple[Timer, int], ...] = ()
+
+    @property
+    def envelopes(self) -> tuple[Envelope, ...]:
+        """The messages, without their ages."""
+        return tuple(envelope for envelope, _ in self.copies)
+
+
+class TimedSystem:
+    """A system under time bounds, as a transition system with digital clocks.
+
+    Raises ``UsageError`` if the bounds do not fit the system.
+    """
+
+    def __init__(self, system: System, timing: Timing) -> None:
+        self.system = system
+        self.clocks = Clocks(system, timing)
+        self.bounds = self.clocks.bounds
+
+    def initial(self) -> Iterator[TimedWorld]:
+        """Yield the initial worlds, with all clocks at zero."""
+        for world in self.system.initial():
+            timers = self.clocks.situation(world).timers
+            copies = tuple((envelope, 0) for envelope in self.clocks.first_copies(world))
+            yield TimedWorld(world, copies, timers=tuple((timer, 0) for timer in timers))
+
+    def steps(self, state: TimedWorld) -> Iterator[tuple[Action, TimedWorld]]:
+        """Yield every step enabled now, and a tick of the clock unless something is due."""
+        for action, after in self.clocks.situation(state.world).steps:
+            for following in self.after(state, action, after):
+                yield action, following
+        later = self.advanced(state, 1)
+        if later is not None and later != state:
+            yield TICK, later
+
+    def after(self, state: TimedWorld, action: Action, after: World) -> Iterator[TimedWorld]:
+        """Yield the possible states after a step; none if it is too early for it."""
+        ages = dict(state.timers)
+        if action.kind is Kind.TIMEOUT and action.node:
+            timer = (action.node, action.handler)
+            rule = self.bounds.timer_rule(*timer)
+            if rule is not None and ages[timer] < self.bounds.ticks(rule)[0]:
+                return
+        timers = tuple(
+            (timer, 0 if is_set else ages[timer])
+            for timer, is_set in self.clocks.timers(state.world, action, after)
+        )
+        for matching in self.clocks.matchings(state.world, state.envelopes, action, after):
+            if matching.used is not None and action.kind in (Kind.DELIVERY, Kind.DROP):
+                envelope, age = state.copies[matching.used]
+                if age < self._delay(envelope)[0]:
+                    continue
+            copies = tuple(
+                (envelope, 0 if source is None else state.copies[source][1])
+                for envelope, source in matching.copies
+            )
+            yield TimedWorld(after, copies, timers)
+
+    def advanced(self, state: TimedWorld, ticks: int) -> TimedWorld | None:
+        """Return the state after ``ticks`` without any step; None if something is due earlier."""
+        situation = self.clocks.situation(state.world)
+        heads = set(self.clocks.heads(state.envelopes, situation))
+        if ticks:
+            for timer, age in state.timers:
+                rule = self.bounds.timer_rule(*timer)
+                most = self.bounds.ticks(rule)[1] if rule else None
+                if most is not None and age + ticks > most:
+                    return None
+            for position in heads:
+                envelope, age = state.copies[position]
+                most = self._delay(envelope)[1]
+                if most is not None and age + ticks > most:
+                    return None
+        copies = tuple((envelope, self._capped_age(envelope, age + ticks)) for envelope, age in state.copies)
+        timers = tuple((timer, self._capped_wait(timer, age + ticks)) for timer, age in state.timers)
+        return evolve(state, copies=copies, timers=timers)
+
+    def rejects(self, run: Sequence[tuple[Any, World]], times: Sequence[int]) -> str:
+        """Return why a run is impossible at these times, in ticks; empty if it is possible.
+
+        The first pair is the initial world with the action None, and the first time is zero.
+        """
+        states: Iterable[TimedWorld] = [one for one in self.initial() if one.world == run[0][1]]
+        now = times[0]
+        for number, ((action, after), time) in enumerate(zip(run[1:], times[1:], strict=True), 1):
+            waited = [self.advanced(state, time - now) for state in states] if time >= now else []
+            if not any(waited):
+                return f"something is due before step {number} at {time} ticks"
+            states = [
+                following
+                for state in waited
+                if state is not None
+                for following in self.after(state, action, after)
+            ]
+            if not states:
+                return f"it is too early for step {number}, '{action}', at {time} ticks"
+            now = time
+        return ""
+
+    def _delay(self, envelope: Envelope) -> tuple[int, int | None]:
+        return self.bounds.ticks(self.bounds.delay_rule(envelope))
+
+    def _capped_age(self, envelope: Envelope, age: int) -> int:
+        """Return a message's age, capped where a higher one makes no difference."""
+        low, high = self._delay(envelope)
+        return min(age, low if high is None else high)
+
+    def _capped_wait(self, timer: Timer, age: int) -> int:
+        rule = self.bounds.timer_rule(*timer)
+        low, high = self.bounds.ticks(rule) if rule else (0, None)
+        return min(age, low if high is None else high)

@@ -1,0 +1,270 @@
+"""Time bounds: message delays, timeouts and clock drift."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from fractions import Fraction
+from math import gcd
+from typing import Any, Literal
+
+from attrs import field, frozen
+
+from everyway.language.faults import Timeouts
+from everyway.language.handler import Handler, Occasion, handlers_for, message_types
+from everyway.language.message import Envelope, NodeId
+from everyway.language.network import Network
+from everyway.language.node import Node, Process
+from everyway.language.system import System
+from everyway.support.duration import Interval, parse_fraction, parse_interval
+from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.naming import hyphenated, order_key
+
+_MAX_TICKS = 2**48
+"""The longest time in ticks; sums of clock differences must fit into 60 bits."""
+CHANNEL = ":"
+"""Separates sender and receiver, as in ``coordinator:P1``."""
+
+
+@frozen(cache_hash=True)
+class Rule:
+    """The time bounds of some messages or timeouts."""
+
+    kind: Literal["delay", "timeout"]
+    name: str
+    """The messages or timeouts it applies to, as named by the user; empty for all messages."""
+    takes: Interval
+
+    def __str__(self) -> str:
+        of = f" of {self.name}" if self.name else ""
+        return f"{self.kind}{of} {self.takes}"
+
+
+def _rule(kind: Literal["delay", "timeout"], name: str, value: Any) -> Rule:
+    option = f"{kind} of {name}" if name else kind
+    return Rule(kind, name, value if isinstance(value, Interval) else parse_interval(str(value), option))
+
+
+def _delay(value: Any) -> Rule:
+    return value if isinstance(value, Rule) else _rule("delay", "", value)
+
+
+def _delays(value: Any) -> tuple[Rule, ...]:
+    return _named("delay", value)
+
+
+def _timeouts(value: Any) -> tuple[Rule, ...]:
+    return _named("timeout", value)
+
+
+def _named(kind: Literal["delay", "timeout"], value: Any) -> tuple[Rule, ...]:
+    pairs: Iterable[Any] = value.items() if isinstance(value, Mapping) else value
+    return tuple(one if isinstance(one, Rule) else _rule(kind, one[0], one[1]) for one in pairs)
+
+
+def _drift(value: Any) -> Fraction:
+    return value if isinstance(value, Fraction) else parse_fraction(str(value), "drift")
+
+
+@frozen
+class Timing:
+    """Time bounds for a check; each time is written as on the command line, or an ``Interval`` of seconds.
+
+    Args:
+        delay: the delay of all messages, e.g. ``"1..10ms"``; by default any time.
+        delays: delays by message class, by sender or receiver (a node or role), or by both, as in
+            ``"coordinator:P1"``. The last match applies.
+        timeouts: timeouts by role, node or class, optionally with a handler, as in ``"participant.stop_waiting"``.
+            The last match applies. Other timeouts may fire at any moment.
+        drift: the maximum clock drift, e.g. ``"1%"``. It affects timeouts only.
+
+    Raises ``UsageError`` for an invalid time.
+
+    >>> print(Timing("1..10ms", timeouts={"participant": "50ms"}))
+    delay 1..10 ms, timeout of participant 50 ms
+    """
+
+    delay: Rule = field(default=Rule("delay", "", Interval()), converter=_delay)
+    delays: tuple[Rule, ...] = field(default=(), converter=_delays)
+    timeouts: tuple[Rule, ...] = field(default=(), converter=_timeouts)
+    drift: Fraction = field(default=Fraction(0), converter=_drift)
+
+    @property
+    def rules(self) -> tuple[Rule, ...]:
+        """All rules that set a bound."""
+        first = () if self.delay.takes.is_any else (self.delay,)
+        return (*first, *self.delays, *self.timeouts)
+
+    def __str__(self) -> str:
+        parts = [str(rule) for rule in self.rules]
+        if self.drift:
+            parts.append(f"clocks drift by up to {float(self.drift * 100):g}%")
+        return ", ".join(parts) or "no time bounds"
+
+
+class Bounds:
+    """Time bounds applied to one system: the rule for each message and timeout.
+
+    Times are multiples of ``tick``, the greatest common divisor of all bounds.
+
+    Raises:
+        UsageError: if a rule uses an unknown name, or the system does not support time bounds.
+    """
+
+    def __init__(self, system: System, timing: Timing) -> None:
+        self.system = system
+        self.timing = timing
+        if system.timeouts is Timeouts.LATE:
+            raise UsageError(
+                "late timeouts fire when nothing else can happen, however long that takes; time bounds need early "
+                "timeouts."
+            )
+        if Network.SET in system.networks:
+            raise UsageError(
+                "time bounds are for bag and fifo networks: on a set network a message may be late or lost without "
+                "bound."
+            )
+        if Network.CONNECTION in system.networks or any(
+            issubclass(kind, Process) for kind in system.node_classes
+        ):
+            raise UsageError(
+                "time bounds do not support connections or calls of a Process; check without time bounds."
+            )
+        self._check_delays()
+        self.handlers = {
+            name: {
+                handler.name: handler for handler in handlers_for(type(system.start[name]), Occasion.TIMEOUT)
+            }
+            for name in system.roster.names
+        }
+        self._timers = self._timer_rules()
+        drifted = [rule.takes.drifting(timing.drift) for rule in timing.timeouts]
+        times = [t for one in drifted for t in (one.low, one.high) if t]
+        times += [
+            t for rule in (timing.delay, *timing.delays) for t in (rule.takes.low, rule.takes.high) if t
+        ]
+        self.tick = _common_divisor(times)
+        if max(times, default=Fraction(0)) / self.tick > _MAX_TICKS:
+            raise UsageError(
+                f"these times are too far apart, or have too many digits: the longest is "
+                f"{float(max(times) / self.tick):.1e} times their greatest common divisor."
+            )
+        self._delays: dict[Envelope, Rule] = {}
+        self._ticks: dict[Rule, tuple[int, int | None]] = {}
+
+    def delay_rule(self, envelope: Envelope) -> Rule:
+        """Return the rule for a message."""
+        if envelope not in self._delays:
+            matching = [rule for rule in self.timing.delays if self._matches(rule.name, envelope)]
+            self._delays[envelope] = matching[-1] if matching else self.timing.delay
+        return self._delays[envelope]
+
+    def timer_rule(self, node: NodeId, handler: str) -> Rule | None:
+        """Return the rule for a node's timeout; None if it may fire at any moment."""
+        return self._timers.get((node, handler))
+
+    def handler(self, node: NodeId, name: str) -> Handler:
+        """Return a node's timeout handler by name."""
+        return self.handlers[node][name]
+
+    def ticks(self, rule: Rule) -> tuple[int, int | None]:
+        """Return a rule's minimum and maximum in ticks, including drift; the maximum is None if unbounded."""
+        if rule not in self._ticks:
+            takes = rule.takes.drifting(self.timing.drift) if rule.kind == "timeout" else rule.takes
+            high = None if takes.high is None else int(takes.high / self.tick)
+            self._ticks[rule] = int(takes.low / self.tick), high
+        return self._ticks[rule]
+
+    # Names.
+
+    def _names_of(self, name: NodeId) -> set[str]:
+        kind = type(self.system.start[name])
+        classes = {base.__name__ for base in kind.__mro__ if issubclass(base, Node) and base is not Node}
+        role = self.system.roles[name]
+        return {name, role, role.replace(" ", "-"), *classes}
+
+    def _matches(self, name: str, envelope: Envelope) -> bool:
+        sender, is_channel, to = name.partition(CHANNEL)
+        if is_channel:
+            return sender in self._names_of(envelope.sender) and to in self._names_of(envelope.to)
+        kind = type(envelope.message)
+        words = {base.__name__ for base in kind.__mro__} | {
+            hyphenated(base.__name__) for base in kind.__mro__
+        }
+        return name in words | self._names_of(envelope.sender) | self._names_of(envelope.to)
+
+    def _check_delays(self) -> None:
+        ends = {word for name in self.system.roster.names for word in self._names_of(name)}
+        kinds = {base for kind in message_types(self.system.node_classes) for base in _with_subclasses(kind)}
+        messages = {word for kind in kinds for word in (kind.__name__, hyphenated(kind.__name__))}
+        for rule in self.timing.delays:
+            _, is_channel, _ = rule.name.partition(CHANNEL)
+            known = ends if is_channel else ends | messages
+            for word in rule.name.split(CHANNEL) if is_channel else [rule.name]:
+                if word not in known:
+                    raise UsageError(
+                        f"delay: {self.system.protocol.title()} has nothing called '{word}'."
+                        f"{_hint(word, known)} Known: {', '.join(sorted(known, key=order_key))}."
+                    )
+
+    def _timer_rules(self) -> dict[tuple[NodeId, str], Rule]:
+        chosen: dict[tuple[NodeId, str], Rule] = {}
+        known = {word for name in self.system.roster.names for word in self._names_of(name)}
+        for rule in self.timing.timeouts:
+            who, _, which = rule.name.partition(".")
+            which = which.strip().replace("-", "_").replace(" ", "_")
+            nodes = [name for name in self.system.roster.names if who in self._names_of(name)]
+            if not nodes:
+                raise UsageError(
+                    f"timeout: {self.system.protocol.title()} has no node, role or class called '{who}'."
+                    f"{_hint(who, known)} Known: {', '.join(sorted(known, key=order_key))}."
+                )
+            has = {handler for name in nodes for handler in self.handlers[name]}
+            if not has:
+                waiting = {self.system.roles[name] for name, own in self.handlers.items() if own}
+                roles = ", ".join(sorted(waiting)) or "nobody"
+                raise UsageError(f"timeout: {who} never times out in this model. Roles that do: {roles}.")
+            if which and which not in has:
+                raise UsageError(
+                    f"timeout: {who} has no timeout called '{which}'.{did_you_mean(which, has)} "
+                    f"It has: {', '.join(sorted(has))}."
+                )
+            for name in nodes:
+                for handler in self.handlers[name]:
+                    if which in ("", handler):
+                        chosen[name, handler] = rule
+        return {key: rule for key, rule in chosen.items() if not rule.takes.is_any}
+
+    def describe(self) -> str:
+        """Return the bounds as text, including the roles whose timeouts are unbounded."""
+        free = {
+            self.system.roles[name]
+            for name, own in self.handlers.items()
+            for handler in own
+            if (name, handler) not in self._timers
+        }
+        rest = f"; timeouts of {', '.join(sorted(free))} at any moment" if free else ""
+        return f"{self.timing}{rest if self.system.timeouts is Timeouts.EARLY else ''}"
+
+
+def _hint(word: str, known: Iterable[str]) -> str:
+    """Return a "Did you mean" hint; prefers lower case among names that differ only in case."""
+    names = {name.lower(): name for name in sorted(known)}
+    return did_you_mean(word, names.values())
+
+
+def _with_subclasses(kind: type) -> Iterable[type]:
+    yield kind
+    subclasses: list[type] = type.__subclasses__(kind)
+    for below in subclasses:
+        yield from _with_subclasses(below)
+
+
+def _common_divisor(times: Iterable[Fraction]) -> Fraction:
+    """Return the greatest common divisor of some times; one second if there are none."""
+    numerator, denominator = 0, 1
+    for time in times:
+        both = denominator * time.denominator
+        numerator = gcd(numerator * time.denominator, time.numerator * denominator)
+        shared = gcd(numerator, both)
+        numerator, denominator = numerator // shared, both // shared
+    return Fraction(numerator, denominator) if numerator else Fraction(1)
