@@ -233,11 +233,11 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
             return "the network is never partitioned"
         case "partitions":
             return named or "no group of nodes that can fail can be cut off from the others"
-        case "suspicions" if not _has_handlers(system, Occasion.SUSPICION):
+        case "suspicions" if not system.has_handlers(Occasion.SUSPICION):
             return "no node has a @suspect handler"
         case "suspicions":
             return named or "no @suspect handler reacts to a node that is up and can fail"
-        case "premature" if not _has_handlers(system, Occasion.TIMEOUT):
+        case "premature" if not system.has_handlers(Occasion.TIMEOUT):
             return "no node has a timeout"
         case "premature":
             return named or "no timeout is pending while another step is possible"
@@ -262,10 +262,6 @@ def _has_calls(system: System) -> bool:
 def _has_only_exact_calls(system: System) -> bool:
     """Return whether there are calls, and no link on which one may be repeated."""
     return _has_calls(system) and Network.AT_LEAST_ONCE not in system.networks
-
-
-def _has_handlers(system: System, occasion: Occasion) -> bool:
-    return any(handlers_for(kind, occasion) for kind in system.node_classes)
 
 
 def _assumptions(system: Any, statistics: Statistics) -> Iterator[Finding]:

@@ -157,6 +157,15 @@ class System:
         """The classes of the nodes."""
         return self._kinds
 
+    def has_handlers(self, occasion: Occasion) -> bool:
+        """Return whether any node has a handler for an occasion."""
+        return any(handlers_for(kind, occasion) for kind in self._kinds)
+
+    @property
+    def has_late_timeouts(self) -> bool:
+        """Whether any timeout waits until nothing else can happen."""
+        return self.timeouts is Timeouts.LATE and self.has_handlers(Occasion.TIMEOUT)
+
     @property
     def start(self) -> Mapping[NodeId, Node]:
         """The nodes in the first initial state."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import subprocess
 import sys
+from collections import Counter
 from collections.abc import Iterator
 from functools import cache
 from graphlib import TopologicalSorter
@@ -151,6 +152,27 @@ def test_a_layer_imports_only_the_layers_below_it() -> None:
 def test_there_is_no_import_cycle() -> None:
     graph = {module: imports_of(module) for module in FILES}
     assert len(list(TopologicalSorter(graph).static_order())) == len(FILES)
+
+
+def test_there_is_no_cycle_between_sibling_packages() -> None:
+    packages = [module for module, path in FILES.items() if path.name == "__init__.py"]
+
+    def packages_around(module: str) -> dict[str, str]:
+        """Return the packages that contain a module, by their parent."""
+        return {one.rpartition(".")[0]: one for one in packages if f"{module}.".startswith(f"{one}.")}
+
+    around = {module: packages_around(module) for module in FILES}
+    graph: dict[str, set[str]] = {package: set() for package in packages}
+    for module in FILES.keys() - {"everyway.models.claims"}:  # a released path, which only re-exports
+        for target in imports_of(module):
+            for parent, package in around[module].items():
+                graph[package] |= {around[target].get(parent, package)} - {package}
+    assert len(list(TopologicalSorter(graph).static_order())) == len(packages)
+
+
+def test_no_folder_but_the_library_has_more_than_thirty_modules() -> None:
+    sizes = Counter(path.parent.relative_to(ROOT).as_posix() for path in FILES.values())
+    assert [folder for folder, size in sizes.items() if size > 30] == ["models"]
 
 
 def test_importing_everyway_is_light() -> None:

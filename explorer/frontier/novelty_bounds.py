@@ -15,7 +15,6 @@ from typing import Any
 from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
-from everyway.explorer.novelty.strategy import has_late_timeouts
 from everyway.language.faults import Faults
 from everyway.language.node import Process
 from everyway.language.system import System
@@ -155,7 +154,7 @@ def _relevant_faults(system: Any, axes: Sequence[Axis]) -> list[str]:
     Without late timeouts, a partition only delays messages, and a loss on an unordered network does so forever.
     """
     kinds = [axis.name for axis in axes if axis.is_fault]
-    if not isinstance(system, System) or has_late_timeouts(system):
+    if not isinstance(system, System) or system.has_late_timeouts:
         return kinds
     has_calls = any(issubclass(kind, Process) for kind in system.node_classes)
     losses_matter = has_calls or any(network.is_ordered for network in system.networks)

@@ -19,8 +19,7 @@ from everyway.explorer.tables.kernel import Mask, Numbers, Rows
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.explorer.tables.steps import Steps
 from everyway.language.action import Action, Kind
-from everyway.language.faults import Timeouts
-from everyway.language.handler import Occasion, handlers_for
+from everyway.language.handler import Occasion
 from everyway.language.system import System
 
 from .facts import symmetric_groups
@@ -69,16 +68,6 @@ class Strategy:
         )
 
 
-def has_handlers(system: System, occasion: Occasion) -> bool:
-    """Return whether any node has a handler for an occasion."""
-    return any(handlers_for(kind, occasion) for kind in system.node_classes)
-
-
-def has_late_timeouts(system: System) -> bool:
-    """Return whether any timeout waits until nothing else can happen."""
-    return system.timeouts is Timeouts.LATE and has_handlers(system, Occasion.TIMEOUT)
-
-
 def _is_known_to_others(system: System, name: str) -> bool:
     """Return whether the initial state of another node holds the name of a node."""
     others = (node for other, node in system.start.items() if other != name)
@@ -104,10 +93,10 @@ class StepFilter:
         system = tables.system
         if not isinstance(system, System):
             return
-        is_asynchronous = not has_late_timeouts(system)
+        is_asynchronous = not system.has_late_timeouts
         self._skips_removals = strategy.skips_removals and is_asynchronous
         self._restarts_at_once = (
-            strategy.restarts_at_once and is_asynchronous and not has_handlers(system, Occasion.SUSPICION)
+            strategy.restarts_at_once and is_asynchronous and not system.has_handlers(Occasion.SUSPICION)
         )
         if strategy.drops_ignored and is_asynchronous:
             unordered = [network for network in system.networks if not network.is_ordered]

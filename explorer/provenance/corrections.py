@@ -12,8 +12,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.invariants.property import Property
-from everyway.language.faults import Faults, Timeouts
-from everyway.language.handler import Occasion, handlers_for
+from everyway.language.faults import Faults
 from everyway.language.network import Network
 from everyway.language.node import Process
 from everyway.language.shared import Shared
@@ -70,8 +69,7 @@ def _has_late_timeouts_and_restarts(subject: Subject) -> bool:
     system = subject.system
     return (
         _has_restarts(subject)
-        and system.timeouts is Timeouts.LATE
-        and any(handlers_for(kind, Occasion.TIMEOUT) for kind in system.node_classes)
+        and system.has_late_timeouts
         and (system.networks != {Network.SET} or Process in subject.classes)
     )
 

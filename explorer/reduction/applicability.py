@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from everyway.explorer.novelty.strategy import has_late_timeouts
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.faults import Faults
 from everyway.language.network import Network
@@ -39,10 +38,10 @@ def _obstacle(system: System, network: Network, kinds: set[PropertyKind], faults
     if network is Network.SET:
         # Sending a message that is in the set already changes nothing, so it would not delay a timeout.
         return (
-            "late timeouts on a set network depend on every message sent" if has_late_timeouts(system) else ""
+            "late timeouts on a set network depend on every message sent" if system.has_late_timeouts else ""
         )
     if PropertyKind.EVERY_STEP in kinds:
         return "a step property sees the deliveries of ignored messages"
-    if has_late_timeouts(system) and (faults.premature or system.clocked):
+    if system.has_late_timeouts and (faults.premature or system.clocked):
         return "a timeout can be premature while an ignored message is in flight"
     return ""
