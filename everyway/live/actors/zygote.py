@@ -17,6 +17,7 @@ from ..connection_log import Inherited, open_sockets
 from ..scenario import Scenario
 from ..shim import load_shim
 from .child import Child
+from .identifiers import replace_libuuid
 from .shared_memory import SharedMemoryGuard
 
 
@@ -58,6 +59,7 @@ def _serve(
     signal.pthread_sigmask(signal.SIG_SETMASK, [])
     signal.set_wakeup_fd(-1)
     sys.dont_write_bytecode = True
+    replace_libuuid()
     os.environ["no_proxy"] = os.environ["NO_PROXY"] = "127.0.0.1,localhost"
     null, adopted, foreign = os.open(os.devnull, os.O_RDWR), [], []
     os.dup2(null, 0)
