@@ -27,9 +27,9 @@ from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.vacuity import assumptions, notices
+from everyway.inspection.places import forbid_exit
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
-from everyway.support.errors import forbid_exit
 from everyway.support.naming import counted
 from everyway.support.printable import printable_lines
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration

@@ -15,8 +15,9 @@ from typing import Any, NoReturn, overload
 
 from attrs import field, frozen
 
+from everyway.inspection.places import origin
 from everyway.language.node import Node
-from everyway.support.errors import EverywayError, ModelError, origin
+from everyway.support.errors import EverywayError, ModelError
 from everyway.support.naming import function_name
 
 Predicate = Callable[..., Any]

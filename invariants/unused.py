@@ -12,9 +12,12 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from everyway.inspection.ownership import (
+    Owner,
+    owner_of_file,
+)
 from everyway.language.declaration import call_declaration
 from everyway.language.finding import Finding
-from everyway.language.purity.model_code import is_installed, is_trusted
 from everyway.language.system import System
 from everyway.support.errors import EverywayError
 
@@ -59,7 +62,7 @@ def _modules_of(kind: type) -> Iterator[ModuleType]:
 def _is_users_module(name: str) -> bool:
     module = sys.modules.get(name)
     file = vars(module).get("__file__") if type(module) is ModuleType else None
-    return isinstance(file, str) and not is_trusted(name) and not is_installed(name, file)
+    return isinstance(file, str) and owner_of_file(file, name) is Owner.USER
 
 
 def _listed(model: Any) -> list[Property]:

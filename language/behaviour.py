@@ -19,7 +19,8 @@ import attrs
 from attrs import evolve, field, frozen
 from attrs.exceptions import FrozenInstanceError
 
-from everyway.support.errors import EverywayError, ModelError, PlacedError, did_you_mean, origin
+from everyway.inspection.places import origin
+from everyway.support.errors import EverywayError, ModelError, PlacedError, did_you_mean
 from everyway.support.naming import enumerated, order_key, shown
 
 from .action import Action, Kind

@@ -7,7 +7,8 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.support.errors import EverywayError, ModelError, origin
+from everyway.inspection.places import origin
+from everyway.support.errors import EverywayError, ModelError
 
 
 @frozen

@@ -11,7 +11,8 @@ from typing import Any
 
 import attrs
 
-from everyway.support.errors import EverywayError, ModelError, UsageError, place_in_model
+from everyway.inspection.places import place_in_model
+from everyway.support.errors import EverywayError, ModelError, UsageError
 
 _declared: set[type] = set()
 """Classes already checked."""

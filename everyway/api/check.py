@@ -29,7 +29,7 @@ from everyway.explorer.implicit import is_implicit, reported
 from everyway.explorer.purity import UNCONFIRMED, Purity
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.time_limit import TimeLimit
-from everyway.support.errors import forbid_exit
+from everyway.inspection.places import forbid_exit
 from everyway.support.quantity import Count, parse_count
 
 from .report import Report

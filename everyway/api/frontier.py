@@ -15,8 +15,8 @@ from everyway.explorer import Statistics
 from everyway.explorer.check import Properties, as_system
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
+from everyway.inspection.places import forbid_exit
 from everyway.language import Fairness, Faults, Model, Network, Timeouts, UsageError
-from everyway.support.errors import forbid_exit
 from everyway.support.quantity import Duration, Size, parse_count, parse_duration, parse_size
 
 from .signals import interruptible

@@ -13,8 +13,11 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
+from everyway.inspection.ownership import (
+    unload_shadowing_module,
+)
+from everyway.inspection.places import place_in_model
 from everyway.language import ModelError, UsageError, did_you_mean
-from everyway.support.errors import place_in_model
 
 MODULE_PREFIX = "everyway_model_"
 """Prefix for the module name of a file whose own name is taken or is not an identifier."""
@@ -78,7 +81,7 @@ def _first_on_the_path(folder: Path) -> Iterator[None]:
         for name in [name for name in sys.modules if name not in loaded and "." not in name]:
             file = Path(getattr(sys.modules[name], "__file__", None) or "")
             if folder in file.parents and _shadows_module(name, file):
-                del sys.modules[name]
+                unload_shadowing_module(name)
     if place not in sys.path:
         sys.path.append(place)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import signal
-import sys
 import threading
 import time
 import traceback
@@ -11,7 +10,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from itertools import takewhile
 from types import FrameType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
+
+from everyway.inspection.ownership import (
+    Owner,
+    owner_of,
+)
 
 if TYPE_CHECKING:
     from everyway.explorer import ProgressCallback, Statistics
@@ -22,13 +26,6 @@ FORCED_EXIT_SECONDS = 10
 """Seconds after a signal at which the program is interrupted anyway, in case the search never sees the flag."""
 UNINTERRUPTIBLE_MODULES = ("everyway.explorer.tables.", "everyway.explorer.large.")
 """Modules that the forced exit waits for: indexing and saving a billion states takes minutes."""
-HELPER_MODULES = (
-    "numpy.",
-    "psutil.",
-    "everyway.explorer.",
-    *(f"{name}." for name in sys.stdlib_module_names),
-)
-"""Modules that the forced exit also waits for, if one of ``UNINTERRUPTIBLE_MODULES`` called them."""
 _last_signal_time = -SIGNAL_DEBOUNCE_SECONDS
 """The ``time.monotonic()`` value of the last signal."""
 
@@ -41,11 +38,18 @@ def interrupt(number: int, frame: FrameType | None) -> None:
 
 def _force_exit(number: int, frame: FrameType | None) -> None:
     """Raise ``KeyboardInterrupt``, unless the engine is busy ending its search."""
-    modules = (f"{caller.f_globals.get('__name__')}." for caller, _ in traceback.walk_stack(frame))
-    busy = takewhile(lambda name: name.startswith(HELPER_MODULES), modules)
-    if not any(name.startswith(UNINTERRUPTIBLE_MODULES) for name in busy):
+    modules = (caller.f_globals for caller, _ in traceback.walk_stack(frame))
+    busy = takewhile(_is_part_of_engine, modules)
+    if not any(str(module.get("__name__")).startswith(UNINTERRUPTIBLE_MODULES) for module in busy):
         raise KeyboardInterrupt
     signal.alarm(FORCED_EXIT_SECONDS)
+
+
+def _is_part_of_engine(module: dict[str, Any]) -> bool:
+    name = str(module.get("__name__"))
+    if name.startswith("everyway."):
+        return name.startswith(("everyway.explorer.", "everyway.inspection."))
+    return owner_of(module, ["numpy", "psutil"]) is Owner.RUNTIME
 
 
 def _is_duplicate_signal() -> bool:

@@ -12,8 +12,8 @@ from everyway.explorer.check import Properties
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import reported
 from everyway.explorer.purity import Purity
+from everyway.inspection.places import forbid_exit
 from everyway.language import UsageError
-from everyway.support.errors import forbid_exit
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .check import findings

@@ -12,9 +12,9 @@ import attrs
 import typer
 from typer.core import TyperCommand
 
+from everyway.inspection.places import forbid_exit, place_in_model
 from everyway.language import EverywayError
 from everyway.reports.exit_codes import USAGE_ERROR
-from everyway.support.errors import forbid_exit, place_in_model
 from everyway.support.printable import printable_lines
 
 from .options import normalize_choices, validate_options

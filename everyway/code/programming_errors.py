@@ -9,7 +9,8 @@ from functools import lru_cache
 from pathlib import Path
 from types import FrameType
 
-from everyway.inspection.ownership import Owner, owner_of, place_of
+from everyway.inspection.ownership import Owner, owner_of
+from everyway.inspection.places import place_of
 
 PROGRAMMING_ERRORS = (
     TypeError,

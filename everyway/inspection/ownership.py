@@ -1,21 +1,24 @@
-"""Classifies modules as the user's code, an installed package, or part of the runtime."""
+"""Decides whether code is the user's, an installed package's, or part of the runtime.
+
+The location of the file decides, because a user's module may have the name of a standard one. Code of unknown origin
+counts as the user's, so that it is checked.
+"""
 
 from __future__ import annotations
 
 import os
-import site
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Mapping
 from enum import Enum
 from functools import cache
 from pathlib import Path
-from types import FrameType
+from types import ModuleType
 from typing import Any
 
-_TOOLS = frozenset(
-    {"everyway", "attr", "attrs", "_pytest", "pytest", "pluggy", "hypothesis", "coverage", "debugpy"}
-)
-"""Packages that run the check. Their state is not part of the memory of a process under test."""
+_TOOLS = frozenset({"attr", "attrs", "_pytest", "pytest", "pluggy", "hypothesis", "coverage", "debugpy"})
+"""Installed packages that run the check."""
+_STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
+_shadowing_modules: dict[str, ModuleType] = {}
 
 
 class Owner(Enum):
@@ -23,56 +26,76 @@ class Owner(Enum):
 
     USER = "user"
     LIBRARY = "library"
+    """An installed package."""
     RUNTIME = "runtime"
     """The standard library, everyway and the test runner."""
 
 
-def owner_of(namespace: Mapping[str, Any]) -> Owner:
-    """Return the owner of a module, given its global variables."""
-    return _owner(str(namespace.get("__name__")), namespace.get("__file__") or "")
+def owner_of(namespace: Mapping[str, Any], trusted: Collection[str] = ()) -> Owner:
+    """Return the owner of a module, given its global variables.
+
+    Args:
+        namespace: such as a frame's ``f_globals`` or a function's ``__globals__``.
+        trusted: further installed packages that count as part of the runtime.
+    """
+    name = str(namespace.get("__name__"))
+    owner = owner_of_file(namespace.get("__file__") or "", name)
+    return Owner.RUNTIME if owner is Owner.LIBRARY and name.partition(".")[0] in trusted else owner
 
 
 def owner_of_class(kind: type) -> Owner:
     """Return the owner of the module that defines a class."""
-    name = str(getattr(kind, "__module__", "builtins"))
-    return _owner(name, getattr(sys.modules.get(name), "__dict__", {}).get("__file__") or "")
+    return owner_of(namespace_of(kind))
 
 
 @cache
-def _owner(name: str, file: str) -> Owner:
-    package = name.partition(".")[0]
-    if package in _TOOLS or (name.startswith("namedtuple_") and not file):
+def owner_of_file(file: str, module: str = "") -> Owner:
+    """Return the owner of a file. The module's name, if known, identifies code that has no source file."""
+    package = module.partition(".")[0]
+    if package == "everyway" or file.startswith(("<frozen ", "<attrs ")):
         return Owner.RUNTIME
-    if file.startswith((*site.getsitepackages(), site.getusersitepackages())) or "site-packages" in file:
-        return Owner.LIBRARY
-    is_standard = not file.endswith(".py") or file.startswith(os.path.dirname(os.__file__))
-    return Owner.RUNTIME if package in sys.stdlib_module_names and is_standard else Owner.USER
+    if not file:
+        is_runtime = (
+            package in sys.stdlib_module_names or package in _TOOLS or module.startswith("namedtuple_")
+        )
+        return Owner.RUNTIME if is_runtime else Owner.USER
+    if not module and any(map(Path(file).resolve().is_relative_to, _own_folders())):
+        return Owner.RUNTIME
+    parts = Path(file).parts
+    for index, part in enumerate(parts[:-1]):
+        if part in ("site-packages", "dist-packages"):
+            return Owner.RUNTIME if parts[index + 1] in _TOOLS else Owner.LIBRARY
+    is_extension = package in sys.stdlib_module_names and not file.endswith(".py")
+    return Owner.RUNTIME if is_extension or file.startswith(_STANDARD_LIBRARY) else Owner.USER
 
 
-def place_of(frame: FrameType, line: int | None = None) -> str:
-    """Return a frame's file and line as text."""
-    return f"{Path(frame.f_code.co_filename).name}, line {line or frame.f_lineno}"
+@cache
+def _own_folders() -> list[Path]:
+    """Return everyway's folders and files. In a checkout, some are links to folders outside of the package."""
+    return [one.resolve() for one in Path(__file__).parent.parent.iterdir()]
 
 
-def calling_place(frame: FrameType | None) -> str:
-    """Return the innermost line of the user's code on the stack of a running task; else that of a library."""
-    frames = list(_task_frames(frame))
-    for owner in (Owner.USER, Owner.LIBRARY):
-        for one in frames:
-            if owner_of(one.f_globals) is owner:
-                return place_of(one)
-    return "the code"
+def unload_shadowing_module(name: str) -> None:
+    """Remove a user's module from ``sys.modules`` because it hides another one, and remember it for ``find_module``."""
+    _shadowing_modules[name] = sys.modules.pop(name)
 
 
-def calling_library(frame: FrameType | None) -> str:
-    """Return the installed package that is running, if the innermost code under test is not the user's."""
-    for one in _task_frames(frame):
-        if (owner := owner_of(one.f_globals)) is not Owner.RUNTIME:
-            return str(one.f_globals["__name__"]).partition(".")[0] if owner is Owner.LIBRARY else ""
-    return ""
+def loaded_modules() -> dict[str, Any]:
+    """Return the loaded modules by name, as the user's code sees them."""
+    return sys.modules | _shadowing_modules
 
 
-def _task_frames(frame: FrameType | None) -> Iterable[FrameType]:
-    while frame is not None and frame.f_globals.get("__name__") != "everyway.language.behaviour":
-        yield frame
-        frame = frame.f_back
+def find_module(name: str) -> ModuleType | None:
+    """Return the loaded module that the user's code knows under a name."""
+    return _shadowing_modules.get(name) or sys.modules.get(name)
+
+
+def namespace_of(kind: Any) -> Mapping[str, Any]:
+    """Return the global variables of the module that defines a class or a function."""
+    name = getattr(kind, "__module__", "builtins")
+    if not isinstance(name, str | None):  # some classes of extension modules have a descriptor there
+        name = "builtins"
+    module = sys.modules.get(name or "")
+    if name in _shadowing_modules and getattr(module, kind.__name__, None) is not kind:
+        module = _shadowing_modules[name]
+    return getattr(module, "__dict__", None) or {"__name__": name}

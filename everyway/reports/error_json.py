@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from everyway.api.histories.errors import HistoryError
+from everyway.inspection.places import place_in_model
 from everyway.language import EverywayError, Model, Node
-from everyway.support.errors import place_in_model
 
 SCHEMA = "everyway-error/1"
 _LINE = re.compile(r"([\w.-]+\.py)(?:, line | has a syntax error in line )(\d+)")

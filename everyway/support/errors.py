@@ -1,13 +1,9 @@
-"""The errors that everyway reports to users, and helpers that locate them in a model's source."""
+"""The errors that everyway reports to users."""
 
 from __future__ import annotations
 
 import difflib
-import sys
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
-from pathlib import Path
-from types import FrameType
+from collections.abc import Iterable
 
 from .printable import printable_lines
 
@@ -61,49 +57,3 @@ def did_you_mean(wrong: str, known: Iterable[str]) -> str:
         return ""
     original = next(name for name in names if name.lower() == near[0])
     return f" Did you mean '{original}'?"
-
-
-@contextmanager
-def forbid_exit() -> Iterator[None]:
-    """Convert ``sys.exit()`` in a model to ``ModelError``, because its exit code would be mistaken for a verdict."""
-    try:
-        yield
-    except SystemExit as error:
-        place = place_in_model(error)
-        if not place:
-            raise
-        raise ModelError(
-            f"{place}: the model ends the program (SystemExit: {error.code}), which would be mistaken for a verdict.\n"
-            f"Raise another exception if something is wrong; a handler that has nothing to do returns None."
-        ) from error
-
-
-def place_in_model(error: BaseException) -> str:
-    """Return the file, line and function of the model where an error arose; empty if it arose in everyway."""
-    ours = {"everyway", "typer", "click", "rich", "attr", "attrs", *sys.stdlib_module_names}
-    trace = error.__traceback__
-    place = ""
-    while trace is not None:
-        code = trace.tb_frame.f_code
-        if str(trace.tb_frame.f_globals.get("__name__", "")).partition(".")[0] not in ours:
-            place = f"{Path(code.co_filename).name}, line {trace.tb_lineno}, in {code.co_qualname}"
-        trace = trace.tb_next
-    return place
-
-
-def origin(error: BaseException) -> str:
-    """Return the file and line where an error was raised; for a missing attribute, where it was accessed."""
-    trace = error.__traceback__
-    while trace and trace.tb_next and not _looks_up_attribute(trace.tb_next.tb_frame):
-        trace = trace.tb_next
-    return (
-        f"{Path(trace.tb_frame.f_code.co_filename).name}, line {trace.tb_lineno}"
-        if trace
-        else "unknown place"
-    )
-
-
-def _looks_up_attribute(frame: FrameType) -> bool:
-    """Return whether a frame is that of one of our own ``__getattr__`` methods."""
-    module = str(frame.f_globals.get("__name__"))
-    return frame.f_code.co_name == "__getattr__" and module.startswith("everyway.")

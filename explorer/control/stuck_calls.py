@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Sequence
 from pathlib import Path
 from types import FrameType
 
+from everyway.inspection.ownership import (
+    Owner,
+    owner_of,
+)
+
 STUCK_SECONDS = 1.0
 """A call is stuck if it has run this long, or for half of the time since the first sample."""
-_NOT_MODELS = frozenset({"everyway", "attr", "attrs", "numpy", *sys.stdlib_module_names})
 
 
 class CallSampler:
@@ -39,5 +42,5 @@ def _is_of_model(frame: FrameType) -> bool:
     module = str(frame.f_globals.get("__name__"))
     return (
         module.startswith(("everyway.models.", "everyway.claims."))
-        or module.partition(".")[0] not in _NOT_MODELS
+        or owner_of(frame.f_globals, ["numpy"]) is not Owner.RUNTIME
     )

@@ -7,9 +7,7 @@ from __future__ import annotations
 
 import importlib
 import pickle
-import site
 import sys
-import sysconfig
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Executor, Future
@@ -19,6 +17,12 @@ from typing import Any, TypeVar
 
 from attrs import frozen
 
+from everyway.inspection.ownership import (
+    Owner,
+    loaded_modules,
+    owner_of,
+    owner_of_class,
+)
 from everyway.language import UsageError
 
 Result = TypeVar("Result")
@@ -108,33 +112,19 @@ def sources_of(kind: type) -> Mapping[str, str]:
     """
     module = sys.modules.get(kind.__module__)
     file = getattr(module, "__file__", None)
-    installed = _installation_folders()
-
-    def is_own(name: str, place: Path) -> bool:
-        is_ours = name.partition(".")[0] == "everyway"
-        is_in_packages = not {"site-packages", "dist-packages"}.isdisjoint(place.parts)
-        return not (is_ours or is_in_packages or any(map(place.resolve().is_relative_to, installed)))
-
-    if file is None or not is_own(kind.__module__, Path(file)):
+    if file is None or owner_of_class(kind) is not Owner.USER:
         return {}
     folder = Path(file).parents[kind.__module__.count(".") + (Path(file).name == "__init__.py")]
     found = {}
-    for name, module in list(sys.modules.items()):
+    for name, module in loaded_modules().items():
         place = Path(getattr(module, "__file__", None) or "")
-        if place.suffix == ".py" and folder in place.parents and is_own(name, place):
+        if place.suffix == ".py" and folder in place.parents and owner_of(vars(module)) is Owner.USER:
             inside = "/__init__.py" if place.name == "__init__.py" else ".py"
             found[name.replace(".", "/") + inside] = place.read_text(encoding="utf-8")
     # Replacing the main program would break the worker.
     return {
         place: source for place, source in found.items() if place not in ("__main__.py", "__mp_main__.py")
     }
-
-
-def _installation_folders() -> set[Path]:
-    """Return the folders of the standard library and of installed packages."""
-    paths = sysconfig.get_paths()
-    folders = [paths[name] for name in ("stdlib", "platstdlib", "purelib", "platlib")]
-    return {Path(one).resolve() for one in (*folders, *site.getsitepackages(), site.getusersitepackages())}
 
 
 def run_with_sources(sources: Mapping[str, str], call: bytes) -> Any:

@@ -23,8 +23,9 @@ from everyway.explorer.executors.cancellation import (
 from everyway.explorer.frontier.novelty_schedule import Attempt
 from everyway.explorer.provenance.inputs import recording_inputs
 from everyway.explorer.time_limit import ProgressCallback
+from everyway.inspection.places import forbid_exit
 from everyway.language import EverywayError, Faults
-from everyway.support.errors import UndeclaredFieldError, forbid_exit
+from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker, Result
 from .diagram_checks import check_with_diagrams

@@ -10,14 +10,18 @@ from __future__ import annotations
 import functools
 import hashlib
 import os
-import site
 import sys
-import sysconfig
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from types import FrameType
 from typing import Any
+
+from everyway.inspection.ownership import (
+    Owner,
+    owner_of,
+    owner_of_file,
+)
 
 Inputs = dict[str, str]
 """The digest of each input, by its path as it was opened, or by ``$NAME`` for an environment variable."""
@@ -25,7 +29,6 @@ Inputs = dict[str, str]
 ABSENT, UNSTABLE = "absent", "changed during the search"
 _EVENTS = frozenset({"open", "os.listdir", "os.scandir", "sqlite3.connect", "exec"})
 _MODEL_CALLERS = (
-    "everyway.support.",
     "everyway.inspection.",
     "everyway.language.",
     "everyway.invariants.",
@@ -80,18 +83,6 @@ def digest_input(name: str) -> str:
         return ABSENT
 
 
-@functools.cache
-def is_installed(file: str) -> bool:
-    """Return whether a file belongs to the standard library or to an installed package."""
-    return file.startswith("<frozen") or any(map(Path(file).resolve().is_relative_to, _library_folders()))
-
-
-@functools.cache
-def _library_folders() -> list[Path]:
-    folders = [sysconfig.get_path(kind) for kind in ("purelib", "platlib", "stdlib")]
-    return [Path(one).resolve() for one in (*folders, *site.getsitepackages(), site.getusersitepackages())]
-
-
 def _digest_text(text: str) -> str:
     return hashlib.blake2b(text.encode(errors="surrogatepass"), digest_size=16).hexdigest()
 
@@ -110,7 +101,7 @@ def _recorded_getenv(environment: Any, name: Any) -> Any:
 
 @functools.cache
 def _install_audit_hook() -> None:
-    _library_folders()  # now, because this reads the environment and would recurse within a hook
+    owner_of_file(__file__)  # now, because the first call lists a folder and would recurse within a hook
     sys.addaudithook(_audit)
 
 
@@ -122,7 +113,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         return
     if event == "exec":  # a module that is imported by a computed name, or run by its path
         file = getattr(target, "co_filename", "")
-        is_module = file.endswith(".py") and not is_installed(file) and not is_own(file)
+        is_module = file.endswith(".py") and owner_of_file(file) is Owner.USER
         if is_module and _is_model_reading(caller, through_imports=True):
             _record(file)
     elif isinstance(target, (str, bytes, os.PathLike)):
@@ -138,13 +129,6 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
             _record(os.path.join(os.curdir, path) if path.startswith("$") else path)
 
 
-def is_own(file: str) -> bool:
-    """Return whether a file is everyway's; in a checkout, the package's folders are links."""
-    package = Path(sys.modules["everyway"].__path__[0])
-    path = Path(file).resolve()
-    return any(path.is_relative_to(one.resolve()) for one in package.iterdir())
-
-
 def _is_model_reading(frame: FrameType | None, *, through_imports: bool = False) -> bool:
     """Return whether a frame runs on behalf of the model's code, rather than of everyway or of a library's import."""
     has_user_frame = has_library_frame = False
@@ -154,10 +138,9 @@ def _is_model_reading(frame: FrameType | None, *, through_imports: bool = False)
             return (has_user_frame or has_library_frame) and module.startswith(_MODEL_CALLERS)
         if file.startswith("<frozen importlib") and not (has_user_frame or through_imports):
             return False
-        if not is_installed(file):
-            has_user_frame = True
-        elif module.partition(".")[0] not in sys.stdlib_module_names:
-            has_library_frame = True
+        owner = owner_of(frame.f_globals)
+        has_user_frame |= owner is Owner.USER
+        has_library_frame |= owner is Owner.LIBRARY
         frame = frame.f_back
     return False
 

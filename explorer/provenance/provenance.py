@@ -20,6 +20,12 @@ import attrs
 import numpy as np
 from attrs import define, field
 
+from everyway.inspection.ownership import (
+    Owner,
+    find_module,
+    loaded_modules,
+    owner_of_file,
+)
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language.declaration import call_declaration
@@ -30,7 +36,7 @@ from everyway.support.printable import printable
 
 from .corrections import REVISION
 from .fingerprint import Constants
-from .inputs import Inputs, digest_input, is_installed, is_own, merge_inputs, recording_inputs
+from .inputs import Inputs, digest_input, merge_inputs, recording_inputs
 from .sources import digest, is_support, model_files, own_digest, package_digests
 
 RESTARTED = "restarted"
@@ -190,21 +196,17 @@ def _is_users(module_path: str) -> bool:
 def _is_users_module(tops: set[str], name: str, file: str) -> bool:
     """Return whether a module is the user's: not installed, or in the same package as the model."""
     top = name.partition(".")[0]
-    file = getattr(sys.modules.get(name), "__file__", None) or file
-    if top == "everyway" or name == "builtins":
-        return False
-    return top in tops or (not is_installed(file) if file else not is_support(top))
+    file = getattr(find_module(name), "__file__", None) or file
+    return top in tops or owner_of_file(file, name) is Owner.USER
 
 
 def _loaded_modules(folder: str) -> Inputs:
     """Return the digests of the user's modules that are currently imported from a folder."""
-    files = (str(getattr(module, "__file__", "")) for module in list(sys.modules.values()))
+    files = (str(getattr(module, "__file__", "")) for module in loaded_modules().values())
     return {
         file: digest_input(file)
         for file in files
-        if file.endswith(".py")
-        and Path(file).is_relative_to(folder)
-        and not (is_installed(file) or is_own(file))
+        if file.endswith(".py") and Path(file).is_relative_to(folder) and owner_of_file(file) is Owner.USER
     }
 
 

@@ -13,12 +13,16 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from everyway.inspection.ownership import (
+    Owner,
+    find_module,
+    owner_of,
+    owner_of_file,
+)
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language.shared import Shared
 from everyway.language.system import System
-
-from .inputs import is_installed
 
 _OWN_FOLDERS = ("support", "inspection", "postgres", "language", "invariants", "explorer", "models", "code")
 _SUPPORT = frozenset({"everyway", "attr", "attrs", "numpy", "pytest", "_pytest", "typing_extensions"})
@@ -66,7 +70,7 @@ def package_digests(modules: Iterable[str], files: Mapping[str, Path]) -> dict[s
     digests = {}
     for package in sorted({name.partition(".")[0] for name in (*modules, *imported)}):
         path = None if is_support(package) else _file_of(package)
-        if path is not None and is_installed(str(path)):
+        if path is not None and owner_of_file(str(path), package) is not Owner.USER:
             members = sorted(path.parent.rglob("*.py")) if path.name == "__init__.py" else [path]
             digests[package] = hashlib.blake2b("".join(map(digest, members)).encode()).hexdigest()
     return digests
@@ -140,8 +144,9 @@ def _imported(name: str, path: Path) -> Iterator[tuple[str, Path]]:
 
 def _file_of(name: str) -> Path | None:
     """Return a module's source file, or None if there is no such module or it has no source."""
-    place = getattr(sys.modules.get(name), "__file__", None)
-    if place is None and name not in sys.modules and _is_outside_stdlib(name):
+    module = find_module(name)
+    place = getattr(module, "__file__", None)
+    if module is None and not is_support(name.partition(".")[0]):
         try:
             found = importlib.util.find_spec(name)
         except (ImportError, ValueError, AttributeError):
@@ -150,20 +155,16 @@ def _file_of(name: str) -> Path | None:
     return Path(place) if place and place.endswith(".py") and Path(place).is_file() else None
 
 
-def _is_outside_stdlib(name: str) -> bool:
-    return name.partition(".")[0] not in sys.stdlib_module_names
-
-
 def _is_foreign(name: str, path: Path) -> bool:
     """Return whether a module belongs to everyway, one of its dependencies, or the standard library."""
-    root = name.partition(".")[0]
-    return root == "everyway" or (is_support(root) and is_installed(str(path)))
+    return owner_of({"__name__": name, "__file__": str(path)}, _SUPPORT) is Owner.RUNTIME
 
 
 def _is_model_module(name: str, path: Path, roots: set[str]) -> bool:
     """Return whether an imported module is part of the model. An installed one is, only if it is in the model's
     package."""
-    return not _is_foreign(name, path) and (name.partition(".")[0] in roots or not is_installed(str(path)))
+    is_in_model = name.partition(".")[0] in roots and not _is_foreign(name, path)
+    return is_in_model or owner_of_file(str(path), name) is Owner.USER
 
 
 def _as_path(name: str, path: Path) -> str:

@@ -11,11 +11,9 @@ from __future__ import annotations
 
 import functools
 import inspect
-import os
-import site
 import sys
 import threading
-from collections.abc import Callable, Iterable, Iterator, MutableMapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
 from contextlib import contextmanager, nullcontext
 from enum import Enum
 from types import CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
@@ -34,6 +32,11 @@ from everyway.inspection.contents import (
     snapshot,
 )
 from everyway.inspection.factories import default_factories
+from everyway.inspection.ownership import (
+    Owner,
+    namespace_of,
+    owner_of_file,
+)
 from everyway.inspection.references import Reference, all_references, references_of
 from everyway.language.model import Model
 from everyway.language.node import Node
@@ -98,12 +101,12 @@ class ModelCode:
         roots = list(roots)
         self._runs_production_code = any(isinstance(root, Node) and root._runs() for root in roots)
         """Cached functions of production code may open resources, so they are not run a second time."""
-        # The roots' packages count as model code even if installed, or named like a standard module. Partials and
-        # built-in methods do not identify such a package.
+        # The roots' packages count as model code even if installed. Partials and built-in methods do not identify
+        # such a package.
         owners = [root for root in roots if type(root) is MethodType or is_code(root)]
         self._packages = {(getattr(root, "__module__", None) or "").partition(".")[0] for root in owners}
         self._packages.discard("builtins")
-        self._model_modules: dict[str | None, bool] = {}
+        self._model_modules: dict[tuple[str, str], bool] = {}
         for root in roots:
             self._add_root(root)
         self._record_variables()
@@ -169,18 +172,16 @@ class ModelCode:
 
     def is_model_type(self, kind: type) -> bool:
         """Return whether the attributes of a class's instances count as the model's data."""
-        return kind in (SimpleNamespace, threading.local) or self._is_model_module(kind.__module__)
+        return kind in (SimpleNamespace, threading.local) or self._is_model_namespace(namespace_of(kind))
 
     def _add_callee(self, callee: Any) -> bool:
         """Add a function or class of the model that is being called; return whether it is new."""
         code = callee.__func__ if type(callee) is MethodType else callee
         code = code if issubclass(type(code), (FunctionType, type)) else type(code)
         # Nested functions are created on every call, from code that is already instrumented.
-        if (
-            id(code) in self._seen
-            or "<locals>" in code.__qualname__
-            or not self._is_model_module(code.__module__)
-        ):
+        if id(code) in self._seen or "<locals>" in code.__qualname__:
+            return False
+        if not self._is_model_namespace(namespace_of(code)):
             return False
         self._visit(code)
         return True
@@ -210,18 +211,17 @@ class ModelCode:
                 value = variable.get()
                 variable.first, variable.text = snapshot(value, self.is_model_type), _describe(value)
 
-    def _is_model_module(self, module: object) -> bool:
+    def _is_model_namespace(self, namespace: Mapping[str, Any]) -> bool:
         """Return whether a module is part of the model, not of Python, everyway or an installed package."""
-        if not isinstance(module, str | None):  # some classes of extension modules have a descriptor there
-            return False
-        if module not in self._model_modules:
-            file = getattr(sys.modules.get(module or ""), "__file__", None) or ""
-            self._model_modules[module] = self._is_model_file(module or "", file)
-        return self._model_modules[module]
+        key = str(namespace.get("__name__")), namespace.get("__file__") or ""
+        if key not in self._model_modules:
+            self._model_modules[key] = self._is_model_file(*key)
+        return self._model_modules[key]
 
     def _is_model_file(self, module: str, file: str) -> bool:
-        is_in_root_package = module.partition(".")[0] in self._packages
-        return not is_trusted(module) and (is_in_root_package or not is_installed(module, file))
+        if f"{module}.".startswith(tuple(f"{trusted}." for trusted in TRUSTED)):
+            return False
+        return module.partition(".")[0] in self._packages or owner_of_file(file, module) is Owner.USER
 
     # Collecting functions and variables.
 
@@ -266,12 +266,12 @@ class ModelCode:
             # A library's wrapper holds the wrapped function in an attribute or in its closure.
             return [*vars(thing).values(), *map(_content_of, thing.__closure__ or ())]
         if issubclass(kind, type):
-            if not self._is_model_module(thing.__module__):
-                return [base for base in thing.__mro__ if self._is_model_module(base.__module__)]
+            if not self._is_model_namespace(namespace_of(thing)):
+                return [base for base in thing.__mro__ if self._is_model_namespace(namespace_of(base))]
             self._add_class(thing)
             return [*thing.__mro__, kind, *_field_functions(thing)]
         if issubclass(kind, ModuleType):
-            if self._is_model_module(thing.__name__):
+            if self._is_model_namespace(vars(thing)):
                 for reference in all_references(vars(thing)):
                     self._add_reference(reference, f"the module {thing.__name__}")
             return []
@@ -301,7 +301,7 @@ class ModelCode:
             or code.co_qualname.startswith("__create_fn__")  # dataclasses
             or (code.co_filename == "<string>" and str(module).startswith("namedtuple_"))
         )
-        return not is_generated and self._is_model_module(module)
+        return not is_generated and self._is_model_namespace(function.__globals__)
 
     def _add_function(self, function: FunctionType) -> None:
         self.functions[function] = None
@@ -370,24 +370,6 @@ class ModelCode:
         if may_be_rebound or not is_code(value):
             self.variables.setdefault(key, Variable(where, get, put)).used_by[by] = None
         self._values.append(value)
-
-
-def is_trusted(module: str) -> bool:
-    """Return whether a module belongs to one of the ``TRUSTED`` packages."""
-    return any(f"{module}.".startswith(f"{trusted}.") for trusted in TRUSTED)
-
-
-def is_installed(module: str, file: str) -> bool:
-    """Return whether a module is part of Python or of an installed package."""
-    return module.partition(".")[0] in sys.stdlib_module_names or file.startswith(_installed())
-
-
-@functools.cache
-def _installed() -> tuple[str, ...]:
-    return (
-        os.path.dirname(os.__file__),
-        *site.getsitepackages(),
-    )  # sysconfig is 8 ms slower
 
 
 def _is_constant(value: Any) -> bool:

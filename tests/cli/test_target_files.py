@@ -112,3 +112,44 @@ def test_a_parameter_without_a_default_must_be_given(everyway, tmp_path):
     assert everyway.complaint("show", path) == expected
     assert everyway("check", path, "--size", "3").exit_code == 0
     assert "(whole number; must be given)" in everyway("check", path, "--help").stdout
+
+
+HELPERS = {
+    "function": ("import random\n\ndef is_lost():\n    return random.random() < 1e-9\n", "random.random()"),
+    "class": (
+        "class Counter:\n    calls = []\n\ndef is_lost():\n    Counter.calls.append(1)\n    return False\n",
+        "the attribute 'calls' of the class Counter changed",
+    ),
+}
+SENDER = """
+from attrs import frozen
+from everyway import Node, Protocol, choice, durable
+from {module} import is_lost
+
+@frozen
+class Sender(Node):
+    state: str = durable("new")
+
+    @choice
+    def deliver(self):
+        return self.become(state="lost" if is_lost() else "delivered")
+
+class Mail(Protocol):
+    def nodes(self):
+        return {{"s": Sender()}}
+"""
+
+
+@pytest.mark.parametrize("helper", HELPERS)
+@pytest.mark.parametrize("module", ["postbox", "mailbox", "sched"])
+def test_a_helper_is_checked_for_purity_whatever_its_file_is_called(
+    everyway, tmp_path, monkeypatch, module, helper
+):
+    monkeypatch.delitem(sys.modules, module, raising=False)
+    monkeypatch.setattr("everyway.inspection.ownership._shadowing_modules", {})
+    source, error = HELPERS[helper]
+    (tmp_path / f"{module}.py").write_text(source)
+    (tmp_path / "mail.py").write_text(SENDER.format(module=module))
+    result = everyway("check", tmp_path / "mail.py", "--crashes", "0")
+    assert result.exit_code == 2
+    assert error in " ".join(result.stderr.split())

@@ -5,13 +5,11 @@ import re
 import shutil
 import sys
 import types
-from pathlib import Path
 
 import pytest
 
 from everyway import Limits, UsageError, check, climb
 from everyway.explorer.frontier.climb import stop_after
-from everyway.explorer.provenance import inputs, provenance, sources
 from everyway.explorer.provenance.fingerprint import Fingerprints
 
 MODEL = """
@@ -95,7 +93,7 @@ class Project:
     def __init__(self, folder, monkeypatch, parts):
         self.folder, self._monkeypatch = folder, monkeypatch
         (folder / "migrations").mkdir(parents=True)
-        (folder.parent / "site").mkdir()
+        (folder.parent / "site-packages").mkdir()
         defaults = {"top": "", "handler": "True", "nodes": "0", "promise": "99", "more": ""}
         (folder / "counting_model.py").write_text(MODEL.format(**defaults | parts))
         (folder / "settings.py").write_text("import os\nTOP = int(os.getenv('TOP'))\n")
@@ -110,24 +108,19 @@ class Project:
         (self.folder / "schema.sql").write_text(f"CREATE TABLE users (age INTEGER CHECK (age < {top}))")
         source = f"def top():\n    return {top}\n\nasync def work():\n    return {top}\n"
         (self.folder / "limit.py").write_text(source)
-        (self.folder.parent / "site" / "vendored.py").write_text(source)
+        (self.folder.parent / "site-packages" / "vendored.py").write_text(source)
 
     def model(self):
         """Import the model as a new process would."""
         for name in MODULES:
             sys.modules.pop(name, None)
-        self._monkeypatch.syspath_prepend(self.folder.parent / "site")
+        self._monkeypatch.syspath_prepend(self.folder.parent / "site-packages")
         self._monkeypatch.syspath_prepend(self.folder)
         return importlib.import_module("counting_model").Counting()
 
 
 @pytest.fixture
 def project(tmp_path, monkeypatch):
-    def is_installed(file, is_installed=inputs.is_installed):
-        return is_installed(file) or Path(file).parent == tmp_path / "site"
-
-    for module in (inputs, sources, provenance):
-        monkeypatch.setattr(module, "is_installed", is_installed)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
     monkeypatch.delenv("NEW", raising=False)
     yield lambda parts: Project(tmp_path / "project", monkeypatch, parts)

@@ -9,6 +9,8 @@ from everyway.models.catalogue import PLACES, model
 MACHINERY = tuple(
     f"everyway.{name}"
     for name in (
+        "support",
+        "inspection",
         "language",
         "explorer",
         "counterexamples",

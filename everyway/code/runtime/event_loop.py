@@ -16,7 +16,7 @@ from attrs import frozen
 
 from everyway.code.instants import CurrentTime, Deadline
 from everyway.code.programming_errors import origin_of
-from everyway.inspection.ownership import calling_library, calling_place
+from everyway.inspection.places import calling_library, calling_place
 from everyway.language import ModelError
 
 from .sandbox import Sandbox

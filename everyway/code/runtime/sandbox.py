@@ -25,7 +25,12 @@ from everyway.code import task_sets
 from everyway.code.choices import current_choices, use_choices
 from everyway.code.programming_errors import PROGRAMMING_ERRORS, is_caught_blindly
 from everyway.code.state.memory import Memory
-from everyway.inspection.ownership import Owner, calling_place, owner_of
+from everyway.inspection.ownership import (
+    Owner,
+    owner_of,
+    owner_of_file,
+)
+from everyway.inspection.places import calling_place
 from everyway.language import ModelError
 from everyway.language.finding import Finding
 from everyway.language.purity.determinism import _is_nondeterministic
@@ -238,10 +243,11 @@ class Sandbox:
 
     def _report_unawaited(self, coroutine: Any) -> None:
         if not self.is_closing and not self._unawaited:
-            runtime = (str(Path(__file__).parents[2]), os.path.dirname(os.__file__))
             origins = coroutine.cr_origin or ()
             places = [
-                f"{Path(file).name}, line {line}" for file, line, _ in origins if not file.startswith(runtime)
+                f"{Path(file).name}, line {line}"
+                for file, line, _ in origins
+                if owner_of_file(file) is not Owner.RUNTIME
             ]
             place = places[0] if places else calling_place(sys._getframe())
             self._unawaited = f"{place}, calls {coroutine.__qualname__.rpartition('<locals>.')[2]}()"

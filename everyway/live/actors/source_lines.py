@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import os
 import sys
-import sysconfig
 import threading
 import traceback
 from collections.abc import Iterable
 from contextvars import ContextVar
 from functools import cache
-from pathlib import Path
 from types import FrameType
 from typing import Any
 
-_NOT_USER_CODE = ("<", sysconfig.get_path("stdlib") + os.sep, str(Path(__file__).parent.parent) + os.sep)
+from everyway.inspection.ownership import (
+    Owner,
+    owner_of_file,
+)
+
 _latest_line: ContextVar[str] = ContextVar("latest_line", default="")
 """A task or greenlet that a library starts has no frame of the user's, but it inherits this variable."""
 
@@ -22,11 +24,7 @@ _latest_line: ContextVar[str] = ContextVar("latest_line", default="")
 @cache
 def is_user_code(path: str) -> bool:
     """Return whether a file belongs neither to Python nor to an installed package."""
-    return (
-        not path.startswith(_NOT_USER_CODE)
-        and "/site-packages/" not in path
-        and "/dist-packages/" not in path
-    )
+    return not path.startswith("<") and owner_of_file(path) is Owner.USER
 
 
 def innermost_user_line(frames: Iterable[tuple[FrameType, int]]) -> str:
