@@ -34,6 +34,15 @@ SEARCHES = {
         "quota-climb": "quota.py --within 60s --on 1",
         "2pc-climb": "2pc --property agreement --within 3s --on 1",
     },
+    "29bda4e": {
+        "2pc": "2pc --crashes 1 --max-states 40",
+        "faults": "3pc --participants 1 --crashes 1 --restarts 1 --partitions 1 --heals 1 --max-states 60",
+        "symmetric": "2pc --participants 3 --partitions 1 --losses 1 --max-states 60",
+        "shared": "job-table --jobs 4 --max-states 50",
+        "counters": "counters.py --max-states 10",
+        "counters-climb": "counters.py --within 60s --on 1",
+        "2pc-climb": "2pc --property agreement --max-work 1 --on 1",
+    },
 }
 REPORTED = "2pc --crashes 1 --json"
 """The release's report on this check is kept too: a resumed search must end with the same result."""
