@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Any
 
 from everyway.invariants.property import Broken, Property, PropertyKind
-from everyway.language.action import Kind
+from everyway.language.action import Action, Kind
 from everyway.language.fairness import describe_fairness
+from everyway.language.faults import FAULTS
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.world import World
@@ -44,21 +44,14 @@ def summary(
     timing: Timing | None = None,
 ) -> str:
     """Return a run's length, faults and conditions, e.g. "18 steps · 1 crash · shortest run · crashes ≤ 1"."""
-    kinds = Counter(step.kind for step in recording.steps)
-    crashes = sum(step.crashed for step in recording.steps)
-    wrong = Counter(step.kind for step in recording.steps if getattr(step.action, "is_false", False))
-    counts = (
-        (len(recording.steps), "step"),
-        (kinds[Kind.LOSS], "message lost|messages lost"),
-        (kinds[Kind.DUPLICATION], "duplicate"),
-        (crashes, "crash|crashes"),
-        (kinds[Kind.RESTART], "restart"),
-        (kinds[Kind.PARTITION], "partition"),
-        (kinds[Kind.TIMEOUT] - wrong[Kind.TIMEOUT], "timeout"),
-        (wrong[Kind.TIMEOUT], "premature timeout"),
-        (wrong[Kind.SUSPICION], "false suspicion"),
-    )
-    parts = [counted(number, *word.split("|")) for number, word in counts if number or word == "step"]
+    actions = [step.action for step in recording.steps if isinstance(step.action, Action)]
+    timeouts = sum(action.kind is Kind.TIMEOUT and not action.is_false for action in actions)
+    parts = [counted(len(recording.steps), "step")]
+    for kind in FAULTS.values():
+        if kind.name == "premature" and timeouts:
+            parts.append(counted(timeouts, "timeout"))
+        if kind.name != "heals" and (number := sum(map(kind.is_spent_by, actions))):
+            parts.append(counted(number, *kind.in_run or (kind.singular, kind.plural)))
     if loop is not None:
         bounds = f"{system.conditions}; " if isinstance(system, System) else ""
         return " · ".join([*parts, f"{bounds}{describe_fairness(system)}"])

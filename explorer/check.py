@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Literal, TypedDict, Unpack, get_args
+from typing import Any, Literal, Unpack, get_args
 
 import attrs
 from attrs import field, frozen
@@ -17,7 +17,6 @@ from everyway.invariants.property import Property, PropertyKind, no_deadlock
 from everyway.invariants.state_constraint import apply_constraints
 from everyway.language import (
     FAULT_KINDS,
-    Budget,
     Fairness,
     Faults,
     Model,
@@ -32,6 +31,7 @@ from everyway.language import (
 )
 from everyway.language.declaration import call_declaration
 from everyway.language.fairness import describe_fairness
+from everyway.language.faults import FaultKeywords
 from everyway.language.time.timing import Timing
 from everyway.support.deprecation import warn
 from everyway.support.naming import shown
@@ -54,19 +54,11 @@ Properties = Property | str | Iterable[Property | str] | None
 """Properties, or names of the model's promises. None means all its promises."""
 
 
-class SystemOptions(TypedDict, total=False):
+class SystemOptions(FaultKeywords, total=False):
     """Keyword arguments for a protocol's faults, timeouts, network and fairness. None selects the default."""
 
     faults: Faults | None
     """All fault budgets. Alternatively, pass them one by one: ``crashes=1, losses=at_most(2, Abort)``."""
-    losses: int | Budget
-    duplicates: int | Budget
-    crashes: int | Budget
-    restarts: int | Budget
-    partitions: int | Budget
-    heals: int | Budget
-    suspicions: int | Budget
-    premature: int | Budget
     timeouts: Timeouts | str | None
     """When timeouts fire: ``"late"`` (only when nothing else can happen), ``"early"`` (at any moment) or ``"never"``.
     Defaults to the protocol's setting."""

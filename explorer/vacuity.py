@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Any
 
 from attrs import frozen
@@ -10,7 +10,7 @@ from attrs import frozen
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.unused import unused_promises
 from everyway.language.action import Kind
-from everyway.language.faults import Timeouts
+from everyway.language.faults import FAULTS, Timeouts
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.network import Network
@@ -20,20 +20,9 @@ from everyway.language.system import System
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .implicit import is_implicit
-from .statistics import CountedAction, Statistics
+from .statistics import Statistics
 from .unused_names import declared_unused
 
-_SPENT_BY: dict[str, Callable[[CountedAction], bool]] = {
-    "losses": lambda action: action.kind is Kind.LOSS,
-    "duplicates": lambda action: action.kind is Kind.DUPLICATION,
-    "crashes": lambda action: action.kind is Kind.CRASH or action.crashed,
-    "restarts": lambda action: action.kind is Kind.RESTART,
-    "partitions": lambda action: action.kind is Kind.PARTITION,
-    "heals": lambda action: action.kind is Kind.HEAL,
-    "suspicions": lambda action: action.kind is Kind.SUSPICION and action.is_false,
-    "premature": lambda action: action.kind is Kind.TIMEOUT and action.is_false,
-}
-_PLURALS = {"premature": "premature timeouts"}
 AT_LEAST_ONCE_ADVICE = (
     "If a caller may deliver twice, as webhooks and queues do, declare that on the protocol: "
     "links = {('caller', 'callee'): 'at-least-once'}"
@@ -191,7 +180,8 @@ def _handlers(
 def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Iterator[Finding]:
     for kind, reason in faults_that_never_struck(system, statistics).items():
         if is_complete:
-            text = f"{_PLURALS.get(kind, kind)} cannot occur in this model: {reason}"
+            plural = FAULTS[kind].plural
+            text = f"{kind if plural.endswith(kind) else plural} cannot occur in this model: {reason}"
         else:
             text = f"{kind} ≤ {getattr(system.faults, kind)} was allowed, but none has struck"
         yield Finding("fault-never-spent", text)
@@ -204,9 +194,11 @@ def faults_that_never_struck(system: System, statistics: Statistics) -> dict[str
     """
     actions = statistics.action_counts
     has_messages = bool(+statistics.sent) or any(action.message for action in actions)
-    struck = {kind for kind, is_spent_by in _SPENT_BY.items() if any(map(is_spent_by, actions))}
-    if not has_messages:
-        struck -= {"partitions", "heals"}
+    struck = {
+        kind.name
+        for kind in FAULTS.values()
+        if any(map(kind.is_spent_by, actions)) and (has_messages or kind.target != "link")
+    }
     return {
         kind: _why_never(kind, system, struck, has_messages=has_messages)
         for kind, budget in system.faults
@@ -219,7 +211,7 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
     only = getattr(system.faults, kind).only
     named = f"the budget names only {enumerated(only)}, which it cannot strike" if only else ""
     match kind:
-        case "losses" | "duplicates" | "partitions" | "heals" if not has_messages:
+        case _ if FAULTS[kind].target != "node" and not has_messages:
             return "no node sends a message"
         case "losses" | "duplicates":
             return (

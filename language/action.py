@@ -11,6 +11,7 @@ from attrs import frozen
 from everyway.support.deprecation import warn
 from everyway.support.naming import enumerated
 
+from .faults import FAULTS
 from .message import Call, Envelope, NodeId
 from .variables import Entry
 from .watchable import Watchable
@@ -48,8 +49,8 @@ class Kind(Enum):
         return cls.TIMEOUT
 
 
-_FAULTS = frozenset({Kind.CRASH, Kind.LOSS, Kind.DUPLICATION, Kind.PARTITION})
-_REPAIRS = frozenset({Kind.RESTART, Kind.HEAL})
+_FAULTS = frozenset(Kind(one.step) for one in FAULTS.values() if one.walk_number and not one.is_false_alarm)
+_REPAIRS = frozenset(Kind(one.step) for one in FAULTS.values() if not one.walk_number)
 
 
 @frozen(cache_hash=True)

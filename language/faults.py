@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from enum import Enum
-from typing import Any
+from typing import Any, Literal, TypedDict
 
 import attrs
 from attrs import field, frozen
@@ -144,5 +144,62 @@ class Faults:
                 yield declared.name, budget
 
 
+class FaultKeywords(TypedDict, total=False):
+    """The fields of ``Faults`` as keyword arguments."""
+
+    losses: int | Budget
+    duplicates: int | Budget
+    crashes: int | Budget
+    restarts: int | Budget
+    partitions: int | Budget
+    heals: int | Budget
+    suspicions: int | Budget
+    premature: int | Budget
+
+
+@frozen
+class FaultKind:
+    """What reports, searches and the command line know about one field of ``Faults``."""
+
+    name: str
+    singular: str
+    plural: str
+    step: str
+    """The value of the ``Kind`` of its steps."""
+    target: Literal["node", "message", "link"]
+    walk_number: int
+    """Its fixed number in random walks, on which seeded results depend; 0 for a repair."""
+    help: str
+    is_false_alarm: bool = False
+    """Whether only the steps with ``is_false`` spend it."""
+    indefinite: str = field(default=attrs.Factory(lambda self: f"a {self.singular}", takes_self=True))
+    in_run: tuple[str, ...] = ()
+    """Its singular and plural in the summary of a run, if they differ from the usual ones."""
+
+    def is_spent_by(self, action: Any) -> bool:
+        """Return whether a step, given as an ``Action`` or a ``CountedAction``, is of this kind."""
+        is_own = action.kind.value == self.step and action.is_false == self.is_false_alarm
+        return bool(is_own or (action.crashed and self.step == "crash"))
+
+
+# fmt: off
+FAULTS = {kind.name: kind for kind in (
+    FaultKind("losses", "loss", "losses", "loss", "message", 2, "How many messages the network may lose.",
+              indefinite="a lost message", in_run=("message lost", "messages lost")),
+    FaultKind("duplicates", "duplicate", "duplicates", "duplication", "message", 3,
+              "How many messages may be delivered twice.", indefinite="a duplicated message"),
+    FaultKind("crashes", "crash", "crashes", "crash", "node", 1, "How many crashes may occur, even between two sends."),
+    FaultKind("restarts", "restart", "restarts", "restart", "node", 0, "How many times a crashed node may restart."),
+    FaultKind("partitions", "partition", "partitions", "partition", "link", 4,
+              "How many times the network may split in two."),
+    FaultKind("heals", "heal", "heals", "heal", "link", 0, "How many partitions may heal (default: all)."),
+    FaultKind("premature", "premature timeout", "premature timeouts", "timeout", "node", 7,
+              "How many timeouts may fire while other steps are still possible.", is_false_alarm=True),
+    FaultKind("suspicions", "false suspicion", "false suspicions", "suspicion", "node", 5,
+              "How many times a live node may be suspected dead.", is_false_alarm=True),
+)}
+"""The kinds of fault by name, in the order of reports and of the axes in stored automatic searches."""
+# fmt: on
 NO_FAULTS = Faults()
 FAULT_KINDS: tuple[str, ...] = tuple(declared.name for declared in attrs.fields(Faults))
+"""Their names in the order of ``World.left``."""

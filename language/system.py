@@ -25,7 +25,7 @@ from .calls import changes, endings
 from .code_timers import Clock, TimerUpdate, Wait, advance
 from .declaration import call_declaration, check_declared, own_annotations
 from .fairness import Fairness
-from .faults import FAULT_KINDS, NO_FAULTS, Budget, Faults, Timeouts
+from .faults import FAULT_KINDS, FAULTS, NO_FAULTS, Budget, Faults, Timeouts
 from .handler import Occasion, handler_groups, handlers_for, handlers_of, message_types
 from .handler_outcome import HandlerOutcome
 from .livelocks import BottomComponent, BottomComponents
@@ -750,7 +750,7 @@ class System:
         for kind in _with_subclasses(handled):
             messages |= {kind.__name__, hyphenated(kind.__name__)}
         for fault, budget in self.faults:
-            known = nodes | messages if fault in ("losses", "duplicates") else nodes
+            known = nodes | messages if FAULTS[fault].target == "message" else nodes
             for word in budget.only:
                 if word not in known:
                     raise UsageError(

@@ -25,6 +25,7 @@ from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, Viol
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol, System, Timeouts
+from everyway.language.faults import FAULTS
 
 if TYPE_CHECKING:
     from everyway.explorer.timed.search import TimedSearch
@@ -32,17 +33,6 @@ if TYPE_CHECKING:
 MAX_STATES = 2_000_000
 UNLIMITED_SLACK_SECONDS = 10.0
 """By how much a part of an explanation may exceed its time if the check has no time limit."""
-_FAULT_NAMES = {
-    "losses": "a lost message",
-    "duplicates": "a duplicated message",
-    "crashes": "a crash",
-    "restarts": "a restart",
-    "partitions": "a partition",
-    "suspicions": "a false suspicion",
-    "premature": "a premature timeout",
-}
-
-
 _MARGIN_FAULTS = ("losses", "crashes", "duplicates", "partitions")
 """The kinds of fault for which ``fault_margins`` raises the budget by one."""
 
@@ -221,7 +211,7 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
         for verdict in verdicts:
             if verdict.outcome is Outcome.VIOLATED or (verdict.outcome is Outcome.HOLDS and has_struck):
                 need = Need(
-                    _FAULT_NAMES[kind], without, verdict.outcome.value, statistics.states, verdict.length
+                    FAULTS[kind].indefinite, without, verdict.outcome.value, statistics.states, verdict.length
                 )
                 found[verdict.property.name].append(need)
     return found
@@ -249,10 +239,10 @@ def _experiments(
         spent = zip(FAULT_KINDS, trace.states[0].left, trace.states[-1].left, strict=True)
         for kind, first, last in spent:
             budget = getattr(system.faults, kind)
-            if kind in _FAULT_NAMES and first != last and budget is not None:
+            if kind != "heals" and first != last:
                 fewer = evolve(system.faults, **{kind: evolve(budget, count=first - last - 1)})
                 without = "without one" if first - last == 1 else "with one fewer"
-                yield _FAULT_NAMES[kind], without, partial(checked, faults=fewer)
+                yield FAULTS[kind].indefinite, without, partial(checked, faults=fewer)
         fired = any(step.kind is Kind.TIMEOUT for step in trace.steps)
         if fired and system.timeouts is Timeouts.EARLY and check.timing is None:
             yield (

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from everyway.language import Budget, Protocol, Strength, Timeouts
+from everyway.language.faults import FAULTS
 from everyway.support.naming import counted, enumerated, spaced
 
 from .claim import Case, Expected
@@ -16,15 +17,6 @@ _VERBS = {
     Expected.REACHABLE.value: "can reach",
     Expected.UNREACHABLE.value: "never reaches",
     "unknown": "was not decided on",
-}
-_FAULTS = {
-    "losses": ("loss", "losses"),
-    "duplicates": ("duplicate", "duplicates"),
-    "crashes": ("crash", "crashes"),
-    "restarts": ("restart", "restarts"),
-    "partitions": ("partition", "partitions"),
-    "suspicions": ("wrong suspicion", "wrong suspicions"),
-    "premature": ("premature timeout", "premature timeouts"),
 }
 _ACRONYMS = {"2pc", "3pc", "acid", "cap", "pn"}
 _NOUNS = {
@@ -88,8 +80,8 @@ def _capitalise(title: str) -> str:
 def _describe_conditions(case: Case) -> Iterator[str]:
     """Yield descriptions of the case's faults, timeout mode and fairness."""
     for kind, budget in case.faults:
-        if budget and kind in _FAULTS:
-            yield f"{counted(budget.count, *_FAULTS[kind])}{_describe_scope(budget)}"
+        if budget and kind != "heals":
+            yield f"{counted(budget.count, FAULTS[kind].singular, FAULTS[kind].plural)}{_describe_scope(budget)}"
     if case.faults.heals is not None:
         yield f"{case.faults.heals.count or 'no'} heals"
     if case.timeouts is not None:

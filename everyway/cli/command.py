@@ -82,7 +82,10 @@ def _expand_option_groups(function: Callable[..., int | None]) -> Callable[..., 
                 default = default.factory()
             parameters.append(
                 inspect.Parameter(
-                    option.name, parameter.KEYWORD_ONLY, default=default, annotation=types[option.name]
+                    option.name,
+                    parameter.KEYWORD_ONLY,
+                    default=default,
+                    annotation=types.get(option.name, option.type),
                 )
             )
 

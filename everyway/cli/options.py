@@ -12,14 +12,10 @@ import typer
 from attrs import field, frozen
 
 from everyway.language import UsageError, did_you_mean
+from everyway.language.faults import FAULTS, FaultKind
 from everyway.support.spelling import match_case
 
 _FAULTS, _TIME, _SEARCH, _OUTPUT = "Faults", "Time bounds", "Search", "Output"
-
-
-def fault(what: str) -> Any:
-    """Return an option that gives a fault a budget."""
-    return typer.Option(help=what, metavar="N[:NAMES]", show_default=False, rich_help_panel=_FAULTS)
 
 
 def limit(what: str) -> Any:
@@ -106,20 +102,14 @@ PropertyOption = Annotated[
 ]
 
 
-@frozen
-class FaultOptions:
-    """The fault budgets."""
+def _fault_option(kind: FaultKind) -> Any:
+    option = typer.Option(help=kind.help, metavar="N[:NAMES]", show_default=False, rich_help_panel=_FAULTS)
+    return field(default=None, type=Annotated[str | None, option])  # type: ignore[call-overload]
 
-    losses: Annotated[str | None, fault("How many messages the network may lose.")] = None
-    duplicates: Annotated[str | None, fault("How many messages may be delivered twice.")] = None
-    crashes: Annotated[str | None, fault("How many crashes may occur, even between two sends.")] = None
-    restarts: Annotated[str | None, fault("How many times a crashed node may restart.")] = None
-    partitions: Annotated[str | None, fault("How many times the network may split in two.")] = None
-    heals: Annotated[str | None, fault("How many partitions may heal (default: all).")] = None
-    suspicions: Annotated[str | None, fault("How many times a live node may be suspected dead.")] = None
-    premature: Annotated[
-        str | None, fault("How many timeouts may fire while other steps are still possible.")
-    ] = None
+
+@frozen(these={name: _fault_option(kind) for name, kind in FAULTS.items()})
+class FaultOptions:
+    """The fault budgets: one option for each kind of fault."""
 
 
 @frozen

@@ -10,11 +10,10 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
 from everyway.language import Budget, Faults, Model, Network, Parameter, System, Timeouts, UsageError
+from everyway.language.faults import FAULTS
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import Process
 
-FAULTS = ("losses", "duplicates", "crashes", "restarts", "partitions", "premature", "suspicions")
-"""The fault budgets that the search raises. Heals are not among them: they are unlimited by default."""
 MAX_INCREASE = 3
 """How far an axis extends above its default level."""
 
@@ -99,6 +98,7 @@ def _applicable_fault_axes(system: System) -> Iterator[Axis]:
 
     has_calls = any(issubclass(kind, Process) for kind in system.node_classes)
     applies: Mapping[str, bool] = {
+        "heals": False,  # they are unlimited by default
         # A set network already loses and duplicates any message, but calls do not use that network.
         "losses": has_calls or system.networks != {Network.SET},
         "duplicates": has_calls or not system.networks <= {Network.SET, Network.CONNECTION},

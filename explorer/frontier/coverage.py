@@ -24,11 +24,12 @@ from everyway.explorer.vacuity import (
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
+from everyway.language.faults import FAULTS
 from everyway.language.finding import Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.purity.model_code import ModelCode
 
-MESSAGE_FAULTS = ("losses", "duplicates", "partitions")
+MESSAGE_FAULTS = tuple(name for name, kind in FAULTS.items() if kind.target != "node" and kind.walk_number)
 """The faults that affect messages only. Whether they can do so depends on the link and the class of the message."""
 UNUSED_BUDGET = "fault-never-spent"
 """The code of the notice that a fault was allowed but never occurred."""

@@ -14,8 +14,9 @@ from everyway.explorer.implicit import is_implicit
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import System
+from everyway.language.faults import FAULTS
 from everyway.language.finding import Finding
-from everyway.support.naming import enumerated
+from everyway.support.naming import counted, enumerated
 
 from .budgets import Counts, Survival
 from .cached_checker import Violation, normalize_path
@@ -25,25 +26,15 @@ from .coverage import UNUSED_BUDGET
 from .evidence import REPAIRABLE
 from .extent import Extent
 
-SINGULAR = {
-    "losses": "loss",
-    "duplicates": "duplicate",
-    "crashes": "crash",
-    "restarts": "restart",
-    "partitions": "partition",
-    "premature": "premature timeout",
-    "suspicions": "false suspicion",
-}
-
 
 def counted_faults(count: int, kind: str) -> str:
     """Return a number of faults in words, e.g. "2 premature timeouts"."""
-    return f"{count} {SINGULAR[kind] if count == 1 else plural(kind)}"
+    return counted(count, FAULTS[kind].singular, plural(kind))
 
 
 def plural(kind: str) -> str:
     """Return the plural name of a kind of fault."""
-    return kind if kind in ("losses", "crashes") else f"{SINGULAR[kind]}s"
+    return FAULTS[kind].plural
 
 
 def cannot_occur(kinds: Collection[str], reason: str) -> str:

@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
-from everyway.language.faults import Faults
+from everyway.language.faults import FAULTS, Faults
 from everyway.language.node import Process
 from everyway.language.system import System
 
@@ -125,7 +125,7 @@ def _triggers(system: Any, axes: Sequence[Axis]) -> Choices:
 
     An early timeout needs none. A late timeout or a suspicion needs a false alarm, or a node that is really gone.
     """
-    alarms = {axis.name: 3 for axis in axes if axis.is_fault and axis.name in ("premature", "suspicions")}
+    alarms = {axis.name: 3 for axis in axes if axis.is_fault and FAULTS[axis.name].is_false_alarm}
     if not alarms:
         return _only({})
     return [(0.6, alarms), (0.4, {**dict.fromkeys(alarms, 1), "crashes": 2, "restarts": 2})]

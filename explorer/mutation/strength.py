@@ -25,7 +25,7 @@ from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
 from everyway.explorer.executors.pool import Job, Workers
-from everyway.explorer.frontier.axes import FAULTS, axes_of
+from everyway.explorer.frontier.axes import axes_of
 from everyway.explorer.frontier.cached_checker import CachedChecker
 from everyway.explorer.frontier.climb import Climb, stop_after
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, frontier_of
@@ -338,9 +338,9 @@ def _difference(mutant: Mutant, task: _Task, on_progress: Callable[..., None]) -
     system = task.template.check(task.model, task.faults).system
     budgets: list[Faults | None] = [task.faults]
     if isinstance(system, System):
-        concerned = {axis.name for axis in axes_of(system)} & set(FAULTS) - {"restarts"}
+        concerned = [axis.name for axis in axes_of(system) if axis.is_fault and axis.name != "restarts"]
         one = Budget(1)
-        budgets += [evolve(system.faults, **{kind: one}) for kind in FAULTS if kind in concerned]
+        budgets += [evolve(system.faults, **{kind: one}) for kind in concerned]
         budgets += [evolve(system.faults, crashes=one, restarts=one)] if "crashes" in concerned else []
     for faults in budgets:
         with suppress(EverywayError):  # such as fields that do not say whether they survive a crash

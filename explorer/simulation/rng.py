@@ -13,23 +13,17 @@ from typing import Any
 import numpy as np
 
 from everyway.language.action import Action, Kind
+from everyway.language.faults import FAULTS
 
 _RATE_RESOLUTION = 1 << 16
 """The resolution of the fault rate, and the largest ``count`` that ``random_index`` supports."""
 _DRAWS_PER_STEP = 3
 """Random numbers drawn per step."""
 ORDINARY = 0
-_FAULTS: dict[Kind | None, int] = {
-    Kind.CRASH: 1,
-    Kind.LOSS: 2,
-    Kind.DUPLICATION: 3,
-    Kind.PARTITION: 4,
-    Kind.SUSPICION: 5,
-    None: 6,
-    Kind.TIMEOUT: 7,
-}
-"""A number for each kind of fault. None stands for the faults of plain transition systems."""
-KINDS = len(_FAULTS) + 1
+_PLAIN_FAULT = 6
+"""The number of the faults of plain transition systems."""
+_NUMBERS = {Kind(kind.step): kind.walk_number for kind in FAULTS.values()}
+KINDS = max(_PLAIN_FAULT, *_NUMBERS.values()) + 1
 _STRIDE, _FIRST, _SECOND = 0x9E3779B97F4A7C15, 0xBF58476D1CE4E5B9, 0x94D049BB133111EB
 _MASK_64 = (1 << 64) - 1
 
@@ -73,8 +67,8 @@ def step_kind(action: Any) -> int:
     if not getattr(action, "is_fault", False):
         return ORDINARY
     if not isinstance(action, Action):
-        return _FAULTS[None]
-    return _FAULTS[Kind.CRASH if action.crashed else action.kind]
+        return _PLAIN_FAULT
+    return _NUMBERS[Kind.CRASH if action.crashed else action.kind]
 
 
 def choose_step(key: int, step: int, kinds: Sequence[int], fault_rate: float) -> int:
