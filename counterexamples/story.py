@@ -7,7 +7,6 @@ from collections.abc import Collection
 from typing import Any
 
 from everyway.language.action import Action, Kind
-from everyway.language.message import Call
 from everyway.support.naming import enumerated, spaced
 
 from .trace import Cause
@@ -25,30 +24,9 @@ def told(action: Any, *, with_writes: bool = True) -> str:
     """
     if not isinstance(action, Action):
         return capitalized(str(action))
-    envelope, node = action.envelope, action.node
-    match action.kind:
-        case Kind.CHOICE:
-            words = f"{node}{_verb_phrase(action.label, first=True)}"
-        case Kind.DELIVERY if envelope:
-            hung_up = ", which no longer waits," if envelope.call is Call.FORGOTTEN else ""
-            words = f"{node} receives {envelope.message} from {envelope.sender}{hung_up}{_verb_phrase(action.label)}"
-        case Kind.TIMEOUT:
-            words = f"{node} times out{' too soon' if action.is_false else ''}{_verb_phrase(action.label)}"
-        case Kind.SUSPICION:
-            words = f"{node}{' wrongly' if action.is_false else ''} suspects {action.about}{_verb_phrase(action.label)}"
-        case Kind.RESTART:
-            words = f"{node} restarts{_verb_phrase(action.label)}"
-        case Kind.DROP if envelope:
-            return f"{envelope.message} from {envelope.sender} arrives at {envelope.to}, which is down"
-        case Kind.LOSS | Kind.DUPLICATION if envelope:
-            does = "loses" if action.kind is Kind.LOSS else "duplicates"
-            return f"The network {does} {envelope.message} from {envelope.sender} to {envelope.to}"
-        case Kind.PARTITION:
-            return f"The network splits: {' | '.join(' '.join(side) for side in action.sides)}"
-        case Kind.HEAL:
-            return "The network heals"
-        case _:
-            words = str(action)
+    words = action.describe_event(in_prose=True)
+    if action.kind is not Kind.OTHER:
+        words += _verb_phrase(action.label, first=action.kind is Kind.CHOICE)
     reason = action.note.removeprefix("timeout: ")
     because = [reason] if reason and reason not in (action.label, "timeout") and reason not in words else []
     writes = [", ".join(map(str, action.writes))] if action.writes and with_writes else []

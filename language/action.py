@@ -5,6 +5,7 @@ from __future__ import annotations
 import warnings
 from enum import Enum
 from fractions import Fraction
+from typing import assert_never
 
 from attrs import frozen
 
@@ -104,7 +105,9 @@ class Action(Watchable):
         return self.kind in _REPAIRS
 
     def __str__(self) -> str:
-        text = self._describe()
+        text = self.describe_event()
+        if self.label and self.kind is not Kind.OTHER:
+            text += f": {self.label}"
         if self.writes:
             text += f" ({', '.join(map(str, self.writes))})"
         if self.crashed:
@@ -126,31 +129,34 @@ class Action(Watchable):
         warnings.warn("Action.told_unsent is deprecated: use unsent_description.", DeprecationWarning, 2)
         return self.unsent_description
 
-    def _describe(self) -> str:
-        message = self.envelope
+    def describe_event(self, *, in_prose: bool = False) -> str:
+        """Return what happens in the step, without the node's reaction; ``in_prose`` for the start of a sentence."""
+        node, message, network = self.node, self.envelope, "The network" if in_prose else "the network"
         match self.kind:
             case Kind.CHOICE:
-                return f"{self.node}: {self.label}"
+                return f"{node}"
             case Kind.DELIVERY if message:
-                hung_up = ", which no longer waits" if message.call is Call.FORGOTTEN else ""
-                return f"{self.node} receives {message.message} from {message.sender}{hung_up}: {self.label}"
+                hung_up = f", which no longer waits{',' * in_prose}" if message.call is Call.FORGOTTEN else ""
+                return f"{node} receives {message.message} from {message.sender}{hung_up}"
             case Kind.TIMEOUT:
-                return f"{self.node} times out{' too soon' if self.is_false else ''}: {self.label}"
+                return f"{node} times out{' too soon' if self.is_false else ''}"
             case Kind.RESTART:
-                return f"{self.node} restarts" + (f": {self.label}" if self.label else "")
+                return f"{node} restarts"
             case Kind.CRASH:
-                return f"{self.node} crashes"
+                return f"{node} crashes"
             case Kind.SUSPICION:
-                wrongly = " wrongly" if self.is_false else ""
-                return f"{self.node}{wrongly} suspects {self.about}: {self.label}"
-            case Kind.LOSS if message:
-                return f"the network loses {message}"
+                return f"{node}{' wrongly' if self.is_false else ''} suspects {self.about}"
+            case Kind.LOSS | Kind.DUPLICATION if message:
+                return f"{network} {'loses' if self.kind is Kind.LOSS else 'duplicates'} {message}"
+            case Kind.DROP if message and in_prose:
+                return f"{message.message} from {message.sender} arrives at {message.to}, which is down"
             case Kind.DROP if message:
                 return f"{message} arrives while {message.to} is down"
-            case Kind.DUPLICATION if message:
-                return f"the network duplicates {message}"
             case Kind.PARTITION:
-                return "partition: " + " | ".join(" ".join(side) for side in self.sides)
+                sides = " | ".join(" ".join(side) for side in self.sides)
+                return f"The network splits: {sides}" if in_prose else f"partition: {sides}"
             case Kind.HEAL:
-                return "the partition heals"
-        return self.label or self.kind.value
+                return "The network heals" if in_prose else "the partition heals"
+            case Kind.OTHER | Kind.DELIVERY | Kind.LOSS | Kind.DUPLICATION | Kind.DROP:
+                return self.label or self.kind.value
+        assert_never(self.kind)

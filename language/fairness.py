@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 from enum import Enum
-from typing import Any
+from typing import Any, assert_never
 
 import attrs
 from attrs import field, frozen
@@ -170,7 +170,9 @@ class Fairness:
                 return FairnessClass(("restart", action.node), self.restarts, must_go_on=False)
             case Kind.HEAL:
                 return FairnessClass(("heal",), self.heals, must_go_on=False)
-        return None
+            case Kind.CRASH | Kind.LOSS | Kind.DUPLICATION | Kind.PARTITION | Kind.OTHER:
+                return None
+        assert_never(action.kind)
 
     def __str__(self) -> str:
         return "; ".join(self._clauses())

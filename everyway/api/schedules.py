@@ -11,7 +11,7 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, assert_never
 
 from attrs import frozen
 
@@ -78,7 +78,11 @@ def _spell_event(action: Action) -> str:
             return "partition: " + " | ".join(" ".join(side) for side in action.sides)
         case Kind.HEAL:
             return "the partition heals"
-    return action.label or action.kind.value
+        case Kind.OTHER:
+            return action.label or action.kind.value
+        case Kind.DELIVERY | Kind.LOSS | Kind.DROP | Kind.DUPLICATION:
+            raise ValueError(f"a {action.kind.value} without a message cannot be stored")
+    assert_never(action.kind)  # a stored step must say all that is needed to replay it
 
 
 def _spell_envelope(envelope: Envelope) -> str:

@@ -207,13 +207,10 @@ def describe_action(action: CountedAction) -> str:
     """Return a kind of step as text, e.g. "on yes: count vote"."""
     message = hyphenated(action.message.__name__) if action.message else ""
     handler = spaced(action.handler)
-    match action.kind:
-        case Kind.DELIVERY:
-            words = f"on {message}: {handler or 'ignored'}"
-        case Kind.OTHER:
-            words = action.label
-        case _:
-            words = ": ".join(part for part in (action.kind.value, handler or message) if part)
+    if action.kind is Kind.DELIVERY:
+        words = f"on {message}: {handler or 'ignored'}"
+    else:
+        words = action.label or ": ".join(part for part in (action.kind.value, handler or message) if part)
     if action.is_false:
         words += " (wrongly)"
     return f"{words} (crashes mid-step)" if action.crashed else words

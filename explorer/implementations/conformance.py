@@ -73,7 +73,9 @@ class Input:
                 return f"decides to {spaced(self.name)}"
             case Kind.SUSPICION:
                 return f"suspects {self.about}"
-        return "crashes and restarts"
+            case Kind.RESTART:
+                return "crashes and restarts"
+        raise ValueError(f"a {self.kind.value} is no input of a node")
 
 
 @frozen
