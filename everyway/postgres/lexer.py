@@ -51,7 +51,7 @@ class Statement:
         return text if len(text) <= 100 else f"{text[:97]}..."
 
 
-def _tokens(sql: str, position: int = 0) -> Iterator[tuple[str, int, int]]:
+def tokens(sql: str, position: int = 0) -> Iterator[tuple[str, int, int]]:
     """Yield the kind, start and end of each token, skipping white space and comments."""
     while match := _TOKEN.match(sql, position):
         kind, position = str(match.lastgroup), match.end()
@@ -74,8 +74,8 @@ def split(script: str) -> Iterator[Statement]:
     while position < len(script):
         words: list[str] = []
         start = end = depth = 0
-        tokens, position = _tokens(script, position), len(script)
-        for kind, first, last in tokens:
+        remaining, position = tokens(script, position), len(script)
+        for kind, first, last in remaining:
             token = script[first:last].upper() if kind == "word" else script[first:last]
             if token == ";" and depth <= 0:
                 position = last
@@ -109,7 +109,7 @@ def stop_clock(sql: str) -> str:
         return sql
     has_code = any(_HAS_CODE.match(statement.words) for statement in split(sql))
     parts, position, previous = [], 0, ""
-    for kind, start, end in _tokens(sql):
+    for kind, start, end in tokens(sql):
         token = new = sql[start:end]
         if kind == "word" and token.lower() in CLOCK_KEYWORDS and previous not in (".", "AS"):
             new = f'"{token.lower()}"' + ("" if sql[end:].lstrip().startswith("(") else "()")
@@ -129,6 +129,6 @@ def clock_literals(sql: str) -> Iterator[tuple[str, str]]:
     Each comes with a probe: the same statement with that literal replaced by an invalid time.
     """
     if _CLOCK_LITERAL.search(sql):
-        for kind, start, end in _tokens(sql):
+        for kind, start, end in tokens(sql):
             if kind == "string" and _CLOCK_LITERAL.fullmatch(sql, start, end):
                 yield sql[start:end], f"{sql[:start]}'everyway'{sql[end:]}"
