@@ -287,7 +287,29 @@ class Behaviour:
                 f"{_place(invocation, handler)} changed the message that it was given.\n"
                 f"A handler is pure: the same message may be delivered again, and in other runs."
             )
-        return result
+        return self._in_fixed_order(invocation, handler, result)
+
+    def _in_fixed_order(self, invocation: Invocation, handler: Handler, answers: Any) -> Any:
+        """Return a handler's alternative steps in the order that they have if sets iterate in sorted order.
+
+        A step is identified by its position, which therefore must not depend on the hash seed of the process.
+        """
+        has_alternatives = any(steps is not LATER and len(steps) > 1 for steps, _, _ in answers)
+        if not has_alternatives or invocation.state._runs():
+            return answers
+        with self._code.instrumented(SetOrder.FORWARDS):
+            repeated = self._repeat(invocation, handler)
+        return _reordered_like(answers, repeated)
+
+    def _repeat(self, invocation: Invocation, handler: Handler) -> Any:
+        """Run a handler on copies of its arguments, whose sets iterate in the current ``SetOrder``."""
+        state, *arguments = (rebuild(value) for value in (invocation.state, *_arguments(invocation)))
+        seen = frozenset(rebuild(entry) for entry in invocation.seen)
+        try:
+            return self._run_handler(invocation, handler, state, tuple(arguments), seen)
+        except MissingCell as unseen:
+            name = self._layout.names[unseen.place]
+            raise _nondeterminism(invocation, handler, f"it also reads {name}") from None
 
     def _run_handler(
         self, invocation: Invocation, handler: Handler, state: Node, arguments: tuple[Any, ...], seen: Seen
@@ -341,15 +363,11 @@ class Behaviour:
         for order in SetOrder if calls else ():
             with self._code.instrumented(order):
                 for invocation, handler, result, awaited in calls:
-                    arguments = [rebuild(value) for value in (invocation.state, *_arguments(invocation))]
-                    seen = frozenset(rebuild(entry) for entry in invocation.seen)
-                    try:
-                        repeated = self._run_handler(
-                            invocation, handler, arguments[0], tuple(arguments[1:]), seen
-                        )
-                    except MissingCell as unseen:
-                        name = self._layout.names[unseen.place]
-                        raise _nondeterminism(invocation, handler, f"it also reads {name}") from None
+                    repeated = self._repeat(invocation, handler)
+                    if (
+                        order is not SetOrder.FORWARDS
+                    ):  # the steps are alternatives, so their order is irrelevant
+                        repeated = _reordered_like(repeated, result)
                     if result != repeated:
                         raise _nondeterminism(invocation, handler, _first_difference(result, repeated))
                     if awaited and self._awaited(invocation, handler) != awaited:
@@ -661,6 +679,28 @@ def _arguments(invocation: Invocation) -> tuple[Any, ...]:
         is_server = isinstance(invocation.state, Server)
         return invocation.envelope if is_server else message, invocation.envelope.sender
     return (invocation.about,) if invocation.about else ()
+
+
+def _reordered_like(answers: Any, others: Any) -> Any:
+    """Return the result of a handler call, with its alternative steps in the order that another result has them in."""
+    if len(answers) != len(others):
+        return answers
+    return tuple(
+        (_permuted(steps, wanted), *rest)
+        for (steps, *rest), (wanted, *_) in zip(answers, others, strict=True)
+    )
+
+
+def _permuted(steps: Any, wanted: Any) -> Any:
+    """Return the same step objects in the order of ``wanted``; unchanged unless that is a permutation of them."""
+    if steps == wanted or steps is LATER or wanted is LATER or len(steps) != len(wanted):
+        return steps
+    left, found = list(steps), []
+    for step in wanted:
+        if step not in left:
+            return steps
+        found.append(left.pop(left.index(step)))
+    return tuple(found)
 
 
 def _snapshot(value: Any) -> tuple[int, dict[str, Any]]:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import dis
 import inspect
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache
+from types import FrameType
 from typing import Any
 
 import attrs
@@ -16,6 +18,18 @@ from everyway.support.errors import EverywayError, ModelError, UsageError
 
 _declared: set[type] = set()
 """Classes already checked."""
+_GENERATED = (
+    "__attrs_attrs__",
+    "__match_args__",
+    "__init__",
+    "__repr__",
+    "__eq__",
+    "__ne__",
+    "__hash__",
+    "__getstate__",
+    "__setstate__",
+)
+"""The attributes that ``@frozen`` adds to a class."""
 
 
 def own_annotations(kind: type) -> dict[str, Any]:
@@ -47,6 +61,37 @@ def constructor_fields(kind: type) -> dict[str, str]:
     }
 
 
+def is_undecorated(kind: type, frame: FrameType) -> bool:
+    """Return whether a class that ``frame`` is creating declares fields, and has neither a decorator nor ``__init__``.
+
+    A decorator runs after ``__init_subclass__``, so only the next instruction of the class statement reveals it.
+    """
+    if "__init__" in vars(kind) or not _own_fields(kind):
+        return False
+    later = (one for one in dis.get_instructions(frame.f_code) if one.offset > frame.f_lasti)
+    following = next((one for one in later if one.opname != "EXTENDED_ARG"), None)
+    return (
+        following is not None and following.opname.startswith("STORE_") and following.argval == kind.__name__
+    )
+
+
+def freeze_in_place(kind: type) -> None:
+    """Give a class the fields and methods that ``@frozen`` would. Its body is kept, so it can still be decorated."""
+    fields = _own_fields(kind)
+    body = {
+        name: value for name, value in vars(kind).items() if name in fields or name.startswith("__attrs_")
+    }
+    body |= {"__annotations__": fields, "__module__": kind.__module__, "__qualname__": kind.__qualname__}
+    twin = attrs.frozen(type(kind.__name__, kind.__bases__, body))
+    for name in _GENERATED:
+        if name in vars(twin) and vars(kind).get(name) is None:
+            setattr(kind, name, vars(twin)[name])
+
+
+def _own_fields(kind: type) -> dict[str, Any]:
+    return {name: hint for name, hint in own_annotations(kind).items() if "ClassVar" not in str(hint)}
+
+
 def check_declared(value: Any) -> None:
     """Raise ``ModelError`` if a class lacks ``@frozen``, or if its ``__str__`` returns None.
 
@@ -59,8 +104,8 @@ def check_declared(value: Any) -> None:
     for base in kind.__mro__:
         if not attrs.has(base):
             continue
-        for name, hint in own_annotations(base).items():
-            if name not in known and "ClassVar" not in str(hint):
+        for name in _own_fields(base):
+            if name not in known:
                 raise ModelError(
                     f"{base.__name__} declares the field '{name}', but the class is not decorated with @frozen.",
                     code="not-frozen",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Collection
 from enum import Enum
 from functools import lru_cache
@@ -12,6 +13,8 @@ from attrs import frozen
 
 from everyway.support.naming import hyphenated, order_key, shown
 
+from .declaration import freeze_in_place, is_undecorated
+
 NodeId: TypeAlias = str
 """A node's name, unique in its protocol, e.g. ``"C"`` or ``"P1"``."""
 
@@ -20,17 +23,22 @@ NodeId: TypeAlias = str
 class Message:
     """Base of all messages: a frozen attrs class whose fields are the message's content.
 
-    ``str(message)`` is the label of its arrow in diagrams: the class name and the field values. Override ``__str__``
-    for another label.
+    A subclass is frozen even without ``@frozen``, which only type checkers need. Diagrams label a message with its
+    class name and its fields; override ``__str__`` for another label.
 
-    >>> @frozen
-    ... class PreCommit(Message):
+    >>> class PreCommit(Message):
     ...     round: int
     >>> str(PreCommit(3))
     'pre-commit 3'
     """
 
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        if is_undecorated(cls, sys._getframe(1)):
+            freeze_in_place(cls)
+
     def __str__(self) -> str:
+        # Stored schedules contain this text, so it must not change.
         words = [hyphenated(type(self).__name__)]
         for field in attrs.fields(type(self)):
             value = getattr(self, field.name)

@@ -30,7 +30,7 @@ from everyway.reports.wording import subject
 from everyway.support.printable import printable
 
 from .options import ReportOptions
-from .summary import ASCII_MARKS, MARKS, STYLES, print_section
+from .summary import ASCII_MARKS, MARKS, STYLES, print_picture_hint, print_section
 from .terminal import console, print_json, say, supports_unicode
 
 if TYPE_CHECKING:
@@ -139,6 +139,7 @@ def _print_counterexamples(frontier: Frontier, out: Console, ascii_only: bool) -
         title = "" if one.is_mistake else "known limit, outside the protocol's assumptions"
         print_trace(one, out, ascii_only, title)
     if shown:
+        print_picture_hint(out, ascii_only)
         out.rule(style="dim", characters="-" if ascii_only else "─")
 
 

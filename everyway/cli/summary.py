@@ -42,7 +42,12 @@ Sections = dict[str, Iterable[str]]
 
 
 def print_report(
-    report: Report, options: ReportOptions, model: Sequence[str] = (), sections: Sections | None = None
+    report: Report,
+    options: ReportOptions,
+    model: Sequence[str] = (),
+    sections: Sections | None = None,
+    *,
+    is_hint_wanted: bool = False,
 ) -> None:
     """Print a report: the verdicts, the counterexamples, how much was visited and covered, and what never happened.
 
@@ -51,6 +56,7 @@ def print_report(
         options: the output options.
         model: the arguments to repeat in suggested commands.
         sections: the sections below the verdicts, in place of the usual "visited" and "covered".
+        is_hint_wanted: whether to say how to save a picture of a counterexample.
     """
     if options.brief:
         from everyway.reports.brief_json import report_in_brief
@@ -78,6 +84,8 @@ def print_report(
     _print_caveats(report, out, ascii_only)
     if not options.quiet:
         _print_traces(report, out, ascii_only)
+        if is_hint_wanted and violations(report):
+            print_picture_hint(out, ascii_only)
     out.print()
     sections = sections or {"visited": describe_statistics(report), "covered": describe_coverage(report)}
     never_happened = [one for one in report.findings if not one.is_assumption]
@@ -94,6 +102,13 @@ def print_report(
         out.print()
         _print_verdicts(report, out, ascii_only)
         _print_caveats(report, out, ascii_only, "above")
+
+
+def print_picture_hint(console: Console, ascii_only: bool) -> None:
+    """Print the options that save the counterexample above."""
+    console.print()
+    words = "save it with --diagram run.png, or explore it with --report run.html"
+    print_section(console, "picture", [words], "dim", ascii_only=ascii_only)
 
 
 def _take_line_count(out: Console) -> int:

@@ -98,6 +98,8 @@ class ModelCode:
         """The values of the variables that were just added, which are visited next."""
         self._has_cached_properties = False
         self._bypassed: set[FunctionType] = set()
+        self._codes: dict[FunctionType, tuple[CodeType, CodeType | None]] = {}
+        """The plain and the instrumented code of each function."""
         roots = list(roots)
         self._runs_production_code = any(isinstance(root, Node) and root._runs() for root in roots)
         """Cached functions of production code may open resources, so they are not run a second time."""
@@ -149,7 +151,7 @@ class ModelCode:
 
         def instrument() -> None:
             for function in self.functions:
-                if function not in plain and (code := instrumented_code(function)) is not None:
+                if function not in plain and (code := self._instrumented_code(function)) is not None:
                     plain[function] = function.__code__
                     function.__code__ = code
 
@@ -169,6 +171,12 @@ class ModelCode:
             for function, code in plain.items():
                 function.__code__ = code
             self._record_variables()
+
+    def _instrumented_code(self, function: FunctionType) -> CodeType | None:
+        plain, code = self._codes.get(function, (None, None))
+        if plain is not function.__code__:
+            _, code = self._codes[function] = function.__code__, instrumented_code(function)
+        return code
 
     def is_model_type(self, kind: type) -> bool:
         """Return whether the attributes of a class's instances count as the model's data."""

@@ -154,6 +154,7 @@ class Offering(Talker):
     def speak(self):
         for peer in self.peers:
             yield self.send(peer, Note())
+            break
 
 
 @frozen

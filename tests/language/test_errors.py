@@ -1,6 +1,7 @@
 """Every model error is reported with its location, its cause and a fix."""
 
 from enum import Enum, Flag
+from typing import final
 
 import pytest
 from attrs import frozen
@@ -176,6 +177,7 @@ def test_sending_a_message_with_an_unhashable_field_names_the_field():
 
 
 def test_sending_a_message_whose_fields_attrs_does_not_know_is_refused():
+    @final
     class Ballot(Message):
         paper: str = "yes"
 

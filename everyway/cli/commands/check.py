@@ -232,7 +232,7 @@ def check(
             )
         if found.stopped_by == StopReason.DECIDED:
             found = attrs.evolve(found, findings=found.assumptions)  # notices need a complete search
-        print_report(found, report, words_of(context, model))
+        print_report(found, report, words_of(context, model), is_hint_wanted=not (pictures.diagram or page))
         silent, is_over = report.json or report.quiet, overtime(found.drawing_deadline)
         if pictures.diagram or pictures.graph:
             _draw_in_time(is_over, "pictures", lambda: save_pictures(found, pictures, silent=silent))
