@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-import os
-import signal
 import time
 from collections.abc import Iterator, Sequence
-from concurrent.futures import Executor, Future, ProcessPoolExecutor
-from contextlib import contextmanager
-from multiprocessing import active_children, get_context
+from concurrent.futures import Future
 from typing import Any
 
 from attrs import frozen
@@ -18,7 +14,7 @@ from everyway.claims import CLAIMS, Calculation, Case, Claim, Expected
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.check import as_system
 from everyway.explorer.executors.cluster import connect
-from everyway.explorer.executors.local import cores, exit_with_parent
+from everyway.explorer.executors.local import cores, processes
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Protocol, System
 from everyway.language.fairness import describe_fairness
@@ -160,12 +156,12 @@ def judge(
     selected = {claim.id: _selected_cases(claim, quick=quick) for claim in claims}
     if not isinstance(workers, str):
         workers = min(workers or cores(), sum(map(len, selected.values())))
-    if workers in (0, 1):
-        for claim in claims:
-            cases = [claim.cases[number] for number in selected[claim.id]]
-            yield Judgement(claim, tuple(decide(case, pictures=pictures) for case in cases))
-        return
-    with connect(workers) if isinstance(workers, str) else _process_pool(workers) as pool:
+    with connect(workers) if isinstance(workers, str) else processes(workers, [None]) as pool:
+        if pool is None:
+            for claim in claims:
+                cases = [claim.cases[number] for number in selected[claim.id]]
+                yield Judgement(claim, tuple(decide(case, pictures=pictures) for case in cases))
+            return
         # Cases hold functions, which cannot be pickled, so send their indices instead.
         running: dict[str, list[Future[Decision]]] = {
             name: [pool.submit(_decide_numbered, name, number, pictures) for number in numbers]
@@ -173,29 +169,6 @@ def judge(
         }
         for claim in claims:
             yield Judgement(claim, tuple(future.result() for future in running[claim.id]))
-
-
-@contextmanager
-def _process_pool(number: int) -> Iterator[Executor]:
-    others = set(active_children())
-    pool = ProcessPoolExecutor(
-        number, mp_context=get_context("spawn"), initializer=_initialize_worker, initargs=(os.getpid(),)
-    )
-    try:
-        yield pool
-    except BaseException:
-        for process in set(active_children()) - others:
-            process.terminate()
-        raise
-    finally:
-        # Wait for the pool's thread; otherwise it may race with interpreter shutdown and print an error.
-        pool.shutdown(wait=True, cancel_futures=True)
-
-
-def _initialize_worker(parent: int) -> None:
-    """Make Ctrl-C end a worker without a traceback. The parent process reports the interruption."""
-    signal.signal(signal.SIGINT, signal.SIG_DFL)
-    exit_with_parent(parent)
 
 
 def _decide_numbered(claim: str, number: int, pictures: bool) -> Decision:
