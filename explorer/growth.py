@@ -11,7 +11,7 @@ from attrs import frozen
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
 from everyway.language.world import World
-from everyway.support.naming import shown
+from everyway.support.naming import shown, truncate
 
 MIN_NEW_VALUES = 3
 """Number of new values in the second half of the search that count as growth."""
@@ -89,5 +89,4 @@ def component_parts(name: str, value: Any) -> Iterator[tuple[str, Any]]:
 
 
 def _short(value: Any) -> str:
-    text = shown(value)
-    return text if len(text) <= 60 else text[:57] + "..."
+    return truncate(shown(value), 60)

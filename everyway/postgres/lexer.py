@@ -8,6 +8,8 @@ from functools import lru_cache
 
 from attrs import frozen
 
+from everyway.support.naming import truncate
+
 _TOKEN = re.compile(
     r"""(?P<space>\s+|--[^\n]*)
       | (?P<comment>/\*)
@@ -48,7 +50,7 @@ class Statement:
 
     def __str__(self) -> str:
         text = " ".join(self.text.split())
-        return text if len(text) <= 100 else f"{text[:97]}..."
+        return truncate(text, 100)
 
 
 def tokens(sql: str, position: int = 0) -> Iterator[tuple[str, int, int]]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from everyway.api.report import Report
 from everyway.explorer import Finding, Outcome
 from everyway.explorer.vacuity import notices
-from everyway.support.naming import shown
+from everyway.support.naming import shown, truncate
 from everyway.support.printable import printable
 
 from .check_json import exit_code
@@ -53,7 +53,7 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
             "exit_code": exit_code(report),
             "assumptions": full_texts(report.assumptions),
             "strict": "the check fails because of never_happened" if report.fails_on_notices else None,
-            "checked": truncate(f"{subject(report.system)}; {report.check.bounds}", 2 * MAX_WIDTH),
+            "checked": brief_text(f"{subject(report.system)}; {report.check.bounds}", 2 * MAX_WIDTH),
             "states": report.statistics.states,
             "stopped": None if report.is_complete else report.stopped,
             "grows": str(report.growth) if report.growth else None,
@@ -68,13 +68,13 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
 
 def run_in_brief(trace: Trace, with_steps: bool) -> dict[str, Any]:
     """Return the reason for a violation and, if ``with_steps``, the steps of its counterexample."""
-    steps = [f"{step.number} {truncate(_describe_step(step))}" for step in trace.steps]
+    steps = [f"{step.number} {brief_text(_describe_step(step))}" for step in trace.steps]
     if len(steps) > MAX_STEPS:
         steps[MAX_STEPS // 3 : MAX_STEPS // 3 - MAX_STEPS] = [
             f"... {len(steps) - MAX_STEPS} steps are left out ..."
         ]
     return {
-        "reason": truncate(trace.sentence, 2 * MAX_WIDTH),
+        "reason": brief_text(trace.sentence, 2 * MAX_WIDTH),
         "notes": first_lines(trace.notes, 2 * MAX_WIDTH),
         "run": steps if with_steps else None,
         "repeats_from_step": trace.loop + 1
@@ -128,13 +128,12 @@ def _never_happened(findings: Sequence[Finding]) -> list[str]:
 def first_lines(lines: Sequence[str], width: int = MAX_WIDTH) -> list[str]:
     """Return the first ``MAX_LINES`` lines, truncated to ``width``, and a count of the rest."""
     more = [f"... and {len(lines) - MAX_LINES} more"] if len(lines) > MAX_LINES else []
-    return [truncate(line, width) for line in lines[:MAX_LINES]] + more
+    return [brief_text(line, width) for line in lines[:MAX_LINES]] + more
 
 
-def truncate(text: str, width: int = MAX_WIDTH) -> str:
+def brief_text(text: str, width: int = MAX_WIDTH) -> str:
     """Return text with control characters escaped, shortened to ``width`` characters."""
-    text = printable(text)
-    return text if len(text) <= width else f"{text[: width - 3]}..."
+    return truncate(printable(text), width)
 
 
 def without_empty(values: dict[str, Any]) -> dict[str, Any]:

@@ -13,10 +13,10 @@ from .brief_json import (
     MAX_RUNS,
     MAX_WIDTH,
     SCHEMA,
+    brief_text,
     first_lines,
     full_texts,
     run_in_brief,
-    truncate,
     without_empty,
 )
 from .frontier_json import exit_code
@@ -45,15 +45,15 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Streng
             "schema": SCHEMA,
             "outcome": frontier.outcome.value,
             "exit_code": exit_code(frontier),
-            "verdict": truncate(describe_outcome(frontier), 2 * MAX_WIDTH),
+            "verdict": brief_text(describe_outcome(frontier), 2 * MAX_WIDTH),
             "assumptions": full_texts(assumptions(frontier.findings)),
             "strict": "the check fails because of its notices" if frontier.fails_on_notices else None,
-            "checked": truncate(
+            "checked": brief_text(
                 f"{subject(frontier.check.system)}, with more and more faults", 2 * MAX_WIDTH
             ),
             "states": frontier.states,
             "promises": {
-                one.property.name: truncate(
+                one.property.name: brief_text(
                     "; ".join(line.rstrip(".") for line, _ in describe_standing(frontier, one)), 2 * MAX_WIDTH
                 )
                 for one in frontier.standings
@@ -65,8 +65,8 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Streng
             ],
             "mistakes_noticed": noticed,
             "cannot_occur": first_lines(impossible_faults(frontier), 3 * MAX_WIDTH),
-            "covered": truncate(" ".join(extent.get("covered", ())), 2 * MAX_WIDTH),
-            "not_covered": truncate(
+            "covered": brief_text(" ".join(extent.get("covered", ())), 2 * MAX_WIDTH),
+            "not_covered": brief_text(
                 " ".join(extent.get("next", ())).removeprefix("not covered: "), 2 * MAX_WIDTH
             ),
             "notices": first_lines(frontier.notices, 3 * MAX_WIDTH),
@@ -98,7 +98,7 @@ def strength_in_brief(found: Strength) -> dict[str, Any]:
             "unnoticed": [
                 {
                     "change": f"{one.method} {one.words} ({one.place})",
-                    "then": None if one.difference is None else truncate(one.difference.words),
+                    "then": None if one.difference is None else brief_text(one.difference.words),
                 }
                 for one in found.unnoticed[:MAX_LINES]
             ],

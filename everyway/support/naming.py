@@ -147,6 +147,15 @@ def _natural_key(text: str) -> tuple[Any, ...]:
     return (3, *keys, (0, text))
 
 
+def truncate(text: str, length: int) -> str:
+    """Shorten text to at most ``length`` characters, of which the last is an ellipsis.
+
+    >>> truncate("coordinator", 6), truncate("leader", 6)
+    ('coord…', 'leader')
+    """
+    return text if len(text) <= length else f"{text[: length - 1]}…"
+
+
 def function_name(function: Any) -> str:
     """Return a function's name in words; for a lambda, its source, or an empty string if that is unavailable.
 
@@ -163,8 +172,7 @@ def _lambda_source(function: Any) -> str:
     for node in _lambdas(code.co_filename):
         body = node.body
         if (body.lineno, body.end_lineno, body.col_offset, body.end_col_offset) in spans:
-            text = ast.unparse(body)
-            return text if len(text) <= MAX_LAMBDA_NAME_CHARS else f"{text[: MAX_LAMBDA_NAME_CHARS - 1]}…"
+            return truncate(ast.unparse(body), MAX_LAMBDA_NAME_CHARS)
     return ""
 
 

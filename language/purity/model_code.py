@@ -42,7 +42,7 @@ from everyway.language.model import Model
 from everyway.language.node import Node
 from everyway.language.watchable import Watchable
 from everyway.support.errors import ModelError
-from everyway.support.naming import enumerated
+from everyway.support.naming import enumerated, truncate
 
 from .determinism import SetOrder, instrumented_code, using_order
 from .dropped_steps import check_methods
@@ -465,4 +465,4 @@ def _describe(value: Any) -> str:
         text = repr(value)
     except Exception:  # a model's __repr__ may fail, and the text is needed only for an error message
         text = f"a {type(value).__name__}"
-    return text if len(text) <= 60 else f"{text[:57]}..."
+    return truncate(text, 60)
