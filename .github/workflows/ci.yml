@@ -13,16 +13,24 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  all-checks:
+  checks:
+    strategy:
+      fail-fast: false
+      matrix:
+        steps:
+          - readme_check readme_test install lint workflow types documentation lowest_versions python_versions wheel
+          - install manual_tests
+          - install oracle_tests
+          - install other_tests
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
           python-version: "3.11"
       - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run
+      - run: .ci/run system ${{ matrix.steps }}
 
   platforms:
     strategy:
