@@ -6,8 +6,9 @@ A message is guessed to be dead if its receiver would ignore it in its present s
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Hashable, Iterator
 from contextlib import contextmanager
+from functools import cache
 from typing import Any
 
 import numpy as np
@@ -24,7 +25,7 @@ from everyway.language.faults import Faults
 from everyway.language.message import Envelope
 from everyway.language.network import Bag, Link, MessageSet, Network
 from everyway.language.node import Server
-from everyway.language.observer import Event
+from everyway.language.observer import Event, Observer
 from everyway.support.errors import ModelError
 
 
@@ -46,6 +47,9 @@ class DeadMessages:
         """For each message, the states of its receiver from which one is reachable that reacts to it."""
         self._is_ignored: dict[tuple[int, Envelope], bool] = {}
         self._are_faults_observed: dict[Envelope, bool] = {}
+        self._observers: dict[Hashable, tuple[str, Observer]] = {}
+        """One value of each class that an observer has had, with the observer's name."""
+        self.update_observers()
         self.start_over()
 
     def start_over(self) -> None:
@@ -60,14 +64,26 @@ class DeadMessages:
         """Apply changes to ``networks``, ``kept_classes`` and ``kept_messages``."""
         self._is_kept: dict[Envelope, bool] = {}
 
+    def update_observers(self) -> None:
+        """Take in the classes that observers have had so far. A new one may notice a message that the others ignore."""
+        tables, observers = self.tables, dict(self._observers)
+        for name, part in zip(tables.system.roster.observers, tables.observers, strict=True):
+            for value in tables.model.parts[part].values:
+                constants = [id(getattr(value, field)) for field in _constants(type(value))]
+                observers.setdefault((name, type(value), *constants), (name, value))
+        if len(observers) > len(self._observers):
+            self._observers, self._is_ignored, self._are_faults_observed = observers, {}, {}
+
     @contextmanager
     def restoring_guesses(self) -> Iterator[None]:
         """Undo the corrections that are made within the context."""
         before = set(self.networks), set(self.kept_classes), set(self.kept_messages)
         live_at = defaultdict(set, {envelope: set(values) for envelope, values in self.live_at.items()})
+        observed = self._observers, self._is_ignored, self._are_faults_observed
         try:
             yield
         finally:
+            self._observers, self._is_ignored, self._are_faults_observed = observed
             (self.networks, self.kept_classes, self.kept_messages), self.live_at = before, live_at
             self.update_kept()
 
@@ -132,15 +148,13 @@ class DeadMessages:
         return self._are_faults_observed[envelope]
 
     def _is_observed(self, event: Event) -> bool:
-        """Return False only if every observer ignores an event without reading its own state."""
-        tables = self.tables
-        for name, part in zip(tables.system.roster.observers, tables.observers, strict=True):
-            recorder, first = Recorder(), tables.model.parts[part].values[0]
-            watched = recorder.copy(0, "observer", 0, first)
-            if tables.system.observed(name, watched, event, is_kept=False) is not watched:
+        """Return False only if every class of every observer ignores an event without reading its own state."""
+        for name, observer in self._observers.values():
+            recorder = Recorder()
+            watched = recorder.copy(0, "observer", 0, observer)
+            if self.tables.system.observed(name, watched, event, is_kept=False) is not watched:
                 return True
-            constants = {field.name for field in fields(type(first)) if not field.eq}
-            if any(read.field not in constants for read in recorder.reads):
+            if any(read.field not in _constants(type(observer)) for read in recorder.reads):
                 return True
         return False
 
@@ -185,3 +199,9 @@ class DeadMessages:
             reduced[:, word] += results.read(numbers) - contents << shift
         model.sync()
         return reduced
+
+
+@cache
+def _constants(kind: Any) -> tuple[str, ...]:
+    """Return the fields of a class of observers that are excluded from comparison, and so are not its memory."""
+    return tuple(field.name for field in fields(kind) if not field.eq)

@@ -47,6 +47,7 @@ class Validator:
         self._keep_what_is_read(reads)
         self._keep_what_is_resent(moves)
         dead.update_kept()
+        dead.update_observers()
         is_right = not any(map(dead.is_kept, dead.removed_at))
         wrong = self._find_live_messages(moves)
         for subject in [*wrong, *{type(envelope.message) for envelope in wrong}]:

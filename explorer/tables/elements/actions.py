@@ -172,7 +172,7 @@ class _Run(Reader, Picker):
             if cell not in self._elements:
                 continue
             if type(value) in (SetView, MapView):
-                added, removed = self._changes(cell, value if type(value) is SetView else value.entries)
+                added, removed = self._changes(cell, value if type(value) is SetView else value._elements)
                 if not self._variables.is_exact(cell, added):
                     refuse()
                 outcome.cells[cell] = marker_of(value)

@@ -6,7 +6,7 @@ An *entry* ``(key, value)`` is one element. If the value is a set, each of its *
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, ItemsView, Iterable, KeysView, Mapping, ValuesView
 from operator import itemgetter
 from typing import Any, NamedTuple
 
@@ -18,6 +18,7 @@ from .views import CERTAIN, EVERY_ELEMENT, Reader, SetView, View, refuse, subset
 
 _EMPTY: frozenset[Any] = frozenset()
 _ENTRY_LENGTH, _MEMBER_LENGTH = 2, 3
+_KEY, _VALUE = itemgetter(0), itemgetter(1)
 
 
 def split_map(value: Map[Any, Any]) -> frozenset[Any]:
@@ -82,6 +83,10 @@ class EntriesView(View):
     def __init__(self, entries: SetView, project: Callable[[tuple[Any, Any]], Any]) -> None:
         self._entries, self._project = entries, project
 
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return ItemsView if self._project is tuple else KeysView if self._project is _KEY else ValuesView
+
     def _items(self) -> tuple[Reader, list[tuple[Any, int]]]:
         reader, items = self._entries._items()
         ranks = {key: order_key(key) for key in {entry[0] for entry, _ in items}}
@@ -101,12 +106,12 @@ class EntriesView(View):
 
 
 class MapView(View):
-    """A ``Map``, as the set of its elements."""
+    """A ``Map``, as the set of its elements. These differ from ``Map.entries`` if a value is a set."""
 
-    __slots__ = ("default", "entries")
+    __slots__ = ("_elements", "default")
 
-    def __init__(self, entries: SetView, default: Any) -> None:
-        self.entries, self.default = entries, default
+    def __init__(self, elements: SetView, default: Any) -> None:
+        self._elements, self.default = elements, default
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
@@ -116,14 +121,17 @@ class MapView(View):
         keys = self.keys()
         if type(keys) is EntriesView:
             return keys._items()
-        return self.entries._reader, [(key, CERTAIN) for key in keys]
+        return self._elements._reader, [(key, CERTAIN) for key in keys]
 
     def _elements_of(self, key: Any) -> list[Any]:
         """Return the elements that the map may have for a key. At most one of them is an entry that is present."""
-        view = self.entries
+        view = self._elements
         assert isinstance(view._base, ElementParts)
         assert view._cell is not None
-        stored = view._base.elements_for(key)
+        try:
+            stored = view._base.elements_for(key)
+        except TypeError:
+            refuse()  # a ``Map`` only compares keys, so it accepts one that cannot be hashed
         view._reader.depends_on(view._cell, EntryFor(key))
         if not view._added and not view._removed:
             return stored
@@ -131,21 +139,21 @@ class MapView(View):
         return kept + [element for element in view._added if element[0] == key]
 
     def _part(self, element: Any) -> int:
-        return CERTAIN if element in self.entries._added else self.entries._base[element]
+        return CERTAIN if element in self._elements._added else self._elements._base[element]
 
     def _whole_if_nested(self) -> Map[Any, Any] | None:
         """Return the real map if it may hold sets, which reads all its elements; otherwise None."""
-        if all(isinstance(one, tuple) and len(one) == _ENTRY_LENGTH for one, _ in self.entries._items()[1]):
+        if all(isinstance(one, tuple) and len(one) == _ENTRY_LENGTH for one, _ in self._elements._items()[1]):
             return None
-        return join_map(self.entries, self.default)
+        return join_map(self._elements, self.default)
 
     def __len__(self) -> int:
         whole = self._whole_if_nested()
-        return len(self.entries if whole is None else whole)
+        return len(self._elements if whole is None else whole)
 
     def get(self, key: Any, default: Any = None) -> Any:
         """Return the value of an entry, or ``default``."""
-        reader, elements = self.entries._reader, self._elements_of(key)
+        reader, elements = self._elements._reader, self._elements_of(key)
         entries = {self._part(one): one[1] for one in elements if len(one) == _ENTRY_LENGTH}
         part = CERTAIN if CERTAIN in entries else reader.find(list(entries))
         if part is not None and not _is_empty_set(entries[part]):
@@ -161,7 +169,7 @@ class MapView(View):
         return self.get(key, self.default)
 
     def __contains__(self, key: object) -> bool:
-        return bool(self.entries._within(self._elements_of(key)))
+        return bool(self._elements._within(self._elements_of(key)))
 
     def put(self, key: Any, value: Any) -> MapView:
         """Return the map in which a key has this value."""
@@ -170,20 +178,22 @@ class MapView(View):
             refuse()
         if type(value) is not SetView:
             new = split_map(Map({key: value}, default=self.default))
-            return MapView(self.entries._without(old)._with(new), self.default)
+            return MapView(self._elements._without(old)._with(new), self.default)
         if isinstance(self.default, frozenset) and not _is_empty_set(self.default):
             refuse()  # the set may equal the default
         parts = {one: self._part(one) for one in old}
         reader, items = value._items()
         members = {(key, member, None): part for member, part in items}
-        stored = parts if reader is self.entries._reader else {}  # a step property has two states
+        stored = parts if reader is self._elements._reader else {}  # a step property has two states
         kept = {one for one, part in members.items() if part != CERTAIN and stored.get(one) == part}
         new = frozenset(one for one in members if one not in kept and one[1] in value)
         new |= split_map(Map({key: _EMPTY}, default=self.default))
-        return MapView(self.entries._without(parts.keys() - kept)._with(new), self.default)
+        return MapView(self._elements._without(parts.keys() - kept)._with(new), self.default)
 
     def merged(self, other: Mapping[Any, Any]) -> MapView:
         """Return the map with the entries of another one."""
+        if type(other) is not MapView and not other:
+            return self
         result = self
         for key, value in {**other}.items():
             result = result.put(key, value)
@@ -192,23 +202,23 @@ class MapView(View):
     def without(self, *keys: Any) -> MapView:
         """Return the map in which some keys have the default again."""
         return MapView(
-            self.entries._without([one for key in keys for one in self._elements_of(key)]), self.default
+            self._elements._without([one for key in keys for one in self._elements_of(key)]), self.default
         )
 
     def keys(self) -> Any:
         """Return the keys, in order."""
         whole = self._whole_if_nested()
-        return EntriesView(self.entries, itemgetter(0)) if whole is None else whole.keys()
+        return EntriesView(self._elements, _KEY) if whole is None else whole.keys()
 
     def values(self) -> Any:
         """Return the values, in the order of their keys."""
         whole = self._whole_if_nested()
-        return EntriesView(self.entries, itemgetter(1)) if whole is None else whole.values()
+        return EntriesView(self._elements, _VALUE) if whole is None else whole.values()
 
     def items(self) -> Any:
         """Return the entries, in the order of their keys."""
         whole = self._whole_if_nested()
-        return EntriesView(self.entries, tuple) if whole is None else whole.items()
+        return EntriesView(self._elements, tuple) if whole is None else whole.items()
 
 
 Mapping.register(MapView)  # for mapping patterns in ``match``

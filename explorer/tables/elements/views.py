@@ -60,9 +60,10 @@ class View:
     """Base of the views. Every operation that a subclass does not define falls back to real values."""
 
     __slots__ = ()
-    __getattr__ = __hash__ = __eq__ = __repr__ = __reduce_ex__ = __reversed__ = __getitem__ = refuse
+    __getattr__ = __hash__ = __eq__ = __repr__ = __reduce_ex__ = __getitem__ = refuse
     __or__ = __and__ = __sub__ = __xor__ = __ror__ = __rand__ = __rsub__ = __rxor__ = refuse
     __le__ = __lt__ = __ge__ = __gt__ = refuse
+    __reversed__ = None
 
     def _items(self) -> tuple[Reader, list[tuple[Any, int]]]:
         """Return the reader, and everything that an iteration may yield, in order, each with its part."""
