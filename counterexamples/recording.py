@@ -195,6 +195,7 @@ def _step(
         causes.add(last[action.about])  # the crash of the suspected node, unless it precedes the recording
     chip = _chip(system, action, before, after)
     mark, source = caption(action, before, after)
+    explained = _with_timeout_reason(system, action, before)
     return TraceStep(
         number=number,
         kind=action.kind,
@@ -202,7 +203,7 @@ def _step(
         action=action,
         node=action.node,
         chip=chip,
-        note=_note(action, chip),
+        note=_note(explained, chip),
         message=message,
         sent=tuple(log.send(envelope, number) for envelope in action.sent),
         crashed_before_sending=tuple(log.shorten(f"{one.message} to {one.to}") for one in action.unsent),
@@ -211,8 +212,8 @@ def _step(
         is_fault=action.is_fault,
         changes=tuple(_changes(before, after)),
         causes=tuple(sorted(causes)),
-        story=told(action),
-        short_story=log.shorten(diagram_story(action, mark)),
+        story=told(explained),
+        short_story=log.shorten(diagram_story(explained, mark)),
         writes=tuple(map(str, action.writes)),
         mark=mark and log.shorten(mark),
         source=source,
@@ -262,6 +263,15 @@ def _chip(system: System, action: Action, before: World, after: World) -> str | 
             if not other.crashed and evolve(other, sent=()) == whole
         )
     return now if now != str(before[action.node]) or action.kind is Kind.RESTART else None
+
+
+def _with_timeout_reason(system: System, action: Action, before: World) -> Action:
+    """Return the action. If a timeout fires although an awaited message keeps arriving, its note says why."""
+    envelope = system.unheeded(before, action)
+    if envelope is None:
+        return action
+    how = "repeating" if system.is_kept(envelope) else "a mere reply to"
+    return evolve(action, note=f"timeout: {how} {envelope.message} from {envelope.sender} does not reset it")
 
 
 def _note(action: Action, chip: str | None) -> str:

@@ -19,6 +19,7 @@ from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.time.timing import Timing
+from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError
 
 from .blame import causes, merge_causes
@@ -196,7 +197,7 @@ def _confirm_lasso(system: Any, prop: Property, run: Schedule, loop: int) -> Bro
 
 
 def _is_stuck(system: Any, state: Any) -> bool:
-    return all(getattr(action, "is_fault", False) or after == state for action, after in system.steps(state))
+    return not any(is_progress(state, *step) for step in system.steps(state))
 
 
 def _lasting_violation(system: Any, prop: Property, state: Any) -> tuple[Broken | None, Sequence[Any]]:

@@ -181,10 +181,9 @@ class ViolationDistances:
         if prop.kind in _STATE_KINDS:
             return marked
         if prop.kind is PropertyKind.NO_DEADLOCK:
-            for steps in graph.blocks:
-                marked[steps.before[~steps.is_fault]] = False
-            marked &= graph.is_expanded
-            return marked
+            is_end = np.zeros(len(marked), np.bool_)
+            is_end[self._search.ends()] = True
+            return marked & is_end
         distance = self._distances(
             graph,
             marked | ~graph.is_expanded,

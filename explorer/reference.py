@@ -16,6 +16,7 @@ from everyway.language.boundary import boundary_of
 from everyway.language.fairness import fairness_classes
 from everyway.language.purity.equality import describe_difference, difference_of, refuse_difference
 from everyway.language.system import System
+from everyway.language.world import is_progress
 from everyway.support.errors import ModelError
 
 from .check import Search
@@ -80,6 +81,7 @@ class Exploration(BoundedSearch):
         self._depths: list[int] = []
         self._known_edges: list[list[Edge]] = []
         self._expanded: list[bool] = []
+        self._ends: list[int] = []
         self._action_counts: Counter[Any] = Counter()
         """How often each action was taken, excluding those still in the buffer."""
         self._uncounted: list[Any] = []
@@ -144,7 +146,7 @@ class Exploration(BoundedSearch):
         if is_last and any(self._known(after) is None for _, after in steps):
             return []
         reached: list[int] = []
-        can_progress, judges_steps = False, bool(self._by_kind[PropertyKind.EVERY_STEP])
+        judges_steps = bool(self._by_kind[PropertyKind.EVERY_STEP])
         for position, (action, after) in enumerate(steps):
             known = self._known(after)
             if known is None:
@@ -163,14 +165,13 @@ class Exploration(BoundedSearch):
                 self._depths[known] = depth + 1
                 self._arrivals[known] = (number, action)
                 reached.append(known)
-            can_progress = can_progress or (known != number and not getattr(action, "is_fault", False))
             if judges_steps and not was_expanded:
                 with self.time_limit:
                     self._judge_step(number, action, known)
         if not was_expanded:
             self._count(steps)
             self._expanded[number] = True
-            if not can_progress and not self._is_pruned(state):
+            if not any(is_progress(state, *step) for step in steps) and not self._is_pruned(state):
                 with self.time_limit:
                     self._record_terminal_state(number)
         return reached
@@ -277,7 +278,8 @@ class Exploration(BoundedSearch):
                     self.found[position] = ((*self.path_to(number), Visit(action, after)), violation)
 
     def _record_terminal_state(self, number: int) -> None:
-        """Record a state without enabled actions."""
+        """Record a state in which no step makes progress."""
+        self._ends.append(number)
         self.statistics.ends += 1
         for position, prop in self._by_kind[PropertyKind.NO_DEADLOCK]:
             if position not in self.found and (violation := prop.judge(self.states[number])) is not None:
@@ -434,6 +436,10 @@ class Exploration(BoundedSearch):
             for number, is_expanded in enumerate(self._expanded)
             if is_expanded and not self._is_pruned(self.states[number])
         ]
+
+    def ends(self) -> list[int]:
+        """Return the expanded states in which no step makes progress."""
+        return self._ends
 
     def edges(self, numbers: list[int]) -> Iterator[tuple[list[int], list[int], list[bool], list[bool]]]:
         """Yield the edges out of some states in blocks of four columns: source, target, is a fault, is a repair."""

@@ -48,7 +48,7 @@ class Statistics:
     starts: int = 0
     """Distinct initial states."""
     ends: int = 0
-    """States without enabled actions other than faults."""
+    """States in which only faults change more than observers."""
     action_counts: Counter[CountedAction] = field(factory=Counter)
     """Steps by kind."""
     sent: Counter[type] = field(factory=Counter)

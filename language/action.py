@@ -93,11 +93,21 @@ class Action(Watchable):
     """Whether this is a false suspicion (the suspected node was up) or a premature timeout."""
     is_repeated: bool = False
     """Whether some messages were not resent because earlier copies were still in flight."""
+    is_mere_reply: bool = False
+    """For a delivery: whether the handler only sent messages, without ``become`` or ``stay``."""
 
     @property
     def is_fault(self) -> bool:
         """Whether the step consumes a fault budget. Fairness never forces such a step."""
         return self.kind in _FAULTS or self.crashed or self.is_false
+
+    @property
+    def is_sign_of_life(self) -> bool:
+        """Whether the step handles a message, and so resets the receiver's late timeouts that await its sender.
+
+        A mere reply does not, because a server replies to everyone.
+        """
+        return self.kind is Kind.DELIVERY and bool(self.handler) and not self.is_mere_reply
 
     @property
     def is_repair(self) -> bool:

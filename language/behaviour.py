@@ -425,7 +425,10 @@ class Behaviour:
             )
         state = self._intern(state, place)
         groups = [self._make_envelopes(node, place, send) for send in sends]
-        note = step.note
+        before, note = invocation.before or invocation.state, step.note
+        is_unchanged, sent = state == before, tuple(envelope for group, _ in groups for envelope in group)
+        # The answer to a call is a sign of life even if the receiver only calls again.
+        can_reply = invocation.envelope is not None and invocation.envelope.call is not Call.ANSWER
         if not note and invocation.occasion is Occasion.TIMEOUT:
             note = f"timeout: nothing from {enumerated(awaited)}" if awaited else "timeout"
         action = Action(
@@ -438,9 +441,10 @@ class Behaviour:
             chance=None if step.weight is None else step.weight / total,
             label=step.label or handler.words,
             note=note,
-            sent=tuple(envelope for group, _ in groups for envelope in group),
+            sent=sent,
             is_late=invocation.occasion is Occasion.TIMEOUT and self._timeouts_are_late,
             is_false=invocation.is_false,
+            is_mere_reply=can_reply and step.only_sends and is_unchanged and bool(sent),
             writes=writes,
         )
         interrupted = tuple(
@@ -458,9 +462,8 @@ class Behaviour:
         )
         for entry in writes:
             self._intern(entry, place, entry.variable)
-        before = invocation.before or invocation.state
         is_server = isinstance(state, Server)  # each of its messages belongs to a separate call
-        only_resends = state == before and not all(map(self._is_kept, action.sent)) and not is_server
+        only_resends = is_unchanged and not all(map(self._is_kept, action.sent)) and not is_server
         if only_resends and writes:
             read = self._reader(invocation.seen)
             only_resends = all(read(self._layout.place_of(entry)) == entry.value for entry in writes)

@@ -6,14 +6,15 @@ client that keeps retrying a busy server, would postpone the timeouts of all oth
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Iterable
 
 from attrs import evolve, frozen
 
 from everyway.support.components import components_of
 
-from .action import Action, Kind
-from .message import Call, NodeId
+from .action import Action
+from .message import Envelope, NodeId
 from .world import World
 
 MAX_LOOKAHEAD_WORLDS = 100_000
@@ -38,6 +39,8 @@ class BottomComponent:
     """The pairs (receiver, sender) for which a message in this component is a sign of life."""
     written: frozenset[tuple[NodeId, int]] = frozenset()
     """The pairs (node, cell) for which the node writes the cell in this component."""
+    answered: tuple[Envelope, ...] = ()
+    """The messages that get a mere reply in this component, which is no sign of life."""
 
     def is_heard(self, node: NodeId, awaited: Collection[NodeId], touched: Collection[int] = ()) -> bool:
         """Return whether a node keeps hearing from an awaited node, or from any node if ``awaited`` is empty.
@@ -51,16 +54,8 @@ class BottomComponent:
         )
 
 
-def is_sign_of_life(action: Action, *, is_changed: bool) -> bool:
-    """Return whether a delivery counts as a sign of life from the sender, which resets the receiver's timeouts.
-
-    It does if the receiver changes state or returns ``self.stay()``. It does not if the receiver only replies, because
-    a server replies to everyone. The answer to a call always counts, even if the receiver calls again.
-    """
-    if action.kind is not Kind.DELIVERY or action.envelope is None or not action.handler:
-        return False
-    has_answered = bool(action.sent) or action.is_repeated
-    return is_changed or not has_answered or action.envelope.call is Call.ANSWER
+class LookaheadLimitError(Exception):
+    """The look-ahead has expanded as many worlds as its caller allows."""
 
 
 class BottomComponents:
@@ -79,8 +74,13 @@ class BottomComponents:
     ) -> None:
         self._all_steps, self._is_within = steps, is_within
         self._known: dict[World, BottomComponent | None] = {}
+        self.expansions_left = math.inf
+        """How many more worlds the look-ahead may expand before it raises ``LookaheadLimitError``."""
 
     def _steps(self, world: World) -> Iterable[tuple[Action, World]]:
+        if self.expansions_left <= 0:
+            raise LookaheadLimitError
+        self.expansions_left -= 1
         return self._all_steps(world) if self._is_within(world) else ()
 
     def of(self, world: World) -> BottomComponent | None:
@@ -129,19 +129,26 @@ class BottomComponents:
         transient |= {group[before] for before, after in inside if group[before] != group[after]}
         heard: dict[int, set[tuple[NodeId, NodeId]]] = {}
         written: dict[int, set[tuple[NodeId, int]]] = {}
-        for before, action, after in steps:
+        answered: dict[int, dict[Envelope, None]] = {}
+        for before, action, _ in steps:
             if action.node is not None and action.writes:
                 places = map(before.roster.layout.place_of, action.writes)
                 written.setdefault(group[number[before]], set()).update((action.node, one) for one in places)
             if action.node is None or action.envelope is None:
                 continue
-            if is_sign_of_life(action, is_changed=before[action.node] != after[action.node]):
+            if action.is_sign_of_life:
                 heard.setdefault(group[number[before]], set()).add((action.node, action.envelope.sender))
+            elif action.is_mere_reply:
+                answered.setdefault(group[number[before]], {})[action.envelope] = None
         members: dict[int, list[World]] = {}
         for world in worlds:
             members.setdefault(group[number[world]], []).append(world)
         for one, component_worlds in members.items():
-            pairs = frozenset(heard.get(one, ())), frozenset(written.get(one, ()))
-            found = None if one in transient else BottomComponent(tuple(component_worlds), *pairs)
+            seen = (
+                frozenset(heard.get(one, ())),
+                frozenset(written.get(one, ())),
+                tuple(answered.get(one, ())),
+            )
+            found = None if one in transient else BottomComponent(tuple(component_worlds), *seen)
             for world in component_worlds:
                 self._known[world] = found

@@ -96,11 +96,14 @@ class Node(Watchable):
         return Step(kind(**values))
 
     def send(self, to: NodeId | Iterable[NodeId], message: Any) -> Step:
-        """Return the step that sends ``message`` to one or more nodes and keeps the state."""
-        return Step(self).send(to, message)
+        """Return the step that sends ``message`` to one or more nodes and keeps the state.
+
+        As the reply to a message it resets no late timeout; ``self.stay().send(...)`` does.
+        """
+        return Step(self, only_sends=True).send(to, message)
 
     def stay(self) -> Step:
-        """Return the step that only consumes the delivered message, if any."""
+        """Return the step that keeps the state. A delivered message is consumed, and is a sign of life."""
         return Step(self)
 
     _is_under_test: ClassVar[bool] = False
@@ -190,11 +193,11 @@ class Process(Node):
 
     def call(self, to: NodeId | Iterable[NodeId], request: Any) -> Step:
         """Return the step that calls one or more processes; see ``Step.call``."""
-        return Step(self).call(to, request)
+        return Step(self, only_sends=True).call(to, request)
 
     def answer(self, message: Any) -> Step:
         """Return the step that answers the current request; see ``Step.answer``."""
-        return Step(self).answer(message)
+        return Step(self, only_sends=True).answer(message)
 
 
 @frozen

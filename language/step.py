@@ -59,6 +59,8 @@ class Step:
     """The changes that a ``Server`` makes to its calls after sending."""
     timers: TimerUpdate | None = None
     """The change to the timers of a ``Server``."""
+    only_sends: bool = False
+    """Whether the step began with the node's ``send``, ``call`` or ``answer``, rather than ``become`` or ``stay``."""
 
     def send(self, to: NodeId | Iterable[NodeId], message: Any) -> Step:
         """Also send ``message`` to one or more nodes.
@@ -76,8 +78,8 @@ class Step:
         else:
             raise ModelError(f"sends to {to!r}; a message goes to a node's id, such as 'P1', or to several.")
         # Faster than attrs.evolve, which would dominate this method.
-        sends = (*self.sends, one)
-        return Step(self.state, sends, self.label, self.note, self.weight, self.writes_last, self.hangs_up)
+        kept = self.label, self.note, self.weight, self.writes_last, self.hangs_up
+        return Step(self.state, (*self.sends, one), *kept, only_sends=self.only_sends)
 
     def call(self, to: NodeId | Iterable[NodeId], request: Any) -> Step:
         """Also send ``request`` to one or more processes, opening a call to each; see ``Process``."""

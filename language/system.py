@@ -6,6 +6,7 @@ replayed here before it is shown.
 
 from __future__ import annotations
 
+import copy
 import itertools
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
@@ -146,7 +147,7 @@ class System:
         """Whether nodes may resend messages that are still in flight, as proofs assume. Searches omit such steps."""
         self._splits = tuple(self._partitions())
         self._boundary = boundary_of(protocol)
-        self._bottom_components = BottomComponents(self._changing_steps, self._is_within_boundary)
+        self.bottom_components = BottomComponents(self._changing_steps, self._is_within_boundary)
         self._expiring: dict[BottomComponent, tuple[set[NodeId], bool]] = {}
         """Caches ``_expiring_nodes`` for the most recent bottom SCC."""
 
@@ -217,6 +218,13 @@ class System:
             fairness=self.fairness,
         )
         other.is_timed, other.allows_resending = self.is_timed, self.allows_resending
+        return other
+
+    def with_own_lookahead(self) -> System:
+        """Return a copy that shares the results of handlers, but finds the bottom SCCs anew."""
+        other = copy.copy(self)
+        other.bottom_components = BottomComponents(other._changing_steps, other._is_within_boundary)
+        other._expiring = {}
         return other
 
     def is_final(self, world: World) -> bool:
@@ -352,7 +360,7 @@ class System:
         if self.timeouts is Timeouts.EARLY:
             yield from ready
             return
-        found = BottomComponent((world,)) if is_quiet else self._bottom_components.of(world)
+        found = BottomComponent((world,)) if is_quiet else self.bottom_components.of(world)
         if found is None:
             return
         if found not in self._expiring:
@@ -405,6 +413,26 @@ class System:
         """Return whether the steps of a bottom SCC keep resetting a timeout. They never reset timers of code."""
         name = _actor(outcome)
         return name not in self.clocked and found.is_heard(name, outcome.awaited, outcome.touched)
+
+    def unheeded(self, world: World, action: Action) -> Envelope | None:
+        """Return a message that a node keeps handling while its late timeout fires, although it awaits the sender.
+
+        The message gets a mere reply, or is on a set network, where another delivery changes nothing.
+        """
+        if action.kind is not Kind.TIMEOUT or not action.is_late or action.node in self.clocked:
+            return None
+        found = self.bottom_components.of(world)
+        handled = [] if found is None else list(found.answered)
+        if Network.SET in self.networks:
+            steps = [outcome.action for outcome in self._node_steps(world)]
+            repeated = {one for step in steps if step.kind is Kind.CHOICE for one in step.sent}
+            handled += [step.envelope for step in steps if step.handler and step.envelope in repeated]
+        for outcome in self._running_timeouts(world) if handled else ():
+            own = outcome.action
+            if (own.node, own.handler, own.about) == (action.node, action.handler, action.about):
+                senders = outcome.awaited or self.roster.names
+                return next((one for one in handled if one.to == own.node and one.sender in senders), None)
+        return None
 
     def awaited(self, outcome: HandlerOutcome) -> tuple[NodeId, ...]:
         """Return the nodes whose timeouts precede this one. Between nodes that run code, the clock decides."""

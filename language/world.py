@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, TypeVar, overload
 
-from attrs import field, fields, frozen
+from attrs import evolve, field, fields, frozen
 
 from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.naming import shown
@@ -196,6 +196,18 @@ class World:
 
 
 _FIELDS = frozenset(field.name for field in fields(World))
+
+
+def is_progress(before: Any, action: Any, after: Any) -> bool:
+    """Return whether a step of any kind of system rules out a deadlock: it is no fault, and changes the state.
+
+    Observers cannot influence a protocol, so a change to them alone does not count.
+    """
+    if getattr(action, "is_fault", False):
+        return False
+    if isinstance(before, World) and before.memory != after.memory:
+        after = evolve(after, memory=before.memory)
+    return bool(after != before)
 
 
 def _describe(node: Node) -> str:

@@ -98,6 +98,8 @@ class Reply:
     sends_first: bool = False
     writes: tuple[tuple[int, int], ...] = ()
     """Cells of the shared table, each with its new value."""
+    only_sends: bool = False
+    """Whether the step begins with the node's ``send``, rather than with ``become``."""
 
 
 @frozen
@@ -227,6 +229,8 @@ class Acting:
             memory=self.memory if reply.memory is None else reply.memory,
             disk=self.disk if reply.disk is None else reply.disk,
         )
+        if reply.only_sends:
+            step = step.state.send((), Ping())
         for sending in reply.sends:
             step = step.send(sending.to, sending.note)
         for sending in reply.calls:
@@ -511,7 +515,8 @@ def _replies(
     disk = draw(st.sampled_from([None, None, None, 1, 1, 0])) if most else None
     is_sending = bool(sends or calls or answer)
     hangs_up = has_calls and draw(st.integers(0, 4)) == 0
-    return Reply(after, disk, sends, calls, answer, hangs_up, is_sending and draw(st.integers(0, 3)) == 0)
+    sends_first, only_sends = (is_sending and draw(st.integers(0, odds)) == 0 for odds in (3, 1))
+    return Reply(after, disk, sends, calls, answer, hangs_up, sends_first, only_sends=only_sends)
 
 
 def _notes() -> st.SearchStrategy[Note]:

@@ -79,9 +79,12 @@ class Decider:
         return path, is_shortest and self._is_complete
 
     def ends(self) -> StateSet:
-        """Return the states in which only faults change anything. The space must be complete."""
+        """Return the states in which only faults change more than observers. The space must be complete."""
         if self._ends is None:
-            ends, changes = self._space.reached, [Change.COUNTS] * self._space.manager.depth
+            ends, model = self._space.reached, self._space.model
+            ignored = {*model.observers, *(piece for pieces in model.pieces.values() for piece in pieces)}
+            changes = [Change.IGNORED if part in ignored else Change.COUNTS for part in self._space.order]
+            changes.append(Change.COUNTS)  # the level of actions
             for states, relation in self._space.transitions(lambda event: not event.action.is_fault).all:
                 ends = (ends - states) | (ends & states).disabling(relation, changes)
             self._ends = ends

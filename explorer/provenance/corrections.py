@@ -6,19 +6,23 @@ that can make a stored result wrong must also be listed here, under a new ``REVI
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Sequence
 from typing import Any
 
 from attrs import frozen
 
-from everyway.invariants.property import Property
+from everyway.invariants.fair_runs import properties_to_evaluate
+from everyway.invariants.property import Property, PropertyKind
 from everyway.language.faults import Faults
+from everyway.language.handler import Occasion, handlers_for
 from everyway.language.network import Network
 from everyway.language.node import Process
+from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
-REVISION = 2
+REVISION = 3
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
 
 
@@ -29,6 +33,8 @@ class Subject:
     system: Any
     properties: Sequence[Property]
     faults: Faults
+    may_have_livelocks: bool = True
+    """False if the stored search is known to have found none."""
 
     @property
     def classes(self) -> list[type]:
@@ -82,9 +88,58 @@ def _has_shared_constraint(subject: Subject) -> bool:
     return isinstance(subject.system, Shared) and subject.defines("state_constraint")
 
 
-def _observes_histories(subject: Subject) -> bool:
+def _observer_modules(subject: Subject) -> set[str]:
     observers = subject.system.protocol.observers().values() if isinstance(subject.system, System) else ()
-    return any(type(one).__module__ == "everyway.invariants.consistency.observers" for one in observers)
+    return {type(one).__module__ for one in observers}
+
+
+def _observes_histories(subject: Subject) -> bool:
+    return "everyway.invariants.consistency.observers" in _observer_modules(subject)
+
+
+def _has_own_observers(subject: Subject) -> bool:
+    return any(not module.startswith("everyway.") for module in _observer_modules(subject))
+
+
+def _has_observers_and_deadlocks(subject: Subject) -> bool:
+    kinds = {prop.kind for prop in subject.properties}
+    return PropertyKind.NO_DEADLOCK in kinds and bool(_observer_modules(subject))
+
+
+def _may_answer_heartbeats(subject: Subject) -> bool:
+    """Return whether a node of the user's has both late timeouts and message handlers."""
+    system = subject.system
+    if not (subject.may_have_livelocks and isinstance(system, System) and system.has_late_timeouts):
+        return False
+    return bool(system.code.functions) and any(
+        handlers_for(type(node), Occasion.TIMEOUT) and handlers_for(type(node), Occasion.DELIVERY)
+        for name, node in system.start.items()
+        if name not in system.clocked
+    )
+
+
+def _functions_on_shared_state(subject: Subject) -> list[Any]:
+    """Return the user's functions in a ``Shared`` model and its properties; none for any other model."""
+    if not isinstance(subject.system, Shared):
+        return []
+    properties = properties_to_evaluate(subject.properties)
+    predicates = [one for prop in properties for one in (prop.predicate, prop.when)]
+    return list(ModelCode([type(subject.system), subject.system, *predicates]).functions)
+
+
+def _may_cache_shared_states(subject: Subject) -> bool:
+    return any(
+        value is functools or value is functools.cache or value is functools.lru_cache
+        for function in _functions_on_shared_state(subject)
+        for value in function.__globals__.values()
+    )
+
+
+def _reads_entries(subject: Subject) -> bool:
+    codes = [function.__code__ for function in _functions_on_shared_state(subject)]
+    for code in codes:
+        codes += [one for one in code.co_consts if isinstance(one, type(code))]
+    return any("entries" in code.co_names for code in codes)
 
 
 CORRECTIONS = (
@@ -98,15 +153,25 @@ CORRECTIONS = (
     Correction(2, "the Redlock model has been corrected", _uses("everyway.models.redlock")),
     Correction(2, "the Kafka model has been corrected", _uses("everyway.models.kafka_isr")),
     Correction(2, "the ask-first account has been corrected", _uses("everyway.models.replicated_account")),
+    Correction(3, "a step that changed only an observer hid a deadlock", _has_observers_and_deadlocks),
+    Correction(3, "an answered heartbeat did not reset a late timeout", _may_answer_heartbeats),
+    Correction(3, "an observer that changed its class could miss dead messages", _has_own_observers, False),
+    Correction(3, "a cached helper of a promise could confuse states", _may_cache_shared_states, False),
+    Correction(3, "the entries of a split Map were wrong if its values were sets", _reads_entries),
 )
 
 
 def corrections_since(
-    revision: int, system: Any, properties: Sequence[Property], faults: Faults | None = None
+    revision: int,
+    system: Any,
+    properties: Sequence[Property],
+    faults: Faults | None = None,
+    *,
+    may_have_livelocks: bool = True,
 ) -> list[Correction]:
     """Return the corrections after ``revision`` that affect a stored result. ``faults`` overrides those of the
     system."""
     if faults is None:
         faults = system.faults if isinstance(system, System) else Faults()
-    subject = Subject(system, properties, faults)
+    subject = Subject(system, properties, faults, may_have_livelocks)
     return [one for one in CORRECTIONS if one.revision > revision and one.applies(subject)]

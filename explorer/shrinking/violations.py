@@ -11,6 +11,7 @@ from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.invariants.state_constraint import unless_at_a_bound
 from everyway.language.boundary import boundary_of
 from everyway.language.fairness import fairness_classes
+from everyway.language.world import is_progress
 
 SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
 """The kinds of properties that a single state or step violates."""
@@ -83,7 +84,10 @@ class ViolationTest:
     def _lasts(self, state: Any) -> bool:
         """Return whether a state in which the predicate is false is a deadlock or a trap, if it has to be one."""
         if self._property.kind is PropertyKind.NO_DEADLOCK:
-            return self.is_within_boundary(state) and next(self.ordinary_steps(state), None) is None
+            steps = self.ordinary_steps(state)
+            return self.is_within_boundary(state) and not any(
+                is_progress(state, step.action, step.state) for step in steps
+            )
         return self._property.kind is not PropertyKind.RECOVERABLE or self._is_trapped(state)
 
     def _is_trapped(self, state: Any) -> bool:

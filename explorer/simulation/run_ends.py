@@ -31,6 +31,8 @@ class EndCondition:
     """Properties of the last state, each named after the promise that it stands for."""
     over_time: tuple[MonitoredProperty, ...] = ()
     """Temporal properties of the whole run."""
+    ignores_observers: bool = False
+    """Whether the run may end although a step that changes only observers is enabled."""
 
 
 @frozen(eq=False)
@@ -60,8 +62,9 @@ def end_conditions(properties: Sequence[Property], system: Any) -> list[EndCondi
     last = [
         evolve(prop, kind=PropertyKind.NO_DEADLOCK)
         for prop in properties
-        if prop.kind in (PropertyKind.NO_DEADLOCK, PropertyKind.RECOVERABLE)
+        if prop.kind is PropertyKind.RECOVERABLE
     ]
+    deadlocks = tuple(prop for prop in properties if prop.kind is PropertyKind.NO_DEADLOCK)
     followed = []
     for prop in properties:
         if prop.kind is PropertyKind.TEMPORAL:
@@ -69,6 +72,7 @@ def end_conditions(properties: Sequence[Property], system: Any) -> list[EndCondi
             atoms = tuple(dict.fromkeys(formula.atoms()))
             followed.append(MonitoredProperty(prop.name, atoms, Progression(formula)))
     ends = [
+        EndCondition(is_not_fault, deadlocks, ignores_observers=True),
         EndCondition(is_not_fault, tuple(prop for prop in last if prop.repairs)),
         EndCondition(is_not_fault_or_repair, tuple(prop for prop in last if not prop.repairs)),
         EndCondition(is_urgent, over_time=tuple(followed)),

@@ -109,7 +109,10 @@ class TableWalks(Walks):
         for ends, going_on in zip(self._ends, self._going_on, strict=True):
             is_end = np.zeros(len(self._numbers), np.bool_)
             is_end[going] = True
-            is_end[moving.at[going_on.of(self._model.actions)[moving.moves] > 0]] = False
+            is_forced = going_on.of(self._model.actions)[moving.moves] > 0
+            if ends.ignores_observers:
+                is_forced &= self._expander.changes_protocol(self._rows, moving)
+            is_end[moving.at[is_forced]] = False
             self._judge_ends(ends, np.flatnonzero(is_end), broken)
         moved = np.flatnonzero(goes_on)
         self.statistics.ends += len(going) - len(moved)

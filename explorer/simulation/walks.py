@@ -24,6 +24,7 @@ from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
+from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError
 from everyway.support.naming import counted
 
@@ -258,7 +259,8 @@ class ReferenceWalks(Walks):
                 moving.append((action, after))
                 is_end = is_end and getattr(action, "is_fault", False)
         for ends in self._ends:
-            if not any(ends.forces_progress(action) for action, _ in moving):
+            counted = (step for step in moving if not ends.ignores_observers or is_progress(state, *step))
+            if not any(ends.forces_progress(action) for action, _ in counted):
                 for prop in ends.of_states:
                     if prop.is_premise_met(state) and prop.judge(state) is not None:
                         self._note(prop.name, here)

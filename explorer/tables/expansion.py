@@ -60,6 +60,21 @@ class Expander(TimeoutFinder):
         steps.changed, steps.skipped = ~equal(steps.rows, rows.take(steps.at, 0)), ordinary.skipped
         return steps
 
+    def changes_protocol(self, rows: Rows, steps: Steps) -> Mask:
+        """Return which of some ``steps`` out of ``rows`` change more than observers."""
+        if not self.tables.observers:
+            changed: Mask = steps.changed
+            return changed
+        others = ~self.model.layout.bits_of(self.tables.observers)
+        return ~equal(steps.rows & others, rows.take(steps.at, 0) & others)
+
+    def are_ends(self, rows: Rows, steps: Steps) -> Mask:
+        """Return in which states none of their ``steps`` makes progress, as ``is_progress`` defines it."""
+        is_end = np.ones(len(rows), np.bool_) if steps.skipped is None else ~steps.skipped.busy
+        is_fault = self.model.moves.items["is_fault"][steps.moves]
+        is_end[steps.at.compress(self.changes_protocol(rows, steps) & ~is_fault)] = False
+        return is_end
+
     # Late timeouts.
 
     def _timeouts_beside(self, rows: Rows, ordinary: Steps) -> list[Steps]:

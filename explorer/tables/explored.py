@@ -227,6 +227,14 @@ class ExploredStates(BoundedSearch):
             moves = self.model.moves.read(taken)
             yield before, after, moves["is_fault"].copy(), moves["is_repair"].copy()
 
+    def ends(self) -> Numbers:
+        """Return the expanded states in which no step makes progress."""
+        found, numbers = [np.zeros(0, np.int64)], self.expanded_numbers()
+        for some in slices(len(numbers), MAX_READ_BLOCK):
+            rows, steps, _ = self._steps(numbers[some])
+            found.append(numbers[some][self.worker.expander.are_ends(rows, steps)])
+        return np.concatenate(found)
+
     def breaking(self, prop: Property) -> Numbers:
         """Return the states with an outgoing step that violates a step property."""
         found, numbers = np.zeros(self.store.count, np.bool_), self.expanded_numbers()

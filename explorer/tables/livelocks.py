@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from attrs import evolve
 
-from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS, is_sign_of_life
+from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS
 from everyway.support.components import components_of
 
 from .arrays import NONE, RowSet, slices
@@ -186,8 +186,7 @@ class LivelockTable:
         position, layout = self._tables.system.roster.position, self._tables.system.roster.layout
         for one, move in set(zip(livelocks.tolist(), moves.tolist(), strict=True)):
             action = model.actions[move]
-            is_changed = any(part < nodes and was != now for part, was, now in model.move_list[move].changes)
-            if is_sign_of_life(action, is_changed=is_changed):
+            if action.is_sign_of_life:
                 heard[one, position[action.node], position[action.envelope.sender]] = True
             for entry in action.writes:
                 written[one, position[action.node], layout.place_of(entry)] = True

@@ -202,8 +202,7 @@ class Worker:
         steps = self.expander.steps(rows, found_by if self._skips else None)
         successors = self.successors(numbers, rows, steps)
         tally = self.count(numbers, rows, steps, decided)
-        is_end = np.ones(len(rows), np.bool_) if steps.skipped is None else ~steps.skipped.busy
-        is_end[steps.at.compress(steps.changed & ~self.model.moves.items["is_fault"][steps.moves])] = False
+        is_end = self.expander.are_ends(rows, steps)
         if self.tables.is_within is not None:
             is_end &= self.tables.is_within(rows)
         tally.ends = int(np.count_nonzero(is_end))

@@ -20,6 +20,7 @@ from everyway.language.boundary import boundary_of
 from everyway.language.system import System
 from everyway.language.time.clocks import Clocks
 from everyway.language.time.timing import Rule, Timing
+from everyway.language.world import is_progress
 
 from ..growth import Growth, fastest_growing
 from ..searching import BoundedSearch
@@ -266,7 +267,7 @@ class TimedSearch(BoundedSearch):
             return
         # Time never blocks: every enabled step other than a fault can be taken sooner or later.
         steps = self.clocks.situation(world).steps
-        if all(action.is_fault or after == world for action, after in steps):
+        if not any(is_progress(world, *step) for step in steps):
             self.statistics.ends += 1
             for position, prop in self._by_kind[PropertyKind.NO_DEADLOCK]:
                 if position not in self.found and (violation := prop.judge(world)) is not None:

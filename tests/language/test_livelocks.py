@@ -303,7 +303,7 @@ class Growing(Protocol):
 
 
 def test_a_depth_limit_ends_the_search_of_an_infinite_system(monkeypatch):
-    for place in ("language.rounds", "explorer.tables.search"):
+    for place in ("language.livelocks", "explorer.tables.search"):
         monkeypatch.setattr(f"everyway.{place}.MAX_LOOKAHEAD_WORLDS", 100)
     report = check(
         Growing(), [never(lambda world: world["caller"].has_called, name="waits")], limits=Limits(max_depth=3)

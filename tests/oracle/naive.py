@@ -233,13 +233,18 @@ class Model:
         return offered, is_for_later
 
     def signs_of_life(self, state: State) -> Iterator[tuple[str, str]]:
-        """Yield (receiver, sender) for deliveries that change the receiver, send nothing, or answer its call."""
+        """Yield (receiver, sender) for deliveries whose handler does more than reply, or that answer a call."""
         for letter in self.deliverable(state):
             if letter.to in self.up(state) and self.connected(state, letter.sender, letter.to):
                 for reply in self.offered(state, letter)[0]:
                     is_silent = not (reply.sends or reply.calls or self.letters(state, letter.to, reply))
                     is_changed = not self.is_same(state, state, letter.to, reply)
-                    if is_changed or (is_silent and (self.network_of(letter) != "set" or reply.writes)):
+                    is_noted = is_silent or not reply.only_sends
+                    sent = self.letters(state, letter.to, self.said(state, state, letter.to, reply))
+                    is_step = (
+                        self.network_of(letter) != "set" or reply.writes or self.posted(state, sent) != state
+                    )
+                    if is_changed or (is_noted and is_step):
                         yield letter.to, letter.sender
         for call in state.calls:
             if not self.connected(state, call.caller, call.callee):
@@ -253,7 +258,11 @@ class Model:
                 received = self.with_call(state, call, call._replace(where="at work", note=None, copy=0))
                 for reply in self.offered(state, Letter(call.caller, call.callee, call.note))[0]:
                     is_silent = not self.letters(received, call.callee, reply)
-                    if is_silent or not self.is_same(state, received, call.callee, reply):
+                    if (
+                        is_silent
+                        or not reply.only_sends
+                        or not self.is_same(state, received, call.callee, reply)
+                    ):
                         yield call.callee, call.caller
 
     def suspicions(self, state: State, are_true: bool) -> Iterator[NaiveStep]:
@@ -833,8 +842,10 @@ class Space:
         )
 
     def is_end(self, state: State) -> bool:
-        """Whether only faults and self-loops are enabled; False for a state that was not expanded."""
-        return state in self.moves and all(move.is_fault or move.after == state for move in self.moves[state])
+        """Whether only faults change more than the observer; False for a state that was not expanded."""
+        return state in self.moves and all(
+            move.is_fault or move.after._replace(ledger=state.ledger) == state for move in self.moves[state]
+        )
 
     def trapped(self, goal: Predicate, repairs: bool) -> set[State]:
         """Return the states from which provably no goal is reachable without faults, by a search from each."""

@@ -281,7 +281,9 @@ class Checkpoints:
         is_upgraded = then.build != now.build
         require_same_check(self.folder, contents, search, is_upgraded=is_upgraded)
         then.require_unchanged(now, self.folder)
-        for correction in corrections_since(then.revision, search.system, search.properties):
+        for correction in corrections_since(
+            then.revision, search.system, search.properties, may_have_livelocks=stored.has_livelocks
+        ):
             if correction.changes_states:
                 raise OutdatedError(f"an earlier version of everyway wrote it, and {correction.reason}")
         if (

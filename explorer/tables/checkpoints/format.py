@@ -75,6 +75,14 @@ class StoredCheckpoint:
         """Whether the search had visited any state."""
         return bool(self.contents["values"]["states"])
 
+    @property
+    def has_livelocks(self) -> bool:
+        """Whether the search may have found a livelock; True if that cannot be read."""
+        try:
+            return bool(len(self.array("rounds")))
+        except (OSError, ValueError, EOFError):
+            return True
+
     def array(self, name: str) -> Array:
         """Return one of the arrays, memory-mapped."""
         found: Array = np.load(self.folder / f"{name}.npy", mmap_mode="r", allow_pickle=False)

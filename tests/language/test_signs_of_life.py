@@ -1,0 +1,115 @@
+"""Which replies to a heartbeat reset a late timeout, and what the report says where they do not."""
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Message,
+    Node,
+    NodeId,
+    Outcome,
+    Process,
+    Protocol,
+    check,
+    choice,
+    durable,
+    eventually,
+    never,
+    on,
+    timeout,
+)
+
+
+class Beat(Message): ...
+
+
+class Ack(Message): ...
+
+
+@frozen
+class Leader(Process):
+    calls_follower: bool = False
+
+    @choice
+    def beat(self):
+        if not self.calls_follower:
+            return self.send("follower", Beat())
+        return None if self.calls else self.call("follower", Beat())
+
+    @on(Ack)
+    def miss(self):
+        return None
+
+
+REPLIES = {
+    "stay": lambda self: self.stay().send("leader", Ack()),
+    "become": lambda self: self.become(leader="leader").send("leader", Ack()),
+    "send": lambda self: self.send("leader", Ack()),
+    "stay and answer": lambda self: self.stay().answer(Ack()),
+    "answer": lambda self: self.answer(Ack()),
+}
+
+
+@frozen
+class Follower(Process):
+    reply: str
+    leader: NodeId = durable("leader")
+    took_over: bool = durable(False)
+
+    @on(Beat)
+    def note(self):
+        return REPLIES[self.reply](self)
+
+    @timeout(awaiting="leader")
+    def take_over(self):
+        if not self.took_over:
+            return self.become(took_over=True)
+
+
+def replaced(world):
+    return world["follower"].took_over
+
+
+@frozen
+class Office(Protocol):
+    reply: str = "stay"
+
+    def nodes(self) -> dict[str, Node]:
+        return {"leader": Leader("answer" in self.reply), "follower": Follower(self.reply)}
+
+    def promises(self):
+        return [never(replaced, name="keeps its office"), eventually(replaced, name="is replaced")]
+
+
+engines = pytest.mark.parametrize("engine", ["reference", "auto", "diagrams"])
+
+
+def outcomes(report):
+    return [verdict.outcome for verdict in report.verdicts]
+
+
+@engines
+@pytest.mark.parametrize("reply", ["stay", "become", "stay and answer"])
+def test_an_answered_heartbeat_resets_the_timeout(engine, reply):
+    report = check(Office(reply), engine=engine)
+    assert outcomes(report) == [Outcome.HOLDS, Outcome.VIOLATED]
+    assert report.assumptions == ()
+
+
+def test_the_timeout_fires_once_the_leader_has_crashed():
+    assert check(Office(), "keeps its office", crashes=1).verdicts[0].length == 2
+
+
+@engines
+@pytest.mark.parametrize("reply", ["send", "answer"])
+def test_a_mere_reply_does_not_reset_it_and_the_trace_says_so(engine, reply):
+    report = check(Office(reply), engine=engine)
+    assert outcomes(report) == [Outcome.VIOLATED, Outcome.HOLDS]
+    step = report.trace(report["keeps its office"]).steps[-1]
+    assert step.note == "timeout: a mere reply to beat from leader does not reset it"
+
+
+def test_on_a_set_network_the_trace_says_that_repeated_messages_do_not_count():
+    report = check(Office(), "keeps its office", network="set")
+    step = report.trace(report.verdicts[0]).steps[-1]
+    assert step.note == "timeout: repeating beat from leader does not reset it"
