@@ -12,7 +12,7 @@ from everyway.support.naming import counted
 
 from .events import Event, Failure
 from .scenario import Scenario
-from .search.schedule import CLOCK, FAULTS, Move
+from .search.schedule import CLOCK, FAULTS, TICK, Move
 from .shim import SECOND
 from .text import shorten
 
@@ -27,6 +27,7 @@ _PHRASES = {
     Move.WAIT: "{} pass",
     Move.PAUSE: "{} pass while the actors are paused",
     Move.PREMATURE: "{} pass while a request is pending",
+    Move.TICK: "advances by a microsecond with each step",
 }
 _PROMISES = {
     "check": "The check must pass after every schedule.",
@@ -41,7 +42,8 @@ def describe_failure(failure: Failure) -> str:
     place = f" at {failure.source}" if failure.source else ""
     if failure.kind == "stuck":
         return message
-    return f"{failure.actors[0] if failure.actors else 'the check'} fails{place}: {message}"
+    checker = f"the fake {failure.service}" if failure.service else "the check"
+    return f"{failure.actors[0] if failure.actors else checker} fails{place}: {message}"
 
 
 def _action(event: Event) -> str:
@@ -69,7 +71,7 @@ def make_trace(scenario: Scenario, events: Sequence[Event], failure: Failure) ->
     """Return a failing schedule as a trace with one lifeline for each actor."""
     steps: list[TraceStep] = []
     tones: dict[str, Tone] = {"started": "idle"}
-    has_time = any(event.option.actor == CLOCK for event in events)
+    has_time = any(event.option.actor == CLOCK and event.option != TICK for event in events)
     for number, event in enumerate(events, 1):
         actor, move = event.option.actor, event.option.move
         node = None if actor == CLOCK else actor
@@ -94,7 +96,7 @@ def make_trace(scenario: Scenario, events: Sequence[Event], failure: Failure) ->
                 chip=chip,
                 note=outcome,
                 crashed=move is Move.CRASH,
-                is_fault=move in FAULTS,
+                is_fault=move in FAULTS and move is not Move.TICK,
                 time=Fraction(event.time, SECOND) if has_time else None,
                 causes=(previous,) if previous else (),
                 story=story,

@@ -36,6 +36,8 @@ class Failure:
     source: str = ""
     exception: str = ""
     traceback: str = ""
+    service: str = ""
+    """The fake in which an assertion failed; the kind is then ``check``."""
 
     def is_like(self, other: Failure | None) -> bool:
         """Return whether another schedule fails at the same place, if perhaps with other values."""

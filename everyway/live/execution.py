@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import hashlib
+import re
+import zlib
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any
+
+from attrs import evolve
 
 from everyway.language import UsageError
 
@@ -29,6 +34,7 @@ from .search.footprint import Access
 from .search.schedule import Move
 from .shim import MILLISECOND
 from .stores import Stores
+from .timestamps import TICK_NANOSECONDS
 
 OVERSLEEP = MILLISECOND
 """A timer fires this long after its deadline, so that a key with the same time to live has expired."""
@@ -44,6 +50,9 @@ class Execution:
         fork: returns the process for an actor's current life.
         give_up: the time limit, as a value of ``time.monotonic()``.
     """
+
+    merges_steps = True
+    """Whether idle waits are one step, and a script with its loading. Schedules that 0.3 saved list each."""
 
     def __init__(
         self,
@@ -67,6 +76,10 @@ class Execution:
         self.records: list[bytes] = []
         self.crashed: list[str] = []
         self.failure: Failure | None = None
+        self.check_has_requested = False
+        """Whether the check or a fake has sent a request to a server."""
+        self.read_by_check: int | None = None
+        """Once the check runs, a checksum of the answers that it has received."""
         self.is_broken = False
         """Whether an exception has left the links in an unknown state."""
         self._stimuli: deque[tuple[Actor, int, int | None, bytes | None]] = deque()
@@ -80,7 +93,10 @@ class Execution:
     def note(
         self, *, request: Callable[[], str] | None = None, answer: Callable[[], str] | None = None
     ) -> None:
-        """Describe the current step; the functions are called only if it is being recorded."""
+        """Describe the current step; the functions are called only if it is being recorded, or is the check's."""
+        if self.read_by_check is not None and answer:
+            # In any order, because that of Redis's keys depends on the order of insertions that commute.
+            self.read_by_check += sum(map(zlib.crc32, re.findall(rb"\w+", answer().encode(errors="replace"))))
         if self.event is not None:
             self.event.request = request() if request else self.event.request
             self.event.answer = answer() if answer else self.event.answer
@@ -110,6 +126,10 @@ class Execution:
         event, self.event = self.event, None
         control = self._ask_checker(CallService(service, request))
         while not control.responses:
+            if self.failure is not None:
+                self.event = event
+                self.failure = self.failure if self.failure.actors else evolve(self.failure, service=service)
+                return Response(500, [], b"")
             if not self._advance_checker():
                 raise UnsupportedError(
                     f"the fake {service} sleeps, waits or has died. A fake must answer at once."
@@ -135,6 +155,10 @@ class Execution:
     def set_clock(self, now: int) -> None:
         """Move the clock of the servers. Each actor sees the new time with its next stimulus."""
         self.now = self.stores.page.now = max(now, self.now)
+
+    def tick(self) -> None:
+        """Move the clock so little that nothing expires."""
+        self.now = self.stores.page.now = self.now + TICK_NANOSECONDS
 
     def settle(self) -> None:
         """Deliver all that is on its way to the actors, and hand their reactions to the links."""
@@ -193,6 +217,7 @@ class Execution:
             results, errors = (self._endings(one) for one in (Exit.RETURNED, Exit.RAISED))
             order = RunCheck(results, errors, tuple(self.records), tuple(self.crashed))
         checker = self._checker
+        self.read_by_check = 0
         self._ask_checker(order)
         for _ in range(100 * self.scenario.max_steps):
             if checker.ending is not None:
@@ -206,6 +231,15 @@ class Execution:
         raise UsageError(
             "the check never ends. It runs after the actors have stopped, so it cannot wait for them."
         )
+
+    def outcome(self) -> int:
+        """Return a checksum of all that the check could see and has answered, after it has run."""
+        endings = [
+            one.ending and (one.ending.exit, one.ending.value)
+            for one in (*self.actors.values(), self._checker)
+        ]
+        content = repr((endings, self.records, self.crashed, self.read_by_check)).encode()
+        return int.from_bytes(hashlib.blake2b(content, digest_size=8).digest())
 
     def _endings(self, exit: Exit) -> tuple[tuple[str, bytes], ...]:
         return tuple(
@@ -226,6 +260,7 @@ class Execution:
     def _advance_checker(self) -> bool:
         """Take the next step of the fakes or the check, and return whether there was one."""
         for link, _ in self._checker.enabled_steps():
+            self.check_has_requested = True
             link.advance()
             self.settle()
             return True

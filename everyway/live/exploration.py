@@ -6,6 +6,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
+from functools import partial
 from typing import Any, cast
 
 from everyway.api.signals import interruptible
@@ -13,22 +14,29 @@ from everyway.explorer.executors.local import processes
 from everyway.explorer.executors.pool import Job, Workers
 from everyway.support.naming import counted
 
+from .audit import is_unpredicted, run_random_schedules
+from .divergence import explain_divergence
 from .errors import DivergedError, EndlessError, OutOfTimeError
 from .report import LiveReport, Progress
 from .runner import Runner
 from .scheduler import Result
 from .search.dpor import Search, Ticket
-from .search.schedule import Branch, FollowLoosely, FollowSaved, Move, Option
+from .search.schedule import Branch, FollowLoosely, FollowSaved, Option
 from .search.shrink import shrink
+from .tally import Tally
+from .text import shorten
+from .timestamps import schema_uses_time
 
 SOLO_SECONDS = 2.0
 """How long the search stays in this process. Copies of the servers are not worth starting for less."""
 PROGRESS_SECONDS = 0.1
 MAX_DIVERGENCES = 50
 """After a divergence the verdict cannot be "holds", but the search for a bug continues up to this many."""
-MAX_OUTCOMES = 1000
+MIN_TICKING_SCHEDULES = 50
+"""These and a tenth of the search's number are run again with a ticking clock, if it has that many."""
 SHRINK_SECONDS, REPLAY_SECONDS = 3.0, 60.0
 REPLAY_ATTEMPTS = 3
+MAX_SCHEDULE_CHARACTERS = 400
 
 _Task = tuple[Branch, float]
 _runner: Runner | None = None
@@ -41,116 +49,144 @@ def _run_task(task: _Task, report: Any = None) -> Result:
 
 
 class Exploration:
-    """One search; ``on_progress`` may end it by raising ``KeyboardInterrupt``."""
+    """One search.
 
-    def __init__(self, runner: Runner, on_progress: Callable[[Progress], None] | None) -> None:
+    Args:
+        runner: runs the schedules.
+        on_progress: may end the search by raising ``KeyboardInterrupt``.
+        collects: whether to go on after the check has returned 0 or the like, so that all its values are reported.
+    """
+
+    def __init__(
+        self, runner: Runner, on_progress: Callable[[Progress], None] | None, *, collects: bool = False
+    ) -> None:
         self._runner, self._scenario, self._on_progress = runner, runner.scenario, on_progress
+        self._collects = collects
         self._search = Search(reduce=self._scenario.reduce)
         self._began = self._last_progress = time.monotonic()
         self._give_up = self._began + self._scenario.within
-        self._schedules = self._longest = self._divergences = 0
-        self._divergence = ""
-        self._moves: set[Move] = set()
-        self._outcomes: dict[bytes, None] = {}
-        self._has_timers = self._has_effects = self._has_concurrency = self._used_cache = False
+        self._tally = Tally()
+        self._failed: Result | None = None
+        self._diverged: list[Result] = []
+        self._unpredicted: Result | None = None
 
     def explore(self) -> LiveReport:
         """Search all schedules."""
         global _runner
         _runner = self._runner
+        stopped_by = why = ""
         try:
             with interruptible() as stop_on_signal:
-                poll = stop_on_signal(lambda *_: self._report_progress())
-                failed = self._find_failure(lambda: cast(Any, poll)(None, 0))
+                poll = partial(cast(Any, stop_on_signal(lambda *_: self._report_progress())), None, 0)
+                self._find_failure(poll)
+                if not (self._failed or self._diverged or self._search.pending):
+                    self._challenge_pass(poll)
         except KeyboardInterrupt:
             return self._report("interrupt", "the search was interrupted")
         except OutOfTimeError as error:
-            busy = f" while {error}" if error.args and not self._schedules else ""
-            return self._report(
-                "max_seconds", f"the time limit of {self._scenario.within:g} s was reached{busy}"
+            busy = f" while {error}" if error.args and not self._tally.schedules else ""
+            stopped_by, why = (
+                "max_seconds",
+                f"the time limit of {self._scenario.within:g} s was reached{busy}",
             )
         except EndlessError as error:
-            return self._report("max_steps", str(error))
+            stopped_by, why = "max_steps", str(error)
         finally:
             _runner = None
-        if failed is not None:
-            return self._report_failure(failed, self._shrink(failed))
-        if self._divergence:
-            return self._report("diverged", f"an actor is not deterministic: {self._divergence}")
-        if self._search.pending:
-            return self._report(
-                "max_schedules", f"the limit of {counted(self._schedules, 'schedule')} was reached"
-            )
-        return self._report()
+        if self._failed is not None:
+            return self._report_failure(self._failed, self._shrink(self._failed))
+        return self._report(stopped_by, why) if stopped_by else self._report_without_failure()
 
     def replay(self, lines: Sequence[str]) -> LiveReport:
         """Run one saved schedule; if the code no longer allows it, search all schedules."""
-        with suppress(OutOfTimeError, EndlessError):  # the search will report them
-            result = self._runner.run(FollowSaved(lines), self._give_up, is_fresh=True)
-            if result.failure is not None:
-                self._count(result)
-                return self._report_failure(result, result.choices)
-            if len(result.steps) == len(lines) and not result.last_options:
-                self._count(result)
-                return self._report("replayed", "only the saved schedule was run")
+        for merges_steps in (True, False):
+            with suppress(OutOfTimeError, EndlessError):  # the search will report them
+                result = self._runner.run(
+                    FollowSaved(lines), self._give_up, is_fresh=True, merges_steps=merges_steps
+                )
+                if result.failure is not None:
+                    self._tally.add(result)
+                    return self._report_failure(result, result.choices, merges_steps=merges_steps)
+                if len(result.choices) == len(lines) and not result.last_options:
+                    self._tally.add(result)
+                    return self._report("replayed", "only the saved schedule was run")
         return self.explore()
 
-    def _find_failure(self, poll: Callable[[], None]) -> Result | None:
+    def _find_failure(self, poll: Callable[[], None]) -> None:
         workers: Workers[_Task, Result] = Workers(_run_task, None, poll)
         running: deque[tuple[Ticket, Job[_Task, Result]]] = deque()
-        capacity = 1
+        capacity, tally = 1, self._tally
         with ExitStack() as stack:
-            while self._divergences < MAX_DIVERGENCES:
+            while len(self._diverged) < MAX_DIVERGENCES:
                 if capacity == 1 and self._is_worth_workers():
                     self._runner.stores.prepare_for_copies()
                     executor = stack.enter_context(processes(self._runner.workers, (None,)))
                     workers, capacity = Workers(_run_task, executor, poll), 3 * self._runner.workers
                 limit = self._scenario.max_schedules
-                room = capacity if limit is None else min(capacity, limit - self._schedules)
+                room = capacity if limit is None else min(capacity, limit - tally.schedules)
                 while len(running) < room and (ticket := self._search.next()):
                     running.append((ticket, workers.submit((ticket.branch, self._give_up))))
                 if not running:
-                    break
+                    return
                 ticket, job = running.popleft()
                 result = workers.result(job)
-                self._count(result)
-                if result.failure is not None:
-                    return result
+                tally.add(result)
+                if self._is_decisive(result):
+                    return
                 self._search.report(ticket, [] if result.divergence else result.steps, result.last_options)
-                if (
-                    self._schedules == 1 and not self._search.pending
-                ):  # no other schedule would repeat its steps
+                if tally.schedules == 1 and not self._search.pending:
+                    # No other schedule would repeat its steps.
                     prefix = tuple((step.options, step.choice) for step in result.steps)
-                    repeated = self._runner.run_branch(Branch(prefix), self._give_up)
-                    self._divergence = repeated.divergence
-                    if repeated.failure is not None:
-                        return repeated
-        return None
+                    self._is_decisive(self._runner.run_branch(Branch(prefix), self._give_up))
+
+    def _is_decisive(self, result: Result) -> bool:
+        """Keep a schedule if it has failed or diverged, and return whether it ends the search."""
+        if result.divergence:
+            self._diverged.append(result)
+        if result.failure is not None:
+            self._failed = self._failed or result
+        return result.failure is not None and not (self._collects and result.is_false_value)
+
+    def _challenge_pass(self, poll: Callable[[], None]) -> None:
+        """After a complete search, run schedules that it has left out, as long as the time limit allows."""
+        tally, runner = self._tally, self._runner
+        tally.uses_time = tally.uses_time or (tally.uses_postgres and schema_uses_time(runner.stores))
+        with suppress(OutOfTimeError):
+            if tally.used_cache or (self._scenario.reduce and tally.has_choices):
+                for result in run_random_schedules(runner, tally, self._give_up):
+                    tally.audited += 1
+                    if self._is_decisive(result) or result.divergence:
+                        return
+                    if is_unpredicted(runner, result, tally.outcomes, self._give_up):
+                        self._unpredicted = result
+                        return
+                    poll()
+            if tally.uses_time:
+                self._search_with_ticks(poll)
+
+    def _search_with_ticks(self, poll: Callable[[], None]) -> None:
+        search = Search(ticks=True)
+        for _ in range(MIN_TICKING_SCHEDULES + self._tally.schedules // 10):
+            if (ticket := search.next()) is None:
+                return
+            result = self._runner.run_branch(ticket.branch, self._give_up)
+            if result.failure is not None:
+                self._failed = result
+                return
+            search.report(ticket, [] if result.divergence else result.steps, result.last_options)
+            poll()
 
     def _is_worth_workers(self) -> bool:
         is_late = time.monotonic() - self._began >= SOLO_SECONDS
         return is_late and self._runner.workers > 1 and self._search.pending > 1
 
-    def _count(self, result: Result) -> None:
-        self._schedules += 1
-        self._longest = max(self._longest, len(result.steps))
-        self._moves.update(step.choice.move for step in result.steps)
-        self._has_timers |= result.has_timers
-        self._has_effects |= result.has_effects
-        self._has_concurrency |= result.has_concurrency
-        self._used_cache |= result.used_cache
-        self._divergences += bool(result.divergence)
-        self._divergence = self._divergence or result.divergence
-        if result.returned is not None and len(self._outcomes) < MAX_OUTCOMES:
-            self._outcomes[result.returned] = None
-
     def _report_progress(self) -> None:
         now = time.monotonic()
         if self._on_progress is not None and (
-            now - self._last_progress >= PROGRESS_SECONDS or not self._schedules
+            now - self._last_progress >= PROGRESS_SECONDS or not self._tally.schedules
         ):
             self._last_progress = now
-            self._on_progress(Progress(self._schedules, self._search.pending, now - self._began))
+            self._on_progress(Progress(self._tally.schedules, self._search.pending, now - self._began))
 
     # A counterexample.
 
@@ -167,34 +203,61 @@ class Exploration:
 
         return shrink(failed.choices, attempt)
 
-    def _report_failure(self, failed: Result, shrunk: list[Option]) -> LiveReport:
+    def _report_failure(
+        self, failed: Result, shrunk: list[Option], *, merges_steps: bool = True
+    ) -> LiveReport:
         """Replay a failure with new processes. Only one that happens again is reported as a counterexample."""
         assert failed.failure is not None
         for steps in [shrunk] + [failed.choices] * (REPLAY_ATTEMPTS - 1):
             with suppress(EndlessError, OutOfTimeError):
                 give_up = time.monotonic() + REPLAY_SECONDS
-                replayed = self._runner.run(FollowLoosely(steps), give_up, is_fresh=True, is_recording=True)
+                replayed = self._runner.run(
+                    FollowLoosely(steps), give_up, is_fresh=True, is_recording=True, merges_steps=merges_steps
+                )
                 if failed.failure.is_like(replayed.failure):
                     return self._report("decided", counterexample=replayed)
         message = failed.failure.message.partition("\n")[0]
         return self._report("not_reproduced", f"a schedule failed ({message}), but not when it was replayed")
 
+    def _report_without_failure(self) -> LiveReport:
+        if self._diverged:
+            first = self._diverged[0]
+            difference = explain_divergence(self._runner, first.choices, time.monotonic() + REPLAY_SECONDS)
+            return self._report(
+                "diverged", f"an actor is not deterministic: {difference or first.divergence}"
+            )
+        if self._unpredicted is not None:
+            steps = shorten("; ".join(map(str, self._unpredicted.choices)), MAX_SCHEDULE_CHARACTERS)
+            return self._report(
+                "audit",
+                f"a random schedule ({steps}) had an outcome that the search did not see, so the reduction or the "
+                f"cache is wrong for this code. Pass reduce=False, cache=False",
+            )
+        if self._search.pending:
+            limit = counted(self._tally.schedules, "schedule")
+            return self._report("max_schedules", f"the limit of {limit} was reached")
+        return self._report()
+
     def _report(
         self, stopped_by: str = "", why: str = "", counterexample: Result | None = None
     ) -> LiveReport:
+        tally = self._tally
         return LiveReport(
             self._scenario,
-            schedules=self._schedules,
-            longest=self._longest,
+            schedules=tally.schedules,
+            longest=tally.longest,
             seconds=time.monotonic() - self._began,
             stopped_by=stopped_by,
             why=why,
             failure=counterexample.failure if counterexample else None,
             steps=tuple(counterexample.events) if counterexample else (),
-            moves=frozenset(self._moves),
-            has_timers=self._has_timers,
-            has_effects=self._has_effects,
-            has_concurrency=self._has_concurrency,
-            used_cache=self._used_cache,
-            packed_outcomes=tuple(self._outcomes),
+            audited=tally.audited,
+            moves=frozenset(tally.moves),
+            has_timers=tally.has_timers,
+            has_effects=tally.has_effects,
+            has_concurrency=tally.has_concurrency,
+            used_cache=tally.used_cache,
+            packed_outcomes=tuple(tally.returned),
+            uses_time=tally.uses_time,
+            independent=tally.independent_actors(),
         )

@@ -125,7 +125,7 @@ class Live:
     ) -> LiveReport:
         """Search like ``verify``, but return the report whatever its outcome."""
         __tracebackhide__ = True
-        return self._search(actors, check, options, None)
+        return self._search(actors, check, options, None, collects=True)
 
     def verify(
         self,
@@ -139,7 +139,8 @@ class Live:
 
         Args:
             actors: by name, functions or async functions without arguments, or commands as lists of words.
-            check: runs after each schedule, and fails by raising or by returning False. It may take a ``Run``.
+            check: runs after each schedule, and fails by raising or by returning a false value other than None. It
+                may take a ``Run``.
             hunt: whether a search that finds nothing passes even if it is incomplete.
             options: faults and limits; see ``LiveOptions``.
 
@@ -177,6 +178,8 @@ class Live:
         check: Check | None,
         options: LiveOptions,
         saved: Sequence[str] | None,
+        *,
+        collects: bool = False,
     ) -> LiveReport:
         __tracebackhide__ = True
         from .exploration import Exploration  # it needs the extra
@@ -185,7 +188,9 @@ class Live:
         try:
             scenario = Scenario.of(actors, check, self._services, options)
             with Runner(self._session, scenario, scenario.on or cores()) as runner:
-                exploration = Exploration(runner, options.get("on_progress", self.on_progress))
+                exploration = Exploration(
+                    runner, options.get("on_progress", self.on_progress), collects=collects
+                )
                 report = exploration.explore() if saved is None else exploration.replay(saved)
         except EverywayError as error:
             raise error.with_traceback(None) from None  # the frames inside everyway would only hide the cause

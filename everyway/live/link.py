@@ -113,6 +113,9 @@ class Link:
         """Return what could make the server send something unasked."""
         return ()
 
+    def note_arrival(self) -> None:
+        """Note that time passes while nothing else can happen, so the pending request has reached the server."""
+
     def add(self, job: Job) -> None:
         """Queue a job. It runs at once up to its first step, unless another is ahead of it."""
         self._jobs.append(job)

@@ -49,7 +49,7 @@ class LiveReport:
     seconds: float
     stopped_by: str
     """Empty for a complete search; else "decided", "replayed", "max_seconds", "max_schedules", "max_steps",
-    "interrupt", "diverged" or "not_reproduced"."""
+    "interrupt", "diverged", "not_reproduced" or "audit"."""
     why: str
     """Why the outcome is unknown."""
     failure: Failure | None
@@ -61,6 +61,10 @@ class LiveReport:
     _has_concurrency: bool
     _used_cache: bool
     _packed_outcomes: tuple[bytes, ...]
+    audited: int = 0
+    """How many random schedules were run after the search, without the reduction and the cache."""
+    _uses_time: bool = False
+    _independent: tuple[str, ...] = ()
 
     @property
     def outcome(self) -> Outcome:
@@ -88,9 +92,20 @@ class LiveReport:
 
     @property
     def notices(self) -> list[str]:
-        """The faults that were allowed but could never strike in a complete search."""
-        unused = self.scenario.describe_faults(set(Move) - self._moves)
-        return [f"{unused} never occurred"] if unused and self.outcome is Outcome.HOLDS else []
+        """Why a pass may say little: faults that could never strike, and actors that cannot race."""
+        notices = []
+        if unused := self.scenario.describe_faults(set(Move) - self._moves):
+            notices.append(f"{unused} never occurred")
+        if names := [name for name in self.scenario.actors if name in self._independent]:
+            subject = (
+                f"{enumerated(names)} never touch the same data, except to read it"
+                if len(names) == len(self.scenario.actors)
+                else f"the other actors never touch the same data as {enumerated(names)}, except to read it"
+            )
+            notices.append(
+                f"{subject}, so their order cannot matter. Check that the requests are not turned away early"
+            )
+        return notices if self.outcome is Outcome.HOLDS else []
 
     @property
     def not_explored(self) -> list[str]:
@@ -100,6 +115,8 @@ class LiveReport:
             gaps.append("other orders of the requests that one actor sent concurrently (see interleave=)")
         if self._has_timers and not self.scenario.budgets[Move.PREMATURE]:
             gaps.append("timers that fire while a request is pending (see premature=)")
+        if self._uses_time:
+            gaps.append("every order of timestamps, which tie because the clock stands still (see pauses=)")
         if self._used_cache:
             gaps.append(
                 "other requests after the same answers, since an actor's earlier ones were reused (see cache=)"
@@ -140,6 +157,8 @@ class LiveReport:
             lines.append("If an actor is a worker loop, list it in forever=.")
         elif stopped:
             lines.append(f"After the last fault or return, {stopped} (run_for=).")
+        if self.audited:
+            return [*lines, f"Found in a further schedule, after {self.schedules:,} had passed."]
         return [*lines, f"Found in schedule {self.schedules:,}."]
 
     def as_json(self) -> dict[str, Any]:
@@ -153,6 +172,7 @@ class LiveReport:
             "actors": list(self.scenario.actors),
             "faults": self.scenario.describe_faults() or None,
             "schedules": self.schedules,
+            "audited": self.audited,
             "seconds": round(self.seconds, 3),
             "is_complete": not self.stopped_by,
             "stopped_by": self.stopped_by or None,

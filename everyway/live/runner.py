@@ -13,13 +13,14 @@ from types import TracebackType
 
 from .actor import Actor
 from .actors.cache import CachedProcess, ReactionCache
+from .actors.files import FileLedger
 from .actors.process import Launcher
 from .actors.zygote import Zygote
 from .errors import DivergedError, UnsupportedError
 from .execution import Execution
 from .scenario import Scenario
 from .scheduler import Result, Scheduler
-from .search.schedule import Branch, FollowBranch, FollowLoosely, Policy
+from .search.schedule import TICK, Branch, FollowBranch, FollowLoosely, Policy
 from .session import Session
 from .shim import SECOND
 from .stores import StartingData, Stores
@@ -28,6 +29,8 @@ UPTIME_SECONDS = 1 << 20
 """The monotonic clock of actors starts at a multiple of this, and at least this far ahead of the real one. Waits that
 the shim does not replace, such as that for the interpreter lock, then never time out."""
 COPY_EXIT_SECONDS = 10
+STEPS_PER_FORK = 20
+"""About how many steps take as long as starting a process."""
 
 
 class Runner:
@@ -51,6 +54,7 @@ class Runner:
             stack.callback(self.stores.close)
             actors = folder / "actors"
             actors.mkdir(mode=0o700)
+            self._files = FileLedger(actors, self.scenario.ignore_files, session.folder)
             zygote = Zygote(actors / "zygote", self.scenario, self._inherited, self.workers)
             stack.callback(zygote.stop)
             uptime = (int(time.monotonic()) // UPTIME_SECONDS + 2) * UPTIME_SECONDS
@@ -65,15 +69,24 @@ class Runner:
         self._cleanup.close()
 
     def run(
-        self, policy: Policy, give_up: float, *, is_fresh: bool = False, is_recording: bool = False
+        self,
+        policy: Policy,
+        give_up: float,
+        *,
+        is_fresh: bool = False,
+        reuses: bool = True,
+        is_recording: bool = False,
+        merges_steps: bool = True,
     ) -> Result:
         """Run one schedule from the starting data.
 
         Args:
             policy: chooses the steps.
             give_up: the time limit, as a value of ``time.monotonic()``.
-            is_fresh: whether every actor must really run.
+            is_fresh: whether every actor must really run, without regard to the cache.
+            reuses: if false, every actor really runs, and is compared with the cache.
             is_recording: whether to describe the steps; if ``is_fresh`` too, with source lines.
+            merges_steps: see ``Execution``.
         """
         if os.getpid() != self._pid:
             self._switch_to_copies()
@@ -85,10 +98,12 @@ class Runner:
                 actor.name,
                 actor.seed,
                 is_fresh=is_fresh,
+                reuses=reuses,
                 finds_sources=is_fresh and is_recording,
             )
 
         execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
+        execution.merges_steps, forks = merges_steps, self._cache.forks
         try:
             result = Scheduler(execution, is_recording=is_recording).run(policy)
         except BaseException:
@@ -99,6 +114,8 @@ class Runner:
             raise
         execution.close()
         self.stores.reset()
+        self._files.verify()
+        result.work = len(result.steps) + STEPS_PER_FORK * (self._cache.forks - forks)
         result.has_effects, result.used_cache = self._cache.saw_effects, self._cache.was_used
         return result
 
@@ -107,7 +124,8 @@ class Runner:
         try:
             return self.run(FollowBranch(branch), give_up)
         except DivergedError as error:
-            result = self.run(FollowLoosely([choice for _, choice in branch.prefix]), give_up, is_fresh=True)
+            steps = [TICK] * branch.ticks + [choice for _, choice in branch.prefix]
+            result = self.run(FollowLoosely(steps), give_up, is_fresh=True)
             result.divergence = str(error)
             return result
 

@@ -64,6 +64,8 @@ class LiveOptions(TypedDict, total=False):
     """Whether to use partial-order reduction; by default true."""
     cache: bool
     """Whether an actor's requests are reused when it gets the same answers again; by default true."""
+    ignore_files: Collection[str | os.PathLike[str]]
+    """Files, folders or patterns that may change during the search although they are read, such as a cache."""
     on_progress: Callable[[Any], None]
     """Called with a ``Progress`` several times a second."""
 
@@ -88,6 +90,7 @@ class Scenario:
     reduce: bool
     cache: bool
     check_takes_run: bool
+    ignore_files: tuple[str, ...]
 
     @classmethod
     def of(
@@ -135,6 +138,7 @@ class Scenario:
             options.get("reduce", True),
             options.get("cache", True),
             check is not None and not _accepts(check, 0),
+            _parse_paths(options.get("ignore_files", ())),
         )
 
     def may_strike(self, move: Move, actor: str) -> bool:
@@ -187,6 +191,13 @@ def _validate_names(option: str, names: Sequence[str], actors: Collection[str]) 
     for name in names:
         if name not in actors:
             raise UsageError(f"{option} names {name!r}, but the actors are {enumerated(list(actors))}.")
+
+
+def _parse_paths(paths: Any) -> tuple[str, ...]:
+    try:
+        return tuple(map(os.fsdecode, [paths] if isinstance(paths, (str, os.PathLike)) else paths))
+    except TypeError:
+        raise UsageError(f"ignore_files must be a list of paths or patterns, not {paths!r}.") from None
 
 
 def _parse_budgets(options: Mapping[str, Any], actors: Collection[str]) -> dict[Move, Budget]:

@@ -15,10 +15,15 @@ from .actors.messages import Exit
 from .errors import EndlessError, OutOfTimeError
 from .events import Event, Failure
 from .execution import OVERSLEEP, Execution, next_deadline
+from .postgres.link import PostgresLink
 from .run import pack
 from .search.footprint import EVERYTHING, Access, Footprint, Mode
-from .search.schedule import CLOCK, FAULTS, Move, Option, Options, Policy, Taken
+from .search.schedule import CLOCK, FAULTS, TICK, Move, Option, Options, Policy, Taken
 from .shim import SECOND
+from .timestamps import mentions_time
+
+IDLE_WAITS_PER_STEP = 10
+"""Times ``max_steps``, how often actors may wake without sending anything before each time counts as a step."""
 
 
 @define
@@ -31,7 +36,17 @@ class Result:
     failure: Failure | None = None
     returned: bytes | None = None
     """What the check returned, packed."""
+    is_false_value: bool = False
+    """Whether it failed only because the check returned 0, an empty container or the like."""
+    outcome: int | None = None
+    """A checksum of what the actors returned and the check read; None if the schedule did not get that far."""
+    work: int = 0
+    """The steps, plus a number of steps for each process."""
+    ticks: bool = False
     events: list[Event] = field(factory=list)
+    mentions_time: bool = False
+    """Whether a request may have contained a timestamp."""
+    uses_postgres: bool = False
     has_timers: bool = False
     """Whether time passed."""
     has_effects: bool = False
@@ -45,7 +60,7 @@ class Result:
     @property
     def choices(self) -> list[Option]:
         """The schedule."""
-        return [step.choice for step in self.steps]
+        return [TICK] * self.ticks + [step.choice for step in self.steps]
 
 
 @lru_cache(maxsize=4096)
@@ -61,10 +76,14 @@ class Scheduler:
         self._is_recording = is_recording
         self._spent: Counter[Move] = Counter()
         self._result = Result()
+        self._idle_waits = 0
 
     def run(self, policy: Policy) -> Result:
         """Run the schedule that a policy chooses."""
         execution, result = self._execution, self._result
+        result.ticks = policy.ticks
+        if policy.ticks and self._is_recording:
+            result.events.append(Event(TICK, 0, ""))
         for actor in execution.actors.values():
             execution.start(actor)
         while execution.failure is None:
@@ -157,6 +176,8 @@ class Scheduler:
         if choice.actor == CLOCK:
             self._advance_clock(choice.move)
         else:
+            if self._result.ticks:
+                execution.tick()
             self._move_actor(choice)
         if choice.move in FAULTS:
             execution.calm_since = execution.now
@@ -179,6 +200,10 @@ class Scheduler:
                 event.summary, event.server = link.step.summary, link.server
                 event.source = link.source if link.is_open else ""
                 execution.note(request=link.step.describe)
+            self._result.mentions_time = self._result.mentions_time or mentions_time(
+                link.step.content, execution.now
+            )
+            self._result.uses_postgres |= isinstance(link, PostgresLink)
             link.loses_answer |= choice.move is Move.LOSS
             link.advance(delay_answer=self._scenario.interleave and actor.is_concurrent)
         execution.settle()
@@ -188,11 +213,29 @@ class Scheduler:
         execution, before = self._execution, self._execution.now
         execution.touch([EVERYTHING])
         self._result.has_timers |= move is Move.WAIT
-        if move is Move.PAUSE:
-            execution.set_clock(before + round(self._scenario.pause_for * SECOND))
-        else:
-            execution.set_clock((next_deadline(execution.actors.values()) or before) + OVERSLEEP)
+        self._fire_timers(move)
+        while move is Move.WAIT and self._is_still_idle():  # psycopg wakes ten times a second while it waits
+            self._idle_waits += 1
+            self._fire_timers(move)
         execution.note(request=lambda: f"{(execution.now - before) / SECOND:.4g} s")
+
+    def _is_still_idle(self) -> bool:
+        return (
+            self._execution.merges_steps
+            and self._execution.failure is None
+            and self._idle_waits < IDLE_WAITS_PER_STEP * self._scenario.max_steps
+            and self._options() == (Option(CLOCK, Move.WAIT),)
+        )
+
+    def _fire_timers(self, move: Move) -> None:
+        execution = self._execution
+        if move is Move.WAIT:
+            for link in execution.links:
+                link.note_arrival()
+        if move is Move.PAUSE:
+            execution.set_clock(execution.now + round(self._scenario.pause_for * SECOND))
+        else:
+            execution.set_clock((next_deadline(execution.actors.values()) or execution.now) + OVERSLEEP)
         for actor in execution.actors.values():
             is_due = actor.deadline is not None and actor.deadline <= execution.now
             # An actor whose answer is ready gets that first; its timeout would otherwise fire during every pause.
@@ -213,10 +256,19 @@ class Scheduler:
             )
         if stuck := self._unfinished():
             execution.failure = Failure("stuck", "; ".join(map(self._describe_wait, stuck)), tuple(stuck))
-        elif (ending := execution.run_check()) is not None and ending.exit is Exit.RETURNED:
+            return
+        if (ending := execution.run_check()) is not None and ending.exit in (Exit.RETURNED, Exit.REJECTED):
             self._result.returned = ending.value
-            if ending.value == pack(False):
-                execution.failure = Failure("check", "it returned False")
+            if ending.exit is Exit.REJECTED:
+                execution.failure = Failure("check", f"it returned {ending.text}")
+                self._result.is_false_value = ending.value != pack(False)
+            elif ending.is_blind and not execution.check_has_requested and not self._scenario.services:
+                raise UsageError(
+                    "the check reads no server, no fake and not the run, so its answer cannot depend on the schedule. "
+                    "Each actor is a process of its own: the check sees none of its variables, mocks or log records. "
+                    "Return what happened or pass it to live.record(), and read it in check(run)."
+                )
+        self._result.outcome = execution.outcome()
 
     def _describe_wait(self, name: str) -> str:
         for link in self._execution.actors[name].links:

@@ -10,6 +10,12 @@ def shorten(text: str, limit: int) -> str:
     return text if len(text) <= limit else f"{text[: limit - 3]}..."
 
 
+def common_length(first: str, second: str) -> int:
+    """Return the number of characters up to the first difference."""
+    differences = (index for index, (a, b) in enumerate(zip(first, second, strict=False)) if a != b)
+    return next(differences, min(len(first), len(second)))
+
+
 def format_bytes(data: bytes, *, quote: bool = False) -> str:
     """Return a value as text on one line, or its size if it is not text."""
     try:

@@ -1,6 +1,9 @@
 """What the tests of everyway.live share. Importing it skips a module if a server or a basic driver is missing."""
 
+import asyncio
+import inspect
 import os
+import warnings
 
 import pytest
 
@@ -8,6 +11,7 @@ from everyway import UsageError
 from everyway.live.postgres.server import find_programs
 from everyway.live.redis.server import find_program
 from everyway.live.shim import load_shim
+from everyway.testing import NoticeWarning
 
 psycopg = pytest.importorskip("psycopg")
 redis = pytest.importorskip("redis")
@@ -43,4 +47,12 @@ def deposit(lock=""):
 
 def outcomes(live, actors, check, **options):
     """Return the sorted values of the check over a complete search."""
-    return sorted(live.verify(actors, check, **{"on": 1, "within": 300, **options}).returned, key=repr)
+    takes_run = bool(inspect.signature(check).parameters)
+
+    def wrapped(run):  # a false value would be a failure
+        value = check(run) if takes_run else check()
+        return [asyncio.run(value) if inspect.iscoroutine(value) else value]
+
+    with warnings.catch_warnings(action="ignore", category=NoticeWarning):
+        report = live.verify(actors, wrapped, **{"on": 1, "within": 300, **options})
+    return sorted((value for [value] in report.returned), key=repr)

@@ -168,7 +168,10 @@ def test_a_replay_that_diverges_is_unknown(live, others):
 
 
 def test_a_failure_that_does_not_repeat_is_no_counterexample(live, tmp_path):
-    report = live.explore({"a": increment}, lambda: (tmp_path / "once").open("x").close() is not None, on=1)
+    def check():
+        return (tmp_path / "once").open("x").close() is not None
+
+    report = live.explore({"a": increment}, check, on=1, ignore_files=[tmp_path])
     assert (report.outcome, report.stopped_by) == (Outcome.UNKNOWN, "not_reproduced")
 
 

@@ -9,10 +9,12 @@ A reaction is trusted once two processes have produced it, which is also what de
 
 from __future__ import annotations
 
+import re
+
 from attrs import define, field
 
 from ..errors import DivergedError
-from ..text import shorten
+from ..text import common_length, shorten
 from .process import ActorProcess, Launcher, Reaction, Stimulus
 
 MAX_CACHE_BYTES = 16 << 20
@@ -32,7 +34,7 @@ class ReactionCache:
     def __init__(self, *, is_enabled: bool) -> None:
         self.is_enabled = is_enabled
         self.saw_effects = self.was_used = False
-        self.size = 0
+        self.size = self.forks = 0
         self._roots: dict[int, _Node] = {}
 
     def root(self, seed: int) -> _Node:
@@ -55,6 +57,7 @@ class CachedProcess:
         name: the actor.
         seed: identifies the actor and how often it has restarted.
         is_fresh: whether to run a process in any case, without comparing it with the cache.
+        reuses: whether the cache may answer; if not, it is only compared.
         finds_sources: whether the process notes its source lines.
     """
 
@@ -66,10 +69,11 @@ class CachedProcess:
         seed: int,
         *,
         is_fresh: bool,
+        reuses: bool,
         finds_sources: bool,
     ) -> None:
         self._cache, self._launcher, self._name, self._seed = cache, launcher, name, seed
-        self._finds_sources = finds_sources
+        self._reuses, self._finds_sources = reuses and cache.is_enabled, finds_sources
         self._node = None if is_fresh else cache.root(seed)
         self._skipped: list[tuple[Stimulus, _Node]] = []
         self._process: ActorProcess | None = None
@@ -79,12 +83,7 @@ class CachedProcess:
         if self._node is None:
             return self._run(stimulus, _Node(), give_up)
         node = self._node = self._node.children.setdefault(stimulus, _Node())
-        if (
-            self._process is None
-            and node.is_confirmed
-            and self._cache.is_enabled
-            and not self._cache.saw_effects
-        ):
+        if self._process is None and node.is_confirmed and self._reuses and not self._cache.saw_effects:
             assert node.reaction is not None
             self._cache.was_used = True
             self._skipped.append((stimulus, node))
@@ -95,6 +94,7 @@ class CachedProcess:
 
     def _run(self, stimulus: Stimulus, node: _Node, give_up: float) -> Reaction:
         if self._process is None:
+            self._cache.forks += 1
             self._process = ActorProcess(
                 self._launcher, self._name, self._seed, finds_sources=self._finds_sources
             )
@@ -126,14 +126,19 @@ class CachedProcess:
 
 
 def _difference(first: Reaction, second: Reaction) -> str:
-    before, after = (b"".join(data for _, data in one.sent) for one in (first, second))
-    if before == after:
+    """Return the difference in the raw bytes, for one that the steps do not show, as in a header."""
+    before, after = (_words(b"".join(data for _, data in one.sent)) for one in (first, second))
+    if first.sent == second.sent:
         return "opened or closed other connections, or set another timer"
-    same = next((index for index, (a, b) in enumerate(zip(before, after, strict=False)) if a != b), 0)
-    start = max(0, same - 40)
+    if before == after:
+        return f"sent other binary values in {_excerpt(before)}"
+    start = max(0, common_length(before, after) - 40)
     return f"first sent {_excerpt(before[start:])} and then {_excerpt(after[start:])}"
 
 
-def _excerpt(data: bytes) -> str:
-    words = "".join(chr(byte) if 32 <= byte < 127 else " " for byte in data[:200]).split()
-    return f"'{shorten(' '.join(words), 70)}'" if words else "nothing"
+def _words(data: bytes) -> str:
+    return " ".join(re.sub(rb"[*$]\d+\r\n|[^ -~]", b" ", data).decode().split())
+
+
+def _excerpt(text: str) -> str:
+    return f"'{shorten(text, 100)}'" if text else "nothing"

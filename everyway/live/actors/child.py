@@ -4,29 +4,26 @@ from __future__ import annotations
 
 import asyncio
 import ctypes
-import inspect
 import os
 import random
-import reprlib
 import socket
 import subprocess
 import sys
 import threading
-import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, NoReturn
 
 from everyway.language import UsageError
 
 from .. import routes
-from ..http.apps import call_fake
-from ..run import Run, pack, unpack
 from ..scenario import CHECK, Scenario
 from ..shim import LIBRARY_PATH, Callback, Page, Role, attach, load_shim, map_page, preload_environment
-from ..text import shorten
-from . import messages, source_lines
-from .messages import CallService, Ending, Exit, Launch, RunCheck
+from . import checker, messages, source_lines
+from .endings import describe_error, run_to_end
+from .files import FileObserver
+from .messages import Ending, Exit, Launch
 from .shared_memory import SharedMemoryGuard
 
 _EFFECTS = frozenset(
@@ -58,6 +55,7 @@ class Child:
     _control: socket.socket
     _launch: Launch
     _page: Page
+    _files: FileObserver
 
     def __init__(
         self,
@@ -77,12 +75,13 @@ class Child:
         self._control = control
         control.sendall(os.getpid().to_bytes(8))
         with suppress(EOFError, ConnectionError):
-            self._launch = messages.read(control)
+            receive = partial(messages.read, control)
+            self._launch = receive()
             is_actor = self._launch.name != CHECK
             self._isolate()
             self._watch_background_errors()
-            self._end(self._act() if is_actor else self._serve())
-            messages.read(control)
+            self._end(self._act() if is_actor else checker.serve(self._scenario, receive, self._send))
+            receive()
         os._exit(0)
 
     def _isolate(self) -> None:
@@ -110,6 +109,10 @@ class Child:
             source_lines.start_tracing()
         if is_actor and (launch.sources or self._guard.is_needed):
             shim.everyway_watch_sends(self._on_send)
+        self._files = FileObserver(
+            launch.page.parent, launch.name if is_actor else "the check", is_actor=is_actor
+        )
+        self._files.install()
         sys.addaudithook(self._audit)
 
     def _watch_background_errors(self) -> None:
@@ -119,7 +122,7 @@ class Child:
 
         def fail(error: BaseException | None) -> None:
             if error is not None and not isinstance(error, (SystemExit, declared)) and os.getpid() == pid:
-                self._end(_describe_error(error, ()))
+                self._end(describe_error(error))
 
         def handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
             if isinstance(context.get("future"), asyncio.Task):
@@ -132,7 +135,11 @@ class Child:
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         if event == "open":
             path, _, flags = arguments
-            if flags & (os.O_WRONLY | os.O_RDWR) and not isinstance(path, int) and path != os.devnull:
+            if (
+                flags & (os.O_WRONLY | os.O_RDWR)
+                and not isinstance(path, int)
+                and path not in (os.devnull, self._files.log)
+            ):
                 self._page.has_effects = True
         elif event in _EFFECTS:
             self._page.has_effects = True
@@ -175,7 +182,9 @@ class Child:
 
     def _act(self) -> Ending:
         code, pid = self._scenario.actors[self._launch.name], os.getpid()
-        ending = _call(code if callable(code) else lambda: self._run_command(code), self._scenario.raises)
+        ending = run_to_end(
+            code if callable(code) else lambda: self._run_command(code), self._scenario.raises
+        )
         if os.getpid() != pid:  # a fork of the actor's has returned
             os._exit(ending.exit is Exit.FAILED)
         if ending.exit is not Exit.FAILED:
@@ -193,71 +202,3 @@ class Child:
                 f"exit code {done.returncode}\n{done.stderr[-MAX_OUTPUT_CHARACTERS:]}".strip()
             )
         return done.stdout
-
-    # The fakes and the check.
-
-    def _serve(self) -> Ending:
-        while isinstance(order := messages.read(self._control), CallService):
-            try:
-                self._send(call_fake(self._scenario.services[order.service], order.request))
-            except Exception as error:
-                return Ending(
-                    Exit.MISUSED, f"the fake {order.service} raised an exception:\n{_traceback(error)}"
-                )
-        assert isinstance(order, RunCheck)
-        check = self._scenario.check
-        assert check is not None
-        if not self._scenario.check_takes_run:
-            return _call(lambda: _refuse_generator(check()), ())
-        run = Run(
-            {name: unpack(value) for name, value in order.results},
-            {name: unpack(value) for name, value in order.errors},
-            [unpack(value) for value in order.records],
-            order.crashed,
-        )
-        return _call(lambda: _refuse_generator(check(run)), ())
-
-
-def _call(function: Callable[[], Any], declared: tuple[type[BaseException], ...]) -> Ending:
-    """Run a function or async function, and describe how it ended."""
-    try:
-        result = function()
-        if inspect.isawaitable(result):
-            result = asyncio.run(_await(result))
-    except BaseException as error:
-        if isinstance(error, SystemExit) and not error.code:
-            return Ending(Exit.RETURNED, "None", pack(None))
-        return _describe_error(error, declared)
-    return Ending(Exit.RETURNED, shorten(reprlib.repr(result), 80), pack(result))
-
-
-def _describe_error(error: BaseException, declared: tuple[type[BaseException], ...]) -> Ending:
-    if isinstance(error, UsageError):
-        return Ending(Exit.MISUSED, str(error))
-    source = source_lines.innermost_user_line(reversed(list(traceback.walk_tb(error.__traceback__))))
-    is_assertion = type(error) is AssertionError and str(error)
-    text = str(error) if is_assertion else f"{type(error).__name__}: {error}".removesuffix(": ")
-    if isinstance(error, declared):
-        return Ending(Exit.RAISED, text, pack(error), source)
-    return Ending(Exit.FAILED, text, type(error).__name__.encode(), source, _traceback(error))
-
-
-def _refuse_generator(result: Any) -> Any:
-    if inspect.isgenerator(result) or inspect.isasyncgen(result):
-        raise UsageError(
-            "the check returned a generator, so its code never ran. Use assert instead of yield."
-        )
-    return result
-
-
-async def _await(awaitable: Any) -> Any:
-    return await awaitable
-
-
-def _traceback(error: BaseException) -> str:
-    """Return the frames of the user's code, and the one that raised."""
-    stack = traceback.extract_tb(error.__traceback__)
-    frames = [frame for frame in stack[:-1] if source_lines.is_user_code(frame.filename)]
-    return "".join(
-        [*traceback.format_list([*frames, *stack[-1:]]), *traceback.format_exception_only(error)]
-    ).rstrip()

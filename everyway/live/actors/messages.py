@@ -28,6 +28,8 @@ class Exit(Enum):
     RETURNED = auto()
     RAISED = auto()
     """With an exception that the test has declared."""
+    REJECTED = auto()
+    """The check returned a false value other than None."""
     FAILED = auto()
     MISUSED = auto()
     """It used everyway.live wrongly."""
@@ -43,6 +45,8 @@ class Ending:
     """The result or the exception, packed."""
     source: str = ""
     traceback: str = ""
+    is_blind: bool = False
+    """Whether a check that is not empty ended without having read the run."""
 
 
 @frozen

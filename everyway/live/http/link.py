@@ -63,8 +63,7 @@ class HttpLink(Link):
         yield from ()
 
     def _handle(self, head: h11.Request, body: bytes) -> Job:
-        headers = {name.decode("latin-1"): value.decode("latin-1") for name, value in head.headers}
-        request = Request(head.method.decode(), head.target.decode("latin-1"), headers, body)
+        request = Request(head.method.decode(), head.target.decode("latin-1"), _join_headers(head), body)
         yield Step(
             f"{request.method} {self.server}{re.sub(r'[^/]*[0-9][^/]*', '?', request.path)}",
             f"{request.method} {self.server}",
@@ -79,12 +78,28 @@ class HttpLink(Link):
         self.execution.note(
             answer=lambda: f"{response.status} {format_bytes(response.body)}".removesuffix(" ''")
         )
-        lines = [f"HTTP/1.1 {response.status} {responses.get(response.status, '')}"]
-        lines += [
-            f"{name}: {value}"
-            for name, value in response.headers
-            if name.lower() not in ("content-length", "transfer-encoding")
-        ]
-        has_body = request.method != "HEAD" and response.status not in (204, 304)
-        lines += [f"content-length: {len(response.body) if has_body else 0}", "", ""]
-        self.reply("\r\n".join(lines).encode("latin-1") + (response.body if has_body else b""))
+        self.reply(_encode(response, is_head=request.method == "HEAD"))
+
+
+def _join_headers(head: h11.Request) -> dict[str, str]:
+    """Return the headers, with the values of repeated ones joined as in RFC 9110, section 5.3."""
+    headers: dict[str, str] = {}
+    for raw_name, raw_value in head.headers:
+        name, value = raw_name.decode("latin-1"), raw_value.decode("latin-1")
+        separator = "; " if name == "cookie" else ", "
+        headers[name] = f"{headers[name]}{separator}{value}" if name in headers else value
+    return headers
+
+
+def _encode(response: Response, *, is_head: bool) -> bytes:
+    has_content = response.status not in (204, 304)
+    length = str(len(response.body))
+    lines = [f"HTTP/1.1 {response.status} {responses.get(response.status, '')}"]
+    for name, value in response.headers:
+        if name.lower() == "content-length":
+            length = value if is_head else length
+        elif name.lower() != "transfer-encoding":
+            lines.append(f"{name}: {value}")
+    lines += [f"content-length: {length}"] if has_content else []
+    body = response.body if has_content and not is_head else b""
+    return "\r\n".join([*lines, "", ""]).encode("latin-1") + body

@@ -65,10 +65,10 @@ class Ticket:
 
 
 class Search:
-    """Decides which schedules to run. With ``reduce=False`` it tries every order."""
+    """Decides which schedules to run. With ``reduce=False`` it tries every order; ``ticks`` goes into its branches."""
 
-    def __init__(self, *, reduce: bool = True) -> None:
-        self._reduce = reduce
+    def __init__(self, *, reduce: bool = True, ticks: bool = False) -> None:
+        self._reduce, self._ticks = reduce, ticks
         self._open: dict[_Node, int] = {}
         """The nodes with untried options, oldest first, and the cost of the next option of each."""
         self._busy: set[_Node | None] = set()
@@ -83,7 +83,7 @@ class Search:
         """Return a branch to run; None if there is none until another has been reported."""
         if not self._has_started:
             self._has_started = True
-            return Ticket(Branch())
+            return Ticket(Branch(ticks=self._ticks))
         # A sibling that is still running could not enter the sleep set.
         free = (node for node in reversed(self._open) if node not in self._busy)
         if len(self._open) > MAX_OPEN_NODES:
@@ -96,7 +96,7 @@ class Search:
         self._update(node)
         self._busy.add(node)
         prefix = [(edge.node.options, edge.choice) for edge in _path_to(node)]
-        return Ticket(Branch((*prefix, (node.options, choice)), node.sleep_set()), node)
+        return Ticket(Branch((*prefix, (node.options, choice)), node.sleep_set(), self._ticks), node)
 
     def report(self, ticket: Ticket, steps: Sequence[Taken], last_options: Options) -> None:
         """Add a branch's steps to the tree, and plan the reversal of their races.

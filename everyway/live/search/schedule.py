@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
 from typing import NamedTuple, Protocol
@@ -28,9 +29,11 @@ class Move(StrEnum):
     PAUSE = "pause"
     PREMATURE = "premature"
     """Time passes up to the next timer although a request is pending."""
+    TICK = "tick"
+    """From here on the clock advances with every step. Only a schedule's first step can be this one."""
 
 
-FAULTS = frozenset({Move.LOSS, Move.CRASH, Move.PAUSE, Move.PREMATURE})
+FAULTS = frozenset({Move.LOSS, Move.CRASH, Move.PAUSE, Move.PREMATURE, Move.TICK})
 
 
 class Option(NamedTuple):
@@ -52,6 +55,7 @@ class Option(NamedTuple):
 
 
 Options = tuple[Option, ...]
+TICK = Option(CLOCK, Move.TICK)
 
 
 @frozen
@@ -65,6 +69,9 @@ class Taken:
 
 class Policy(Protocol):
     """Chooses the steps of one schedule."""
+
+    ticks: bool
+    """Whether the schedule begins with ``TICK``, which is then not part of the history."""
 
     def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
         """Return the next step, or None to abandon the schedule. It is also called at the end, without options."""
@@ -101,13 +108,14 @@ class Branch:
     prefix: tuple[tuple[Options, Option], ...] = ()
     asleep: Mapping[str, Footprint] = {}
     """The actors whose next steps are covered by other branches, before the last step of the prefix."""
+    ticks: bool = False
 
 
 class FollowBranch:
     """The policy for a ``Branch``. Raises ``DivergedError`` if the prefix offers other options than before."""
 
     def __init__(self, branch: Branch) -> None:
-        self._prefix, self._asleep = branch.prefix, branch.asleep
+        self._prefix, self._asleep, self.ticks = branch.prefix, branch.asleep, branch.ticks
 
     def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
         """See ``Policy``."""
@@ -133,11 +141,13 @@ class FollowLoosely:
     """Takes the given steps where they are possible, skips the others, and ends with default choices."""
 
     def __init__(self, steps: Sequence[Option]) -> None:
-        self._steps = iter(steps)
+        self._steps, self._position, self.ticks = steps, 0, TICK in steps
 
     def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
         """See ``Policy``."""
-        for wanted in self._steps:
+        while self._position < len(self._steps):
+            wanted = self._steps[self._position]
+            self._position += 1
             fitting = [one for one in options if (one.actor, one.move) == (wanted.actor, wanted.move)]
             if fitting:
                 return min(fitting, key=lambda one: one.link != wanted.link)
@@ -148,9 +158,32 @@ class FollowSaved:
     """Takes the steps of a saved schedule, and abandons it at the first that is not possible."""
 
     def __init__(self, lines: Sequence[str]) -> None:
-        self._lines = lines
+        self.ticks = list(lines[:1]) == [str(TICK)]
+        self._lines = lines[self.ticks :]
 
     def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
         """See ``Policy``."""
         line = self._lines[len(history)] if len(history) < len(self._lines) else None
         return next((one for one in options if str(one) == line), None)
+
+
+class FollowRandomly:
+    """Takes random steps. About one fault strikes in each ``length`` steps, as far as the budgets allow."""
+
+    ticks = False
+
+    def __init__(self, seed: int, length: int) -> None:
+        self._seed, self._length = seed, length
+
+    def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
+        """See ``Policy``."""
+        generator = random.Random(self._seed << 32 | len(history))
+        faults = [one for one in options if one.move in FAULTS]
+        others = [one for one in options if one.move not in FAULTS]
+        if faults and (not others or generator.random() * self._length < 1):
+            return generator.choice(faults)
+        # The search itself prefers the default, so the first schedule avoids it. Later ones preempt less or more.
+        default = default_choice(history, others)
+        if generator.random() < (0, 0.75, 0.5, 0.9, 0.25)[self._seed % 5]:
+            return default
+        return generator.choice([one for one in others if one != default] or [default])

@@ -1,0 +1,135 @@
+"""The process of the fakes and the check: it answers HTTP requests, and at the end judges the check's answer."""
+
+from __future__ import annotations
+
+import gc
+import inspect
+import sys
+import warnings
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any
+
+from attrs import evolve
+
+from everyway.inspection.references import nested_codes
+from everyway.language import UsageError
+
+from ..http.apps import Response, call_fake
+from ..run import Run, unpack
+from ..scenario import Check, Scenario
+from . import source_lines
+from .endings import describe_error, describe_result, format_traceback, run_to_end
+from .messages import CallService, Ending, Exit, RunCheck
+
+
+def serve(scenario: Scenario, receive: Callable[[], Any], send: Callable[[Response], None]) -> Ending:
+    """Answer the scheduler's orders until a fake fails or the check has run."""
+    forgotten = _watch_coroutines()
+    while isinstance(order := receive(), CallService):
+        answer = _call_fake(scenario, order)
+        if isinstance(answer, Ending):
+            return answer
+        send(answer)
+    assert scenario.check is not None
+    ending = _run_check(scenario.check, order if scenario.check_takes_run else None)
+    gc.collect()  # a coroutine reports itself when it is destroyed
+    if forgotten and ending.exit is Exit.RETURNED:
+        return Ending(Exit.FAILED, forgotten[0])
+    return ending
+
+
+def _watch_coroutines() -> list[str]:
+    """Return a list that receives Python's warnings about coroutines that were never awaited."""
+    found: list[str] = []
+    previous = sys.unraisablehook
+
+    def note(unraisable: Any) -> None:
+        if isinstance(unraisable.exc_value, RuntimeWarning) and inspect.iscoroutine(unraisable.object):
+            found.append(str(unraisable.exc_value).partition("\n")[0])
+        else:
+            previous(unraisable)
+
+    warnings.filterwarnings("error", "coroutine .* was never awaited", RuntimeWarning)
+    sys.unraisablehook = note
+    return found
+
+
+def _call_fake(scenario: Scenario, order: CallService) -> Response | Ending:
+    try:
+        with _noting_assertions() as failed:
+            response = call_fake(scenario.services[order.service], order.request)
+    except BaseException as error:
+        if isinstance(error, AssertionError) or not isinstance(error, Exception):  # as from pytest.fail()
+            return describe_error(error)
+        return Ending(
+            Exit.MISUSED, f"the fake {order.service} raised an exception:\n{format_traceback(error)}"
+        )
+    # A web framework turns a failed assertion into this status.
+    return describe_error(failed[-1]) if failed and response.status == 500 else response
+
+
+@contextmanager
+def _noting_assertions() -> Iterator[list[AssertionError]]:
+    """Collect the assertions that fail in the user's code, even if they are caught."""
+    failed: list[AssertionError] = []
+
+    def trace(frame: FrameType, event: str, argument: Any) -> Any:
+        if event == "exception" and isinstance(argument[1], AssertionError):
+            failed.append(argument[1])
+        frame.f_trace_lines = False
+        return trace if source_lines.is_user_code(frame.f_code.co_filename) else None
+
+    previous = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        yield failed
+    finally:
+        sys.settrace(previous)
+
+
+class _WatchedRun(Run):
+    """Notes whether it is used. A process runs one check only."""
+
+    __slots__ = ()
+    was_read = False
+
+    def __getattribute__(self, name: str) -> Any:
+        _WatchedRun.was_read = True
+        return super().__getattribute__(name)
+
+    def __reduce_ex__(self, protocol: Any) -> Any:
+        return Run, (self.results, self.errors, self.records, self.crashed)
+
+
+def _run_check(check: Check, order: RunCheck | None) -> Ending:
+    arguments = []
+    if order is not None:
+        arguments.append(
+            _WatchedRun(
+                {name: unpack(value) for name, value in order.results},
+                {name: unpack(value) for name, value in order.errors},
+                [unpack(value) for value in order.records],
+                order.crashed,
+            )
+        )
+    _WatchedRun.was_read = False
+    ending = run_to_end(lambda: check(*arguments), describe=_describe_answer)
+    return evolve(ending, is_blind=not _WatchedRun.was_read and not _is_empty(check))
+
+
+def _describe_answer(answer: Any) -> Ending:
+    if inspect.isgenerator(answer) or inspect.isasyncgen(answer):
+        raise UsageError(
+            "the check returned a generator, so its code never ran. Use assert instead of yield."
+        )
+    return describe_result(answer, Exit.RETURNED if answer is None or answer else Exit.REJECTED)
+
+
+def _is_empty(check: Check) -> bool:
+    """Return whether a check refers to nothing at all, like ``lambda: None``."""
+    function = getattr(check, "__func__", check)
+    if not inspect.isfunction(function) or function.__defaults__:
+        return False
+    return not any(code.co_names or code.co_freevars for code in nested_codes(function.__code__))

@@ -1,0 +1,43 @@
+"""Audits a complete search: random schedules, run without the reduction and the cache, must end as it predicted."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Collection, Iterator
+
+from .errors import DivergedError
+from .runner import Runner
+from .scheduler import Result
+from .search.schedule import FollowLoosely, FollowRandomly
+from .tally import Tally
+
+SHARE_OF_WORK = 0.1
+
+
+def run_random_schedules(runner: Runner, tally: Tally, give_up: float) -> Iterator[Result]:
+    """Yield random schedules while they stay within their share of the work in ``tally``.
+
+    A wrong footprint makes a search small, so even that gets one, unless its actors write files or start programs.
+    """
+    spent, largest = 0, tally.work // tally.schedules if tally.has_effects else 0
+    for seed in itertools.count():
+        if spent + largest > SHARE_OF_WORK * tally.work:
+            return
+        policy = FollowRandomly(seed, tally.longest)
+        try:
+            result = runner.run(policy, give_up, reuses=False)
+        except DivergedError as error:
+            result = runner.run(policy, give_up, is_fresh=True)
+            result.divergence = str(error)
+        yield result
+        spent, largest = spent + result.work, max(largest, result.work)
+
+
+def is_unpredicted(runner: Runner, result: Result, seen: Collection[int | None], give_up: float) -> bool:
+    """Return whether a schedule has an outcome that the search should have seen, but has not.
+
+    An outcome that differs each time, as with a transaction id in it, says nothing about the reduction.
+    """
+    if result.outcome in seen:
+        return False
+    return runner.run(FollowLoosely(result.choices), give_up, is_fresh=True).outcome == result.outcome
