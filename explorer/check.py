@@ -29,6 +29,7 @@ from everyway.language import (
     UsageError,
     did_you_mean,
 )
+from everyway.language.assumption import check_assumptions
 from everyway.language.declaration import call_declaration
 from everyway.language.fairness import describe_fairness
 from everyway.language.faults import FaultKeywords
@@ -175,6 +176,8 @@ class Check:
         semantics = {name: given.pop(name) for name in SystemOptions.__annotations__ if name in given}
         system = as_system(subject, **semantics)
         declared_unused(system)  # an unknown name is reported before the search
+        if isinstance(system, System):
+            check_assumptions(system.protocol)
         return cls(system, _requested_properties(system, properties, given.pop("deadlock", None)), **given)
 
     def with_implicit_promises(self) -> Check:

@@ -25,6 +25,7 @@ from everyway.support.naming import enumerated
 
 from .control.limits import Limits
 from .implicit import is_implicit
+from .slips import find_slips
 from .vacuity import Finding
 
 MAX_STATES = 300
@@ -55,7 +56,9 @@ class Purity:
     def __init__(self, system: Any, properties: Sequence[Property]) -> None:
         self._system = system
         self._boundary = boundary_of(system)
-        self._properties = properties_to_evaluate([prop for prop in properties if not is_implicit(prop)])
+        self._promises = [prop for prop in properties if not is_implicit(prop)]
+        self._properties = properties_to_evaluate(self._promises)
+        self._slips: tuple[Finding, ...] = ()
         evaluated = [prop.predicate for prop in self._properties] + [prop.when for prop in properties]
         self._code = ModelCode(evaluated)
         self._system_code = system.code if isinstance(system, System) else ModelCode([type(system), system])
@@ -94,6 +97,8 @@ class Purity:
                 self._evaluate_again(sample, answers, order)
                 if not set_order_was_used():
                     break
+            functions = self._system_code.functions | self._code.functions
+            self._slips = find_slips(self._system, self._promises, sample, functions)
         self._code.check_unchanged()
         self._system_code.check_unchanged()
         while self._verifiers:
@@ -101,12 +106,13 @@ class Purity:
                 verify()
 
     def findings(self) -> tuple[Finding, ...]:
-        """Return a finding if some functions could not be instrumented."""
+        """Return the slips in the promises, and a finding if some functions could not be instrumented."""
         names = [name for code in (self._system_code, self._code) for name in code.functions_without_source()]
         if not names:
-            return ()
+            return self._slips
         shown = names if len(names) <= MAX_LISTED else [*names[:MAX_LISTED], "others"]
         return (
+            *self._slips,
             Finding(
                 "source-not-found",
                 f"{enumerated(shown)} could not be checked for dependence on set order, for lack of a source file",

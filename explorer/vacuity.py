@@ -20,6 +20,7 @@ from everyway.language.system import System
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .implicit import is_implicit
+from .slips import unknown_promises_in_assumptions
 from .statistics import Statistics
 from .unused_names import declared_unused
 
@@ -64,6 +65,7 @@ def vacuity(
     found = [
         *_assumptions(system, statistics),
         *unused_promises(system, properties),
+        *unknown_promises_in_assumptions(system, properties),
         *_premises(statistics, properties),
     ]
     expected = declared_unused(system)

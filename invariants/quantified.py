@@ -8,12 +8,15 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterator
+from types import FunctionType
 from typing import Any
 
 from attrs import field, frozen
 
+from everyway.language.message import Message
 from everyway.language.node import Node
 from everyway.language.world import World
+from everyway.support.errors import ModelError
 
 from .property import Broken, Property, PropertyKind
 
@@ -75,6 +78,15 @@ def every_pair(kind: type[Node], *, name: str = "") -> Callable[[Callable[..., A
 
 
 def _decorator(kind: type[Node], count: int, name: str) -> Callable[[Callable[..., Any]], Property]:
+    decorator = "every" if count == 1 else "every_pair"
+    if isinstance(kind, type) and issubclass(kind, Message):
+        raise ModelError(
+            f"{decorator}({kind.__name__}) takes a class of nodes, but {kind.__name__} is a class of messages.\n"
+            f"Write a promise with @always that loops over world.in_flight({kind.__name__})."
+        )
+    if isinstance(kind, (str, FunctionType)):
+        raise ModelError(f"{decorator} takes a class of nodes, as in @{decorator}(Replica), not {kind!r}.")
+
     def claim(relation: Callable[..., Any]) -> Property:
         words = name or relation.__name__.strip("_").replace("_", " ")
         promise = " ".join((relation.__doc__ or "").strip().split("\n\n")[0].split())

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from typing import Any
+
 from attrs import frozen
 
-from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.errors import ModelError, UsageError, did_you_mean
 
 from .faults import FAULT_KINDS, Faults
 
@@ -18,6 +21,10 @@ class Assumption:
     at_most: tuple[tuple[str, int], ...]
     """Pairs of a kind of fault and the maximum number of such faults."""
 
+    def __iter__(self) -> Iterator[Assumption]:
+        """Yield the assumption itself, so that ``assumes`` needs no tuple around a single one."""
+        yield self
+
     def allows(self, promise: str, faults: Faults) -> bool:
         """Return whether ``faults`` satisfies this assumption, or the named promise does not rely on it."""
         if self.promises and promise not in self.promises:
@@ -26,17 +33,17 @@ class Assumption:
         return all(kind not in budgets or budgets[kind].count <= most for kind, most in self.at_most)
 
 
-def assume(*promises: str, **at_most: int) -> Assumption:
+def assume(*promises: Any, **at_most: int) -> Assumption:
     """Declare how many faults a protocol is designed to tolerate. List the result in ``Protocol.assumes``.
 
     >>> reliable_links = assume(losses=0)
     >>> somebody_decides = assume("non-blocking", crashes=0, partitions=0)
 
     Args:
-        promises: the names of the promises that rely on the assumption; by default all do.
+        promises: the promises that rely on the assumption, or their names; by default all do.
         at_most: the maximum number of faults of each kind: ``losses``, ``crashes`` or another field of ``Faults``.
 
-    Raises ``UsageError`` if a kind of fault is unknown, or if none is given.
+    Raises ``UsageError`` if a kind of fault is unknown, if none is given, or if an argument has the wrong type.
     """
     for kind in at_most:
         if kind not in FAULT_KINDS:
@@ -44,8 +51,29 @@ def assume(*promises: str, **at_most: int) -> Assumption:
                 f"assume: there is no kind of fault '{kind}'.{did_you_mean(kind, FAULT_KINDS)} "
                 f"Known: {', '.join(FAULT_KINDS)}."
             )
+        if not isinstance(at_most[kind], (int, float)):
+            raise UsageError(
+                f"assume: {kind} must be the maximum number of such faults, not {at_most[kind]!r}."
+            )
     if not at_most:
         raise UsageError(
             "assume(...) needs a limit for at least one kind of fault, such as assume(losses=0)."
         )
-    return Assumption(promises, tuple(at_most.items()))
+    names = tuple(one.name if hasattr(one, "predicate") else one for one in promises)
+    for name in names:
+        if not isinstance(name, str):
+            raise UsageError(
+                f"assume takes each promise, or its name, as an argument of its own, but was given {name!r}."
+            )
+    return Assumption(names, tuple(at_most.items()))
+
+
+def check_assumptions(protocol: Any) -> None:
+    """Raise ``ModelError`` unless a protocol's ``assumes`` holds nothing but results of ``assume``."""
+    declared = protocol.assumes
+    is_collection = isinstance(declared, (Assumption, tuple, list, set, frozenset))
+    if not is_collection or not all(isinstance(one, Assumption) for one in declared):
+        raise ModelError(
+            f"{type(protocol).__name__}.assumes must be a class attribute that lists results of assume(...), such as "
+            f"assumes = (assume(losses=0),), but it is {declared!r}."
+        )

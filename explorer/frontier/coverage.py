@@ -11,6 +11,7 @@ from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.implicit import is_implicit
+from everyway.explorer.slips import SLIP
 from everyway.explorer.statistics import CountedAction, Statistics
 from everyway.explorer.vacuity import (
     DEAD_ACTION,
@@ -227,6 +228,7 @@ class TotalCoverage:
         common = set(first.code_findings).intersection(*(each.code_findings for each in others))
         found += [one for one in first.code_findings if one in common and self._has_complete_check]
         for each in self._checks:
+            found += [one for one in each.code_findings if one.code == SLIP]
             found += assumptions([*each.findings, *each.code_findings])
         return tuple(dict.fromkeys(found))
 
@@ -234,7 +236,7 @@ class TotalCoverage:
         """Return whether the checks confirm a notice that was derived from their merged statistics."""
         if notice.code == DEAD_ACTION and not all(notice in each.findings for each in self._checks):
             return False  # the merged statistics do not list the actions of ``Shared`` models
-        return notice == NOTHING_PROMISED or notice in self._notices
+        return notice == NOTHING_PROMISED or notice.code == SLIP or notice in self._notices
 
     def _statistics(self, system: Any, properties: Iterable[Property]) -> Statistics:
         """Return statistics in which everything that happened in any check is counted once."""

@@ -1,8 +1,9 @@
-"""The library's models are pure. Users' checks skip the purity test for them, so it runs here."""
+"""The library's models are pure, and their promises have no slips. Users' checks skip both tests for them."""
 
 import pytest
 
 from everyway import Faults, Limits, Protocol, check
+from everyway.explorer.slips import SLIP
 from everyway.language.purity import model_code
 from everyway.models.catalogue import PLACES, model
 
@@ -25,10 +26,12 @@ MACHINERY = tuple(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in PLACES if issubclass(model(name), Protocol)])
+@pytest.mark.parametrize("name", PLACES)
 def test_a_model_and_its_variants_are_pure(name, monkeypatch):
     monkeypatch.setattr(model_code, "TRUSTED", MACHINERY)
     kind = model(name)
+    faults = Faults(crashes=1, losses=1) if issubclass(kind, Protocol) else None
     for varied, states in ((kind, 40), *((variant, 8) for variant in kind.variants().values())):
-        report = check(varied, faults=Faults(crashes=1, losses=1), limits=Limits(max_states=states))
-        assert report.system.code.functions  # the model's code was inspected
+        report = check(varied, faults=faults, limits=Limits(max_states=states))
+        assert faults is None or report.system.code.functions  # the model's code was inspected
+        assert [one.text for one in report.notices if one.code == SLIP] == []

@@ -1,0 +1,61 @@
+"""Finds names in a protocol's ``assume(...)`` that are no promises."""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from everyway.explorer.implicit import promises_of_nodes
+from everyway.invariants.property import Property
+from everyway.language.finding import Finding
+from everyway.language.system import System
+from everyway.support.errors import did_you_mean
+
+from .detection import SLIP
+from .probes import parse, source_of
+
+
+def unknown_promises_in_assumptions(system: Any, checked: Sequence[Property]) -> Iterator[Finding]:
+    """Yield a notice for each name in ``assumes`` that neither the protocol nor one of its bases promises."""
+    if not isinstance(system, System):
+        return
+    protocol = system.protocol
+    names = dict.fromkeys(name for one in protocol.assumes for name in one.promises)
+    if not names:
+        return
+    known = {prop.name for prop in (*checked, *promises_of_nodes(system))} | {"no deadlock"}
+    bases = [base for base in type(protocol).__mro__ if "promises" in vars(base)]
+    for base in bases:
+        with suppress(Exception):  # a base's method need not work for a variant
+            listed = vars(base)["promises"](protocol)
+            known.update(prop.name for prop in ([listed] if isinstance(listed, Property) else listed))
+    for name in names:
+        if name not in known and not any(name in _names_in(vars(base)["promises"]) for base in bases):
+            owner = next((base for base in type(protocol).__mro__ if "assumes" in vars(base)), type(protocol))
+            advice = did_you_mean(name, known) or f" The promises are: {', '.join(sorted(known))}."
+            text = f"assume(...) names '{name}', which is no promise, so the assumption has no effect on it.{advice}"
+            yield Finding(SLIP, f"{_place(owner, name)}: {text}".removesuffix("."))
+
+
+def _names_in(method: Any) -> set[Any]:
+    """Return the strings and the names of the promises that a method mentions, and may list for other parameters."""
+    if not inspect.isfunction(method):
+        return set()
+    referred = [method.__globals__.get(name) for name in method.__code__.co_names]
+    return {*method.__code__.co_consts, *(one.name for one in referred if isinstance(one, Property))}
+
+
+def _place(owner: type, name: str) -> str:
+    """Return the file and line of the call of ``assume`` that has this name, or else the attribute."""
+    file = getattr(sys.modules.get(owner.__module__), "__file__", None) or ""
+    for node in ast.walk(parse(source_of(file))):
+        if isinstance(node, ast.Call) and ast.unparse(node.func).endswith("assume"):
+            for argument in node.args:
+                if isinstance(argument, ast.Constant) and argument.value == name:
+                    return f"{Path(file).name}, line {argument.lineno}"
+    return f"{owner.__name__}.assumes"

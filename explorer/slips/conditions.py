@@ -1,0 +1,207 @@
+"""Judges each condition that a promise evaluated by the recorded values of its operands."""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from collections.abc import Iterator, Set
+from enum import Enum
+from itertools import pairwise
+from typing import Any
+
+from everyway.language.map import Map
+from everyway.language.message import Envelope, Message
+from everyway.language.model import Model
+from everyway.language.node import Node
+from everyway.language.variables import Cells
+from everyway.language.world import World
+
+from .kinds import UNKNOWN, kind_of
+from .mismatches import class_mismatch, value_mismatch
+from .operands import Operand, Operands
+from .probes import CLASS_METHODS, LOOKUP_METHODS, SET_METHODS, Record, Site
+from .stored import UNRESOLVED, StoredValues
+from .truth import truth_slip, truth_slip_in_items
+
+Place = ast.expr | ast.pattern
+
+
+def slips_in(record: Record, stored: StoredValues) -> Iterator[tuple[str, Place, str]]:
+    """Yield the file, the place and the description of each slip, except those within another slip."""
+    reported: set[ast.AST] = set()
+    for site in record.sites():
+        for place, text in _Judge(site, record, stored).verdicts():
+            if text and place not in reported:
+                reported.update(ast.walk(place))
+                yield site.file, place, text
+
+
+class _Judge:
+    """Judges one site. Its methods return what is wrong and what to write, or an empty string."""
+
+    def __init__(self, site: Site, record: Record, stored: StoredValues) -> None:
+        self._site, self._stored, self._operands = site, stored, Operands(record, site)
+
+    def verdicts(self) -> Iterator[tuple[Place, str]]:
+        node = self._site.node
+        if isinstance(node, ast.Match):
+            for pattern in (one for case in node.cases for one in _top_patterns(case.pattern)):
+                yield pattern, _because("never matches", self._pattern(node.subject, pattern))
+        elif self._site.is_truth_test:
+            yield node, truth_slip(node, self._site.function, self._operands, self._stored)
+        elif isinstance(node, ast.Compare):
+            for (left, right), operator in zip(
+                pairwise([node.left, *node.comparators]), node.ops, strict=True
+            ):
+                yield node, self._comparison(left, operator, right)
+        else:
+            yield node, self._operation(node)
+
+    def _comparison(self, left: ast.expr, operator: ast.cmpop, right: ast.expr) -> str:
+        operands = self._operands
+        outcome = (
+            "is always true" if isinstance(operator, (ast.NotEq, ast.IsNot, ast.NotIn)) else "is never true"
+        )
+        if ast.dump(left) == ast.dump(right) and not operands.are_all(left, float):  # a test for NaN
+            return "compares a value with itself. Check the names on both sides"
+        match left, operator, right:
+            case ast.Call(ast.Name("len")), ast.GtE() | ast.Lt(), ast.Constant(0):
+                return "never changes: a length is never negative. Compare with > 0 or == 0"
+            case _, ast.In() | ast.NotIn(), _:
+                return _because(outcome, self._membership(left, right))
+            case _, ast.Is() | ast.IsNot(), _ if self._is_new(left) or self._is_new(right):
+                return f"{outcome}: a new object is never identical to another one. Compare with == or !="
+            case _, ast.Eq() | ast.NotEq() | ast.Is() | ast.IsNot(), _:
+                if mismatch := (
+                    self._key_for_value(right, operands.variable_behind(left))
+                    or self._key_for_value(left, operands.variable_behind(right))
+                    or value_mismatch(operands.of(left), operands.of(right), self._stored)
+                ):
+                    return f"{outcome}: {mismatch}"
+        return self._overlap(left, right) if operands.are_all(right, Set) else ""
+
+    def _is_new(self, node: ast.expr) -> bool:
+        """Return whether an expression creates a message, or a similar object."""
+        cls = self._operands.resolve(node.func) if isinstance(node, ast.Call) else None
+        return isinstance(cls, type) and kind_of(cls) is Message and cls.__new__ is object.__new__
+
+    def _membership(self, item: ast.expr, collection: ast.expr) -> str:
+        wanted, items = self._operands.of(item), self._operands.items_of(collection)
+        return self._key_for_value(item, collection) or value_mismatch(wanted, items, self._stored)
+
+    def _key_for_value(self, item: ast.expr, variable: ast.expr | None) -> str:
+        """Judge a search among the keys of a variable, which never change, for one of its values."""
+        if variable is None or not self._operands.are_all(variable, Cells):
+            return ""
+        wanted, views = self._operands.of(item), self._operands.of(variable).values
+        if not wanted.is_constant or not wanted.values or wanted.values[0] in list(views[0]):
+            return ""
+        value = wanted.values[0]
+        is_value = isinstance(value, str) and any(value in list(view.values()) for view in views)
+        if is_value or kind_of(type(value)) not in {UNKNOWN, *(kind_of(type(key)) for key in views[0])}:
+            return f"it looks among the keys. Write {ast.unparse(variable)}.values()"
+        return ""
+
+    def _overlap(self, left: ast.expr, right: ast.expr) -> str:
+        if not self._operands.are_all(left, Set):
+            return ""
+        one, other = self._operands.items_of(left), self._operands.items_of(right)
+        return _because(
+            "never finds an item on both sides", value_mismatch(one, other, self._stored, is_part=True)
+        )
+
+    def _operation(self, node: ast.expr) -> str:
+        match node:
+            case ast.Call(ast.Name("isinstance"), [value, classes]):
+                return _because("is never true", self._instance_test(value, classes))
+            case ast.Call(ast.Name("any" | "all"), [items]):
+                return truth_slip_in_items(items, self._operands)
+            case ast.Call(ast.Attribute(owner, name), [given]) | ast.Call(
+                ast.Attribute(owner, name), [], [ast.keyword(_, given)]
+            ) if name in CLASS_METHODS and self._operands.are_all(owner, World):
+                reasons = (_why_empty(name, cls) for cls in self._classes(given) if isinstance(cls, type))
+                return _because("is always empty", next(filter(None, reasons), ""))
+            case ast.Call(ast.Attribute(owner, name), [key, *_]) if name in LOOKUP_METHODS:
+                return _because("never finds anything", self._membership(key, owner))
+            case ast.Subscript(owner, key) if self._operands.are_all(owner, (Map, Counter)):
+                return _because("never finds anything", self._membership(key, owner))
+            case ast.Call(ast.Attribute(left, name), [right]) if name in SET_METHODS:
+                return self._overlap(left, right)
+            case ast.BinOp(left, _, right):
+                return self._overlap(left, right)
+            case ast.BoolOp(operator, values):
+                return self._combination(values, is_or=isinstance(operator, ast.Or))
+        return ""
+
+    def _classes(self, node: ast.expr) -> list[Any]:
+        return [one for given in self._operands.of(node).values for one in _flattened(given)]
+
+    def _instance_test(self, value: ast.expr, classes: ast.expr) -> str:
+        operand, function = self._operands.of(value), self._site.function
+        parameters = {one.arg for one in ast.walk(function.args) if isinstance(one, ast.arg)}
+        is_branch = any(getattr(one, "test", None) is self._site.node for one in ast.walk(function))
+        if is_branch and getattr(value, "id", "") in parameters and Envelope not in operand.kinds:
+            return ""  # a helper that accepts several types
+        return class_mismatch(operand, self._classes(classes))
+
+    def _pattern(self, subject: ast.expr, pattern: ast.pattern) -> str:
+        operand, resolve = self._operands.of(subject), self._operands.resolve
+        if isinstance(pattern, ast.MatchClass):
+            return class_mismatch(operand, [resolve(pattern.cls)])
+        if isinstance(pattern, ast.MatchValue) and (value := resolve(pattern.value)) is not UNRESOLVED:
+            return value_mismatch(operand, Operand([value], is_fixed=True), self._stored)
+        return ""
+
+    def _combination(self, values: list[ast.expr], *, is_or: bool) -> str:
+        """Judge ``x != A or x != B``, ``x == A and x == B`` and ``x == A or B``."""
+        resolve = self._operands.resolve
+        compared: dict[str, Any] = {}
+        for value in values:
+            match value:
+                case ast.Compare(left, [operator], [right]) if isinstance(
+                    operator, (ast.NotEq, ast.IsNot) if is_or else (ast.Eq, ast.Is)
+                ) and isinstance(constant := resolve(right), (Enum, str, int)):
+                    if compared.setdefault(ast.dump(left), constant) != constant:
+                        outcome, word = ("always", "and") if is_or else ("never", "or")
+                        return f"is {outcome} true: no value equals both. Write '{word}'"
+        match values:
+            case [*_, ast.Compare(left, [ast.Eq() | ast.Is()], [right]), last] if is_or:
+                member = resolve(last)
+                if isinstance(member, Enum) and member and type(resolve(right)) is type(member):
+                    return f"is always true. Write {ast.unparse(left)} in {ast.unparse(ast.Tuple([right, last]))}"
+        return ""
+
+
+def _because(outcome: str, reason: str) -> str:
+    return f"{outcome}: {reason}" if reason else ""
+
+
+def _why_empty(method: str, cls: type) -> str:
+    """Return why a world's ``nodes``, ``live`` or ``in_flight`` selects nothing of a class."""
+    name = cls.__name__
+    if method == "in_flight":
+        if issubclass(cls, Node):
+            return f"{name} is a class of nodes, not of messages. Write world.nodes({name}) for the nodes"
+        if issubclass(cls, (Envelope, Model)):
+            return f"{name} is not a class of messages. Write world.in_flight() for all envelopes"
+    elif issubclass(cls, Message):
+        return f"{name} is a class of messages, not of nodes. Write world.in_flight({name})"
+    elif issubclass(cls, Model) or kind_of(cls) not in (
+        Node,
+        Message,
+        UNKNOWN,
+    ):  # others may be mixins of nodes
+        return f"{name} is not a class of nodes. Write world.{method}() for nodes of any class"
+    return ""
+
+
+def _flattened(classes: Any) -> list[Any]:
+    """Return the classes in a tuple or a union, as ``isinstance`` takes them."""
+    parts = classes if isinstance(classes, tuple) else getattr(classes, "__args__", None)
+    return [classes] if parts is None else [one for part in parts for one in _flattened(part)]
+
+
+def _top_patterns(pattern: ast.pattern) -> list[ast.pattern]:
+    if isinstance(pattern, ast.MatchAs) and pattern.pattern is not None:
+        return _top_patterns(pattern.pattern)
+    return pattern.patterns if isinstance(pattern, ast.MatchOr) else [pattern]

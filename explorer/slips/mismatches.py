@@ -1,0 +1,124 @@
+"""Decides whether two operands can never be equal, or one can never be an instance of a class."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from enum import Enum
+from itertools import product
+from numbers import Number
+from types import NoneType
+from typing import Any
+
+from everyway.language.shared import State
+from everyway.language.variables import Cells
+
+from .advice import advice_on_mismatch, describe, describe_class
+from .kinds import STRUCTURAL, UNKNOWN, kind_of, look_alike
+from .operands import Operand
+from .stored import StoredValues
+
+MAX_EXAMPLES = 30
+"""The number of values of each operand that are compared pairwise."""
+
+
+def value_mismatch(left: Operand, right: Operand, stored: StoredValues, *, is_part: bool = False) -> str:
+    """Return why two operands can never be equal, and what to write; empty if they may be equal.
+
+    Args:
+        left: one operand.
+        right: the other.
+        stored: what the model may store in its state.
+        is_part: whether the operands are items of collections, whose kinds may depend on other items. It then does
+            not suffice that the model stores no value of the other side's kind.
+    """
+    kinds = left.kinds | right.kinds
+    are_mappings = Mapping in kinds and not kinds.isdisjoint({Cells, State})
+    if not left.kinds or not right.kinds or UNKNOWN in kinds or are_mappings:
+        return ""
+    if (left.kinds & right.kinds) - {NoneType}:
+        return _mismatch_within(left, right, stored) if len(kinds) == 1 else ""
+    if {NoneType} in (left.kinds, right.kinds):
+        is_slip = _is_never_none(left, right, stored) or _is_never_none(right, left, stored)
+    else:
+        is_slip = (
+            left.is_structural
+            or right.is_structural
+            or any(look_alike(*pair) for pair in product(_examples(left), _examples(right)))
+            or (not is_part and _cannot_hold(left, right, stored) and _cannot_hold(right, left, stored))
+        ) and not _may_be_a_union(left, right, stored)
+    if not is_slip:
+        return ""
+    return f"it compares {describe(left)} with {describe(right)}. {advice_on_mismatch(left, right)}"
+
+
+def class_mismatch(operand: Operand, classes: Sequence[Any]) -> str:
+    """Return why an operand can never be an instance of one of the classes; empty if it may be."""
+    if not classes or not all(isinstance(one, type) for one in classes):
+        return ""
+    kinds, wanted = operand.kinds - {NoneType}, set(map(kind_of, classes))
+    if not kinds or kinds & wanted or UNKNOWN in kinds | wanted:
+        return ""
+    if any(
+        issubclass(one, other) or issubclass(other, one) for one, other in product(operand.classes, classes)
+    ):
+        return ""
+    if not (operand.is_structural or operand.declared or wanted <= STRUCTURAL):
+        return ""
+    advice = advice_on_mismatch(operand, Operand([], tuple(classes)))
+    return f"{describe(operand)} is never {describe_class(classes[0])}. {advice}"
+
+
+def _mismatch_within(left: Operand, right: Operand, stored: StoredValues) -> str:
+    """Return why two classes, or two sequences of one length, can never be equal."""
+    if not left.values or not right.values:
+        return ""
+    if left.kinds == {type}:
+        instances = Operand([], tuple(left.values))
+        return class_mismatch(instances, right.values) if instances.is_structural else ""
+    lengths = {len(one) for one in (*left.values, *right.values)} if left.kinds <= {tuple, list} else set()
+    for at in range(min(lengths)) if len(lengths) == 1 else ():
+        one, other = (Operand([value[at] for value in side.values]) for side in (left, right))
+        if mismatch := value_mismatch(one, other, stored, is_part=True):
+            return mismatch
+    return ""
+
+
+def _is_never_none(operand: Operand, other: Operand, stored: StoredValues) -> bool:
+    """Return whether the other operand is the constant None, and this one cannot be None."""
+    if other.kinds != {NoneType} or not other.is_constant or NoneType in operand.kinds or operand.is_constant:
+        return False
+    return operand.is_fixed or (bool(operand.declared or operand.is_variable) and not stored.may_store(None))
+
+
+def _cannot_hold(operand: Operand, other: Operand, stored: StoredValues) -> bool:
+    """Return whether an operand can never have one of the other's values, which are of another kind."""
+    if operand.is_fixed or (operand.declared and Number not in operand.kinds):
+        return True
+    values = _examples(other)
+    if any(isinstance(one, type) and issubclass(one, BaseException) for one in (*values, *operand.values)):
+        return False  # the result of a call that raised
+    if not operand.declared and len(_distinct(operand)) < 2:
+        return False  # a single value may be a placeholder for values of any kind
+    if operand.declared or operand.kinds.isdisjoint({str, Number}):
+        values = [one for one in values if isinstance(one, str)]  # a marker such as "failed" fits anywhere
+    return not any(map(stored.may_store, values))
+
+
+def _may_be_a_union(left: Operand, right: Operand, stored: StoredValues) -> bool:
+    """Return whether an operand of unknown origin may come from a field that allows the kinds of both."""
+    if all(one.is_fixed or one.declared for one in (left, right)):
+        return False
+    return any(
+        stored.declares_union(*pair) for pair in product(left.kinds - {NoneType}, right.kinds - {NoneType})
+    )
+
+
+def _distinct(operand: Operand) -> list[Any]:
+    values = {repr(one): one for one in operand.values[: MAX_EXAMPLES**2] if one is not None}
+    return list(values.values())[:MAX_EXAMPLES]
+
+
+def _examples(operand: Operand) -> list[Any]:
+    """Return some values that an operand had or may have, other than None."""
+    enums = [cls for cls in operand.classes if issubclass(cls, Enum) and not operand.is_fixed]
+    return [*_distinct(operand), *(member for cls in enums for member in cls)]

@@ -1,0 +1,146 @@
+"""What is known about the values of an expression: those that it had, and whether it can have other kinds."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator, Mapping, Set, ValuesView
+from types import NoneType
+from typing import Any
+
+from attrs import frozen
+
+from everyway.language.message import Envelope
+from everyway.language.shared import State
+from everyway.language.variables import Cells
+from everyway.language.world import World
+
+from .kinds import STRUCTURAL, Kind, annotation_of, classes_in, item_classes_in, kind_of
+from .probes import Record, Site, namespaces
+from .stored import UNRESOLVED, resolve
+
+_OF_FIXED_TYPE = ast.Compare | ast.JoinedStr | ast.Lambda | ast.Tuple | ast.List | ast.Set | ast.Dict
+_BUILTINS_OF_FIXED_TYPE = (len, sum, sorted, any, all, isinstance)
+Comprehension = ast.GeneratorExp | ast.ListComp | ast.SetComp | ast.DictComp
+_COLLECTIONS = (tuple, list, Set, Mapping, ValuesView, range, World)
+
+
+@frozen
+class Operand:
+    """The values of an expression, or of the items of one."""
+
+    values: list[Any]
+    """The values that it had, without the ``...`` of a result that is not there yet."""
+    declared: tuple[type, ...] = ()
+    """The classes that its annotation allows, if it is a field."""
+    is_fixed: bool = False
+    """Whether the form of the expression rules out values of other kinds."""
+    is_constant: bool = False
+    """Whether it is a literal or a global name."""
+    is_variable: bool = False
+    """Whether it is a shared variable, so that all its values were stored by the model."""
+
+    @property
+    def classes(self) -> list[type]:
+        """The classes that it had or may have."""
+        return list(dict.fromkeys([*map(type, self.values), *self.declared]))
+
+    @property
+    def kinds(self) -> set[Kind]:
+        """The kinds that it had or may have."""
+        return set(map(kind_of, self.classes))
+
+    @property
+    def is_structural(self) -> bool:
+        """Whether its values are no data, but nodes, envelopes, functions or the like."""
+        kinds = self.kinds - {NoneType}
+        return bool(kinds) and kinds <= STRUCTURAL
+
+
+class Operands:
+    """Describes the expressions of one function by their recorded values and their source."""
+
+    def __init__(self, record: Record, site: Site) -> None:
+        self._record, self._function, self._names = record, site.function, namespaces[site.file]
+
+    def of(self, node: ast.expr) -> Operand:
+        """Return what is known about the values of an expression."""
+        declared = [one for annotation in self._annotations(node) for one in classes_in(annotation)]
+        holders: set[type] = {State, World} if isinstance(node, ast.Attribute) else {State, Cells}
+        return Operand(
+            self._values(node),
+            () if object in declared else tuple(declared),
+            is_fixed=self._is_fixed(node),
+            is_constant=self._is_constant(node),
+            is_variable=not isinstance(node, ast.Call) and not holders.isdisjoint(self._owners(node)),
+        )
+
+    def items_of(self, node: ast.expr) -> Operand:
+        """Return what is known about the items of an expression; nothing unless it is a collection or an iterator."""
+        if not self.are_all(node, (*_COLLECTIONS, Iterator, NoneType)):
+            return Operand([])
+        items = [item for one in self._values(node) if isinstance(one, _COLLECTIONS) for item in one]
+        declared = [one for annotation in self._annotations(node) for one in item_classes_in(annotation)]
+        is_fixed = self._is_constant(node) or self.are_all(node, Cells)
+        match node:
+            case ast.Call(ast.Attribute(owner, "in_flight")) if self.are_all(owner, World):
+                declared = [Envelope]
+            case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
+                is_fixed = all(self.resolve(one) is not UNRESOLVED for one in parts)
+        values = _distinct([*items, *self._record.drawn.get(node, ())])
+        return Operand(values, () if object in declared else tuple(declared), is_fixed=is_fixed)
+
+    def variable_behind(self, node: ast.expr) -> ast.expr | None:
+        """Return the variable with one value per key whose keys a loop variable takes; None for other expressions."""
+        if not isinstance(node, ast.Name):
+            return None
+        inner = [one for one in ast.walk(self._function) if isinstance(one, ast.For | Comprehension)]
+        for loop in reversed([one for one in inner if node in ast.walk(one)]):  # the innermost first
+            clauses: list[Any] = [loop] if isinstance(loop, ast.For) else loop.generators
+            for clause in clauses:
+                if any(getattr(one, "id", "") == node.id for one in ast.walk(clause.target)):
+                    is_key = isinstance(clause.target, ast.Name) and self.are_all(clause.iter, Cells)
+                    return clause.iter if is_key else None
+        return None
+
+    def are_all(self, node: ast.expr, classes: type | tuple[type, ...]) -> bool:
+        """Return whether an expression was evaluated, and always to an instance of these classes."""
+        found = set(map(type, self._record.values.get(node, ())))
+        return bool(found) and all(issubclass(one, classes) for one in found)
+
+    def resolve(self, node: ast.expr) -> Any:
+        """Return the value of a literal or a global name, or else ``UNRESOLVED``."""
+        return resolve(node, self._names)
+
+    def _values(self, node: ast.expr) -> list[Any]:
+        return _distinct(self._record.values.get(node, ()))
+
+    def _owners(self, node: ast.expr) -> list[type]:
+        """Return the classes of the objects that an attribute, an item or the result of a method was taken from."""
+        match node:
+            case ast.Attribute(owner) | ast.Subscript(owner) | ast.Call(ast.Attribute(owner)):
+                return list(dict.fromkeys(map(type, self._record.values.get(owner, ()))))
+        return []
+
+    def _annotations(self, node: ast.expr) -> list[Any]:
+        if not isinstance(node, ast.Attribute):
+            return []
+        return [annotation_of(owner, node.attr) for owner in self._owners(node)]
+
+    def _is_constant(self, node: ast.expr) -> bool:
+        constant = self.resolve(node)
+        if constant is UNRESOLVED or isinstance(node, (ast.Constant, ast.UnaryOp)):
+            return constant is not UNRESOLVED
+        return all(one is constant for one in self._values(node))  # a local variable may hide the global one
+
+    def _is_fixed(self, node: ast.expr) -> bool:
+        if isinstance(node, _OF_FIXED_TYPE | Comprehension) or self._is_constant(node):
+            return True
+        if isinstance(node, ast.Call):
+            function = self.resolve(node.func)
+            if isinstance(function, type) or any(function is one for one in _BUILTINS_OF_FIXED_TYPE):
+                return True
+        return isinstance(node, (ast.Call, ast.Subscript)) and self._owners(node) == [World]
+
+
+def _distinct(values: Iterable[Any]) -> list[Any]:
+    return [value for value in {id(one): one for one in values}.values() if value is not ...]

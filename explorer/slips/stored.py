@@ -1,0 +1,150 @@
+"""What a model's code may store in its state, even if no state of the sample has it."""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import inspect
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from enum import Enum
+from functools import cache, cached_property
+from types import FunctionType
+from typing import Any
+
+import attrs
+
+from everyway.language.system import System
+
+from .kinds import Kind, kind_of, unions_in
+from .probes import Record, parse, source_of
+
+UNRESOLVED: Any = object()
+_DECLARATIONS = ("promises", "variables", "nodes")
+"""The methods of a model that compute no steps. The initial values that they return are in the sample."""
+MAX_PARTS = 20_000
+"""The number of values within the states and constants that are inspected."""
+
+
+class StoredValues:
+    """The constants in the code that computes states, and the annotations of the classes in the states.
+
+    Args:
+        system: the system under check.
+        functions: the functions of the model.
+        states: the sample.
+        record: the values of a promise; the functions that it ran compute no states.
+    """
+
+    def __init__(
+        self, system: Any, functions: Collection[FunctionType], states: Sequence[Any], record: Record
+    ) -> None:
+        self._system, self._functions, self._states, self._record = system, functions, states, record
+
+    def may_store(self, value: Any) -> bool:
+        """Return whether the model may store a value, or an instance of its class if that has fields."""
+        if kind_of(type(value)) in (tuple, list) or isinstance(value, (frozenset, set, Mapping)):
+            kind = kind_of(type(value))
+            return any(kind_of(one) is kind for one in self._constants if isinstance(one, type))
+        wanted = type(value) if attrs.has(type(value)) or hasattr(value, "__dataclass_fields__") else value
+        return any(one is wanted or (type(one) is type(wanted) and one == wanted) for one in self._constants)
+
+    def declares_union(self, one: Kind, other: Kind) -> bool:
+        """Return whether a field of the state is annotated with a union of two kinds."""
+        return any({one, other} <= union for union in self._unions)
+
+    @cached_property
+    def _unions(self) -> list[set[Kind]]:
+        classes = {type(part) for part in _parts(self._states)}
+        classes.update(one for one in self._constants if isinstance(one, type))
+        return [union for one in classes if attrs.has(one) for union in unions_in(one)]
+
+    @cached_property
+    def _constants(self) -> list[Any]:
+        promises = {site.function for site in self._record.sites()}
+        found: list[Any] = []
+        # Code reads parameters, the configuration of nodes and class attributes through self.
+        system = self._system
+        for owner in [system.protocol, *system.start.values()] if isinstance(system, System) else [system]:
+            classes = [one for one in type(owner).__mro__ if one.__module__ != "builtins"]
+            shared = [
+                value for one in classes for name, value in vars(one).items() if not name.startswith("_")
+            ]
+            found += [one for one in _parts([owner, *shared]) if isinstance(one, (str, int, float, Enum))]
+        for function in self._functions:
+            code = function.__code__
+            for node in _functions_by_line(source_of(code.co_filename)).get(code.co_firstlineno, ()):
+                if node not in promises and code.co_name not in _DECLARATIONS:
+                    found += _constants_in(node, function.__globals__)
+                    for cell in function.__closure__ or ():
+                        with suppress(ValueError):  # not assigned yet
+                            found.append(cell.cell_contents)
+        return [one for one in _parts(found) if one is not UNRESOLVED]
+
+
+@cache
+def _functions_by_line(source: str) -> dict[int, list[ast.AST]]:
+    found: dict[int, list[ast.AST]] = {}
+    for node in ast.walk(parse(source)):
+        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)):
+            first = min(one.lineno for one in (node, *getattr(node, "decorator_list", ())))
+            found.setdefault(first, []).append(node)
+    return found
+
+
+_DISPLAYS: Mapping[type, type] = {
+    ast.Tuple: tuple,
+    ast.List: list,
+    ast.ListComp: list,
+    ast.Set: set,
+    ast.SetComp: set,
+    ast.Dict: dict,
+    ast.DictComp: dict,
+}
+
+
+def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
+    """Yield the constants and the classes of collections in a piece of code, except those that it only tests for."""
+    match node:
+        case ast.Compare() | ast.pattern() | ast.arg() | ast.Return(ast.Constant(None)):
+            return
+        case ast.Constant() | ast.Name() | ast.Attribute() | ast.UnaryOp(ast.USub()):
+            if (value := resolve(node, names)) is not UNRESOLVED:
+                yield value
+                return
+    if type(node) in _DISPLAYS:
+        yield _DISPLAYS[type(node)]
+    for child in ast.iter_child_nodes(node):
+        if child is not getattr(node, "returns", None):
+            yield from _constants_in(child, names)
+
+
+def resolve(node: ast.AST, names: Mapping[str, Any]) -> Any:
+    """Return the value of a literal, or of a global name with attributes; otherwise ``UNRESOLVED``. It runs no code."""
+    match node:
+        case ast.Constant(value):
+            return value
+        case ast.UnaryOp(ast.USub(), ast.Constant(int(number) | float(number))):
+            return -number
+        case ast.Name(name):
+            return names.get(name, vars(builtins).get(name, UNRESOLVED))
+        case ast.Attribute(owner, name) if (found := resolve(owner, names)) is not UNRESOLVED:
+            members = getattr(found, "__members__", {}) if isinstance(found, type) else {}
+            return members[name] if name in members else inspect.getattr_static(found, name, UNRESOLVED)
+    return UNRESOLVED
+
+
+def _parts(values: Sequence[Any]) -> Iterator[Any]:
+    """Yield values and everything that they contain."""
+    seen: dict[int, Any] = {}
+    waiting = list(values)
+    while waiting and len(seen) < MAX_PARTS:
+        if id(value := waiting.pop()) not in seen:
+            seen[id(value)] = value
+            yield value
+            if attrs.has(type(value)):
+                waiting += [getattr(value, one.name, None) for one in attrs.fields(type(value)) if one.eq]
+            elif isinstance(value, (tuple, list, set, frozenset)):
+                waiting += value
+            elif isinstance(value, dict):
+                waiting += [*value, *value.values()]

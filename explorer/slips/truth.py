@@ -1,0 +1,111 @@
+"""Finds expressions whose truth value is taken although it is always true."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from enum import Enum
+from numbers import Number
+from types import FunctionType
+from typing import Any
+
+from everyway.invariants.property import Property
+from everyway.language.map import Map
+from everyway.language.message import Envelope, Message
+from everyway.language.node import Node
+from everyway.language.variables import Cells
+from everyway.language.world import World
+
+from .advice import advice_on_truth, describe
+from .operands import Operand, Operands
+from .probes import Function
+from .stored import StoredValues
+
+
+def truth_slip(node: ast.expr, function: Function, operands: Operands, stored: StoredValues) -> str:
+    """Return why an expression in a function is always true, and what to write; empty if it may be false."""
+    operand = operands.of(node)
+    match node:
+        case ast.UnaryOp(ast.Invert(), inverted) if operands.are_all(inverted, bool):
+            return "is always true: ~ turns a bool into -1 or -2. Write 'not'"
+        case ast.Name(name) if any(_is_call_of(name, one) for one in ast.walk(function)):
+            return ""  # an optional function, as in "extra and extra(world)"
+        case ast.Call(ast.Attribute(owner, "values" | "keys" | "items")) if operands.are_all(owner, Cells):
+            return "is always true: every key has a value. Apply any(...) or all(...) to it"
+    if operand.values and (
+        _is_literal(node)
+        or _is_true_by_class(operand, stored)
+        or (_is_computed(node, function) and all(map(_wraps_truth_values, operand.values)))
+    ):
+        return f"is always true: it is {describe(operand)}. {advice_on_truth(operand)}"
+    reasons = [one for one in operand.values if isinstance(one, str) and " " in one]
+    if (
+        operand.kinds == {str, Number}
+        and all(one is True or one in reasons for one in operand.values)
+        and reasons
+    ):
+        return f"is always true: the reason {reasons[0]!r} is a non-empty string. Return broken(reason), which is false"
+    return ""
+
+
+def truth_slip_in_items(node: ast.expr, operands: Operands) -> str:
+    """Return what is wrong with the argument of ``any`` or ``all``. A comprehension's item is judged by itself."""
+    if isinstance(node, (ast.GeneratorExp, ast.ListComp)):
+        return ""
+    if operands.are_all(node, (Cells, Map, dict)):
+        values = [value for one in operands.of(node).values for value in one.values()]
+        if set(map(type, values)) == {bool}:
+            return f"tests the keys, not the values. Write {ast.unparse(node)}.values()"
+    items = operands.items_of(node)
+    match node:
+        case ast.Call(ast.Attribute(owner, "nodes")):
+            are_nodes = operands.are_all(owner, World)
+        case _:
+            are_nodes = operands.are_all(node, World)
+    if items.values and (are_nodes or items.kinds <= {FunctionType, Iterator}):
+        return f"tests {describe(items)}, which is always true. {advice_on_truth(items)}"
+    return ""
+
+
+def _is_call_of(name: str, node: ast.AST) -> bool:
+    return isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == name
+
+
+def _is_literal(node: ast.expr) -> bool:
+    """Return whether an expression is a non-empty string, tuple, list or set that is written out."""
+    match node:
+        case ast.Constant(str(text)):
+            return bool(text)
+        case ast.Tuple(items) | ast.List(items) | ast.Set(items):
+            return not all(isinstance(one, ast.Starred) for one in items)
+    return False
+
+
+def _is_true_by_class(operand: Operand, stored: StoredValues) -> bool:
+    if operand.kinds <= {FunctionType, Iterator, Property, Cells}:
+        return True
+    are_true = all(
+        (issubclass(cls, (Node, Envelope, Message, Enum)) or (cls is type and operand.is_constant))
+        and not any({"__bool__", "__len__"} & vars(base).keys() for base in cls.__mro__)
+        for cls in operand.classes
+    )
+    # Any other expression may be None in a state outside the sample.
+    return are_true and bool(
+        operand.is_fixed or operand.declared or (operand.is_variable and not stored.may_store(None))
+    )
+
+
+def _is_computed(node: ast.expr, function: Function) -> bool:
+    """Return whether an expression is a call, a tuple or a comprehension, or a name that a function assigns one to."""
+    sources = [node]
+    if isinstance(node, ast.Name):
+        assignments = (one for one in ast.walk(function) if isinstance(one, ast.Assign))
+        sources = [one.value for one in assignments if getattr(one.targets[0], "id", "") == node.id]
+    return bool(sources) and all(isinstance(one, (ast.Call, ast.Tuple, ast.ListComp)) for one in sources)
+
+
+def _wraps_truth_values(value: Any) -> bool:
+    """Return whether a value is a list of truth values, or a tuple of one with at most a reason."""
+    if type(value) is list:
+        return set(map(type, value)) == {bool}
+    return type(value) is tuple and list(map(type, value)) in ([bool], [bool, str])
