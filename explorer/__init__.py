@@ -17,6 +17,7 @@ Analyses around a search:
 - ``vacuity.py``: what never happened. ``growth.py``: the part of the state that keeps growing.
 - ``bottleneck.py``: the part of the state that makes a search slow.
 - ``purity.py``: impure predicates. ``distance.py``: each state's distance to a violation.
+- ``slips/``: conditions of a promise that can never be true, or never false.
 - ``recording.py``: the parts of a state that a predicate reads.
 - ``provenance/``: whether a stored search is still valid.
 """

@@ -29,25 +29,25 @@ def unknown_promises_in_assumptions(system: Any, checked: Sequence[Property]) ->
     if not names:
         return
     known = {prop.name for prop in (*checked, *promises_of_nodes(system))} | {"no deadlock"}
-    bases = [base for base in type(protocol).__mro__ if "promises" in vars(base)]
-    for base in bases:
+    methods = [vars(base)["promises"] for base in type(protocol).__mro__ if "promises" in vars(base)]
+    for method in methods:
         with suppress(Exception):  # a base's method need not work for a variant
-            listed = vars(base)["promises"](protocol)
+            listed = method(protocol)
             known.update(prop.name for prop in ([listed] if isinstance(listed, Property) else listed))
     for name in names:
-        if name not in known and not any(name in _names_in(vars(base)["promises"]) for base in bases):
+        if name not in known and not any(name in _names_around(method) for method in methods):
             owner = next((base for base in type(protocol).__mro__ if "assumes" in vars(base)), type(protocol))
             advice = did_you_mean(name, known) or f" The promises are: {', '.join(sorted(known))}."
             text = f"assume(...) names '{name}', which is no promise, so the assumption has no effect on it.{advice}"
             yield Finding(SLIP, f"{_place(owner, name)}: {text}".removesuffix("."))
 
 
-def _names_in(method: Any) -> set[Any]:
-    """Return the strings and the names of the promises that a method mentions, and may list for other parameters."""
+def _names_around(method: Any) -> set[Any]:
+    """Return a method's strings and the names of its module's promises, which other checks may select."""
     if not inspect.isfunction(method):
         return set()
-    referred = [method.__globals__.get(name) for name in method.__code__.co_names]
-    return {*method.__code__.co_consts, *(one.name for one in referred if isinstance(one, Property))}
+    defined = (one.name for one in method.__globals__.values() if type(one) is Property)
+    return {*method.__code__.co_consts, *defined}
 
 
 def _place(owner: type, name: str) -> str:

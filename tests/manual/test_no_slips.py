@@ -1,0 +1,48 @@
+"""No model of the manual, the exercises or the examples gets a notice about a slip in a promise."""
+
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+from everyway import Limits, Protocol, Shared, check
+from everyway.explorer.slips import SLIP
+from everyway.testing import load_module
+
+ROOT = Path(__file__).resolve().parents[2]
+PAGES = [
+    "README.md",
+    *(
+        f"docs/{name}.md"
+        for name in ("backend", "calls", "check-your-code", "coming-from", "consistency", "models")
+    ),
+    *(f"docs/{name}.md" for name in ("refinement", "shared-variables", "tutorial")),
+]
+FILES = [
+    str(path.relative_to(ROOT))
+    for pattern in ("examples/*/*.py", "docs/exercises/*.py")
+    for path in sorted(ROOT.glob(pattern))
+    if re.search(r"^class \w+\((Protocol|Shared)\)", path.read_text(encoding="utf-8"), re.M)
+]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [*PAGES, *FILES])
+def test_the_promises_have_no_slips(name, tmp_path, monkeypatch):
+    text = (ROOT / name).read_text(encoding="utf-8")
+    # A copy outside the package counts as the user's code, which alone is examined.
+    copy = tmp_path / f"copy_of_{re.sub(r'[^a-z]', '_', name.lower())}.py"
+    copy.write_text(
+        "\n".join(re.findall(r"```python\n(.*?)```", text, re.S)) if name in PAGES else text, "utf-8"
+    )
+    monkeypatch.setattr(sys, "path", [str((ROOT / name).parent), *sys.path])
+    module = load_module(copy)
+    classes = [
+        one for one in vars(module).values() if isinstance(one, type) and one.__module__ == module.__name__
+    ]
+    models = [one for one in classes if issubclass(one, (Protocol, Shared))]
+    assert models
+    for model in models:
+        report = check(model, limits=Limits(max_states=100))
+        assert [one.text for one in report.notices if one.code == SLIP] == []
