@@ -4,74 +4,103 @@ Write the protocol as frozen attrs classes with pure handlers, say what it promi
 interleaving, loss, duplication, crash, restart, partition and timeout up to stated bounds.
 """
 
-from everyway import deprecated as _deprecated
-from everyway.api.check import check, probability
-from everyway.api.compare import compare
-from everyway.api.frontier import climb, strength
-from everyway.api.report import Report
-from everyway.api.simulate import Simulation, simulate
-from everyway.explorer import Limits, Outcome, Verdict
-from everyway.invariants.property import (
-    Property,
-    always,
-    broken,
-    every_step,
-    never,
-    possible,
-    recoverable,
-)
-from everyway.invariants.refinement import implements
-from everyway.invariants.temporal import (
-    always_eventually,
-    eventually,
-    eventually_always,
-    leads_to,
-    never_again,
-    until,
-)
-from everyway.language import (
-    LATER,
-    REMOVED,
-    Action,
-    Envelope,
-    Event,
-    EverywayError,
-    Fairness,
-    Faults,
-    Kind,
-    Map,
-    Message,
-    ModelError,
-    Network,
-    Node,
-    NodeId,
-    Observer,
-    Process,
-    Protocol,
-    Shared,
-    Step,
-    Steps,
-    System,
-    Timeouts,
-    Timing,
-    UsageError,
-    World,
-    action,
-    assume,
-    at_most,
-    choice,
-    durable,
-    each,
-    on,
-    one_of,
-    parameter,
-    restart,
-    suspect,
-    timeout,
-    volatile,
-)
+import importlib as _importlib
+import sys as _sys
+import typing as _typing
 
-_deprecated.install([Report, Simulation])
+from everyway.support.moved_modules import MovedModuleFinder as _MovedModuleFinder
+
+# pytest imports this package for its plugins in every project, so the names are loaded at their first use.
+_SOURCES = (
+    *("language", "invariants.property", "invariants.refinement", "invariants.temporal"),
+    *("api.check", "api.compare", "api.frontier", "api.report", "api.simulate", "explorer"),
+)
+"""The modules of the public names. Of those that have a name, the first one counts."""
+
+if _typing.TYPE_CHECKING:
+    from everyway.api.check import check, probability
+    from everyway.api.compare import compare
+    from everyway.api.frontier import climb, strength
+    from everyway.api.report import Report
+    from everyway.api.simulate import Simulation, simulate
+    from everyway.explorer import Limits, Outcome, Verdict
+    from everyway.invariants.property import (
+        Property,
+        always,
+        broken,
+        every_step,
+        never,
+        possible,
+        recoverable,
+    )
+    from everyway.invariants.refinement import implements
+    from everyway.invariants.temporal import (
+        always_eventually,
+        eventually,
+        eventually_always,
+        leads_to,
+        never_again,
+        until,
+    )
+    from everyway.language import (
+        LATER,
+        REMOVED,
+        Action,
+        Envelope,
+        Event,
+        EverywayError,
+        Fairness,
+        Faults,
+        Kind,
+        Map,
+        Message,
+        ModelError,
+        Network,
+        Node,
+        NodeId,
+        Observer,
+        Process,
+        Protocol,
+        Shared,
+        Step,
+        Steps,
+        System,
+        Timeouts,
+        Timing,
+        UsageError,
+        World,
+        action,
+        assume,
+        at_most,
+        choice,
+        durable,
+        each,
+        on,
+        one_of,
+        parameter,
+        restart,
+        suspect,
+        timeout,
+        volatile,
+    )
+else:
+
+    def __getattr__(name):
+        if name in ("api", "explorer", "invariants", "language"):
+            return _importlib.import_module(f"{__name__}.{name}")
+        if name not in __all__:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        for source in _SOURCES:
+            defined = vars(_importlib.import_module(f"{__name__}.{source}"))
+            for public in defined.keys() & __all__:
+                globals().setdefault(public, defined[public])
+        return globals()[name]
+
+    def __dir__():
+        return sorted({*globals(), *__all__})
+
+
+_sys.meta_path.append(_MovedModuleFinder())
 
 __version__ = "0.1.0"
 

@@ -7,7 +7,6 @@ where tests run and are reported in different processes.
 
 from __future__ import annotations
 
-import hashlib
 import importlib
 import re
 from collections.abc import Generator
@@ -39,17 +38,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+@pytest.hookimpl(hookwrapper=True)  # pluggy 1.0 has no wrapper=
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     """Add the counterexample and its diagram to the report of a failed test."""
-    report = yield
+    report = (yield).get_result()
     # Imported late: most test runs have no counterexample to show.
     error = call.excinfo.value if call.excinfo is not None else None
     kinds = {kind.__name__ for kind in type(error).__mro__}
     if not kinds & {"CounterexampleFound", "EverywayError"}:
-        return report
+        return
     from everyway.language import EverywayError
     from everyway.testing import CounterexampleFound
 
@@ -62,7 +59,6 @@ def pytest_runtest_makereport(
         _attach_counterexample(
             item, report, error.trace, error.explain() if error.explain is not None else None
         )
-    return report
 
 
 def _attach_counterexample(
@@ -126,6 +122,8 @@ def _file_name(node_id: str) -> str:
     plain = re.sub(r"[^A-Za-z0-9_.=-]+", "-", name).strip("-")[-150:]
     if plain == name:
         return plain
+    import hashlib  # it loads OpenSSL, which pytest itself may not need
+
     # Add a hash, so that ids that differ only in the removed characters get different files.
     return f"{plain}-{hashlib.sha256(node_id.encode()).hexdigest()[:6]}"
 

@@ -24,6 +24,7 @@ Analyses around a search:
 
 from .check import Check, CheckOptions, Engine, Search
 from .control.limits import DEFAULT_MAX_STATES, Limits
+from .deprecated import install as _install_deprecated
 from .engine import Explored, explore
 from .growth import Growth, fastest_growing
 from .recoverability import Edge, trapped_states
@@ -58,3 +59,5 @@ __all__ = [
     "trapped_states",
     "vacuity",
 ]
+
+_install_deprecated(globals())

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 from attrs import evolve
 
-from everyway.deprecated import progress_callback
 from everyway.explorer import (
     Check,
     CheckOptions,
@@ -25,6 +24,7 @@ from everyway.explorer import (
 from everyway.explorer.check import Properties, SystemOptions, as_system
 from everyway.explorer.control.memory import peak
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.implicit import is_implicit, reported
 from everyway.explorer.purity import UNCONFIRMED, Purity
 from everyway.explorer.searching import RESUMABLE_REASONS

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, field, frozen
 
-from everyway.deprecated import OldReportAttributes
+from everyway.deprecated import OldReportAttributes, accept_old_report_arguments
 from everyway.explorer import (
     Check,
     Explored,
@@ -222,3 +222,6 @@ class Report(OldReportAttributes):
         if self.fails_on_notices:
             parts += [f"fails as strict: {finding.text}" for finding in self.notices]
         return printable(f"<{'; '.join(parts)}>")
+
+
+accept_old_report_arguments(Report)

@@ -6,10 +6,11 @@ from typing import Any, Unpack
 
 from attrs import field, frozen
 
-from everyway.deprecated import progress_callback
+from everyway.deprecated import accept_old_report_arguments
 from everyway.explorer import Check, CheckOptions, Limits, Outcome, ProgressCallback
 from everyway.explorer.check import Properties
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.implicit import reported
 from everyway.explorer.purity import Purity
 from everyway.inspection.places import forbid_exit
@@ -53,6 +54,9 @@ class Simulation(Report):
         if self.fails_on_notices or any(verdict.outcome is Outcome.VIOLATED for verdict in self.verdicts):
             return Outcome.VIOLATED
         return Outcome.UNKNOWN
+
+
+accept_old_report_arguments(Simulation)
 
 
 @forbid_exit()

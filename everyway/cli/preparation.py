@@ -9,9 +9,9 @@ from typing import Annotated, Any, get_args
 import typer
 from typer.core import TyperCommand
 
-from everyway.deprecated import THREADS_ADVICE
 from everyway.explorer import Check, CheckOptions
 from everyway.explorer.check import OldEngine, SystemOptions
+from everyway.explorer.deprecated import THREADS_ADVICE
 from everyway.language import FAULT_KINDS, EverywayError, Model, UsageError
 from everyway.support.quantity import parse_size
 
