@@ -1,6 +1,7 @@
 """The pytest plugin of ``everyway.live``: the fixture ``live``, and the verdicts and files in pytest's report.
 
 It imports nothing and changes nothing unless a selected test uses the fixture, or ``everyway_live`` is configured.
+Every project in the same environment loads it, so its hooks must also work with pytest 7 and pluggy 1.0.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ VERDICT_PROPERTY = "everyway_live_verdict"
 """The name under which a verdict travels with a test's report."""
 PROGRESS_AFTER_SECONDS = 2.0
 _SESSION: pytest.StashKey[Session] = pytest.StashKey()
+_UNAVAILABLE: pytest.StashKey[str] = pytest.StashKey()
 _LIVE: pytest.StashKey[Live] = pytest.StashKey()
 
 
@@ -42,8 +44,8 @@ def _session(config: pytest.Config) -> Session:
     return config.stash[_SESSION]
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None, Any, Any]:
+@pytest.hookimpl(hookwrapper=True)
+def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None, Any, None]:
     """Start the configured servers before any conftest or Django's settings are imported."""
     for name in early_config.getini("everyway_live"):
         from .language import UsageError
@@ -54,15 +56,31 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
             getattr(_session(early_config), f"start_{name}")()
         except UsageError as error:
             raise pytest.UsageError(str(error)) from None
-    return (yield)
+    yield
+
+
+def _is_ours(definition: pytest.FixtureDef[Any]) -> bool:
+    return getattr(definition.func, "__module__", None) == __name__
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection(session: pytest.Session) -> None:
+    """Let any other fixture named ``live`` override this one. Among plugins, pytest prefers the one loaded last."""
+    manager: Any = session._fixturemanager
+    find = manager.getfixturedefs
+
+    def find_with_ours_first(argname: str, *arguments: Any, **keywords: Any) -> Any:
+        found = find(argname, *arguments, **keywords)
+        return tuple(sorted(found, key=_is_ours, reverse=True)) if argname == "live" and found else found
+
+    manager.getfixturedefs = find_with_ours_first
 
 
 def _uses_fixture(item: pytest.Item) -> bool:
-    """Return whether a test uses this plugin's ``live``, and not another fixture of that name."""
+    """Return whether a test uses this plugin's ``live``, itself or through fixtures that extend it."""
     definitions = getattr(getattr(item, "_fixtureinfo", None), "name2fixturedefs", {}).get("live", ())
-    return len(definitions) > 0 and (
-        definitions[-1].func.__module__ == __name__ or "live" in definitions[-1].argnames
-    )
+    innermost = next((one for one in reversed(definitions) if "live" not in one.argnames), None)
+    return innermost is not None and _is_ours(innermost)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -78,13 +96,24 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 def pytest_collection_finish(session: pytest.Session) -> None:
     """Set the environment variables before the first fixture runs, since one of a wider scope may migrate."""
-    if not session.config.option.collectonly and any(map(_uses_fixture, session.items)):
+    tests = list(filter(_uses_fixture, session.items))
+    if tests and not session.config.option.collectonly:
         from .language import UsageError
+        from .live.guard import GuardPlugin
 
         try:
-            _session(session.config)
-        except UsageError:  # the fixture will report it
+            servers = _session(session.config)
+        except UsageError as error:  # without the guard, none of their fixtures may run
+            for test in tests:
+                test.stash[_UNAVAILABLE] = str(error)
             return
+        session.config.pluginmanager.register(GuardPlugin(servers, tests))
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Fail before the first fixture if the test needs servers that this machine cannot provide."""
+    if _UNAVAILABLE in item.stash:
+        pytest.fail(item.stash[_UNAVAILABLE], pytrace=False)
 
 
 @pytest.fixture
@@ -120,24 +149,43 @@ def _show_progress(config: pytest.Config, progress: Progress) -> None:
                 sys.stdout.flush()
 
 
-@pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_runtest_makereport(
-    item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     """Attach the verdicts to a test's report, and save a counterexample beside its diagram."""
-    report = yield
+    outcome = yield
+    report = outcome.get_result()
     if (session := item.config.stash.get(_SESSION, None)) is None:
-        return report
+        return
     error, session.start_error = session.start_error, None
     if isinstance(error, KeyboardInterrupt):
-        raise error
+        outcome.force_exception(error)
+        return
     if error is not None and report.failed:  # the driver only saw that its connection was refused
         report.longrepr = str(error)
+    _report_refusal(session, report)
     if call.when == "teardown":
         session.log.update()
     elif call.when == "call" and _LIVE in item.stash:
         _attach_results(item, report)
-    return report
+
+
+def _report_refusal(session: Session, report: pytest.TestReport) -> None:
+    """Replace a driver's error by its cause, and fail even if the application has caught that error."""
+    message, is_subprocess = session.take_refusal()
+    if not message:
+        return
+    if is_subprocess and not report.failed:  # it may have been a probe, which the test expects to fail
+        report.user_properties.append((VERDICT_PROPERTY, message))
+        return
+    report.outcome = "failed"
+    vars(report).pop("wasxfail", None)
+    if hasattr(report.longrepr, "addsection"):  # keep the traceback, which shows who connected
+        longrepr: Any = report.longrepr
+        longrepr.addsection("everyway.live", message)
+        if longrepr.reprcrash is not None:
+            longrepr.reprcrash.message = message.partition("\n")[0]
+    else:
+        report.longrepr = message
 
 
 def _attach_results(item: pytest.Item, report: pytest.TestReport) -> None:

@@ -61,6 +61,7 @@ class ConnectionLog:
             route, inode, size = _HEADER.unpack_from(data, position)
             position += _HEADER.size + size
             if inode not in self._histories:
+                route = routes.canonical(route)
                 history = PostgresHistory() if route == routes.POSTGRES else RedisHistory(self.scripts)
                 self._histories[inode] = route, history
             with suppress(ValueError, struct.error):  # malformed, which the server has rejected

@@ -25,7 +25,7 @@ from .report import LiveReport, Progress, read_schedule
 from .run import pack
 from .scenario import Check, Code, LiveOptions, Scenario
 from .session import Session
-from .shim import EPOCH, load_shim
+from .shim import Guard, Role, load_shim
 
 _ACCEPTED_IN_A_HUNT = ("max_seconds", "max_schedules", "diverged")
 
@@ -49,16 +49,17 @@ class Live:
             raise UsageError("everyway.live needs its extra: pip install 'path/to/everyway[live]'.")
         load_shim().everyway_patch()
         session.log.update()
-        session.page.now, session.page.sleep_advances = EPOCH, True
+        session.page.now, session.page.sleep_advances = session.start, True
         scripts = dict(session.log.scripts)
         tables = Baseline(session.postgres)
         keys = RedisSnapshot.take(session.redis, scripts) if session.redis else RedisSnapshot()
         try:
-            yield cls(session)
+            with session.guarded(Guard.SOCKETS_AND_PROGRAMS):
+                yield cls(session)
         finally:
             session.remove_services()
             session.log.update()
-            session.page.now = EPOCH
+            session.page.now = session.start
             try:
                 if session.redis is not None:
                     keys.restore(session.redis)
@@ -90,7 +91,7 @@ class Live:
 
     @property
     def redis_socket(self) -> str:
-        """The unix socket of the Redis server. Programs that the test starts outside of actors must use it."""
+        """The unix socket of the Redis server."""
         if self._session.is_owner:
             self._session.start_redis()
         return str(self._session.redis_socket)
@@ -185,6 +186,8 @@ class Live:
         from .exploration import Exploration  # it needs the extra
         from .runner import Runner
 
+        if self._session.page.refused and self._session.page.refused_role == Role.TEST:
+            raise UsageError(self._session.take_refusal()[0])
         try:
             scenario = Scenario.of(actors, check, self._services, options)
             with Runner(self._session, scenario, scenario.on or cores()) as runner:

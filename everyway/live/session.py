@@ -7,6 +7,7 @@ import os
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -20,7 +21,8 @@ from .postgres import server as postgres
 from .postgres.server import PostgresServer
 from .redis import server as redis
 from .redis.server import RedisServer
-from .shim import MAX_ROUTES, Callback, Role, attach, load_shim, map_page
+from .refusals import explain_refusal
+from .shim import EPOCH, LIBRARY_PATH, MAX_ROUTES, Callback, Guard, Role, attach, load_shim, map_page
 
 _OVERRIDING_VARIABLES = ("PGHOSTADDR", "PGSERVICE", "PGSSLMODE", "PGGSSENCMODE")
 """They would lead libpq to another server, or make it refuse ours."""
@@ -48,6 +50,9 @@ class Session:
         )
         self.page_path = self.folder / "page"
         self.page = map_page(self.page_path)
+        self.page.folder, self.page.test_pid = bytes(self.folder) + b"/", os.getpid()
+        self.start = EPOCH
+        """The virtual time at which a test begins."""
         self.log = ConnectionLog(self.folder / "log")
         self.postgres: PostgresServer | None = None
         self.redis: RedisServer | None = None
@@ -56,17 +61,22 @@ class Session:
         self._pid = os.getpid()
         self._ports: dict[int, socket.socket] = {}
         self._aliases: dict[Path, Path] = {}
+        self._forwarders: list[subprocess.Popen[bytes]] = []
         self._is_exploring = False
 
         self.redis_socket = self.folder / redis.SOCKET_NAME
         self.add_route(str(self.folder / postgres.SOCKET_NAME))
+        postgres_port = self.add_port()
         self.redis_port = self.add_port()
         self.add_route(str(self.redis_socket))
         self.records_address = str(self.folder / "records")
         self.add_route(self.records_address)
-        self.database_url = f"postgresql://postgres@/{postgres.DEFAULT_DATABASE}?host={self.folder}"
+        self.database_url = f"postgresql://postgres@127.0.0.1:{postgres_port}/{postgres.DEFAULT_DATABASE}"
         self.redis_url = f"redis://127.0.0.1:{self.redis_port}/0"
 
+        library = self.folder / LIBRARY_PATH.name  # LD_PRELOAD cannot name a path with spaces
+        library.symlink_to(LIBRARY_PATH)
+        shim.everyway_name_library(bytes(library))
         attach(self.page_path, Role.TEST)
         self._callback = Callback(self._start_for_route)
         shim.everyway_watch_connections(self._callback, self.log.descriptor)
@@ -91,6 +101,22 @@ class Session:
         os.environ.update(variables)
         return saved
 
+    @contextmanager
+    def guarded(self, level: Guard) -> Iterator[None]:
+        """Set for a while what the shim keeps away from other servers."""
+        before, self.page.guard = self.page.guard, level
+        try:
+            yield
+        finally:
+            self.page.guard = before
+
+    def take_refusal(self) -> tuple[str, bool]:
+        """Return and forget the message about a refusal by the guard, and whether it concerned a subprocess."""
+        is_helper = self.page.refused_role == Role.HELPER
+        message = explain_refusal(self.page, "A program that the test started" if is_helper else "The test")
+        self.page.refused = b""
+        return message, is_helper
+
     def add_route(self, address: str) -> None:
         """Let actors connect to an address."""
         if self.page.route_count == MAX_ROUTES:
@@ -99,7 +125,7 @@ class Session:
         self.page.route_count += 1
 
     def add_port(self) -> int:
-        """Add a route for a loopback port, and return the port. It is reserved, but nothing listens on it."""
+        """Add a route for a loopback port, and return the port. It is reserved, but nothing listens on it yet."""
         reserved = socket.socket()
         reserved.bind(("127.0.0.1", 0))
         port: int = reserved.getsockname()[1]
@@ -118,7 +144,7 @@ class Session:
         if self.postgres is None:
             with self._starting(self.folder / "postgres") as folder:
                 self.postgres = PostgresServer(folder, self.page_path)
-            self._publish(self.postgres.socket_path, routes.POSTGRES)
+            self._publish(self.postgres.socket_path, routes.POSTGRES_PORT, routes.POSTGRES)
         return self.postgres
 
     def start_redis(self) -> RedisServer:
@@ -136,13 +162,14 @@ class Session:
         shutil.rmtree(folder, ignore_errors=True)  # left by an attempt that failed
         sleep_advances, self.page.sleep_advances = self.page.sleep_advances, False
         try:
-            yield folder
+            with self.guarded(Guard.SOCKETS):
+                yield folder
         finally:
             self.page.sleep_advances = sleep_advances
 
     def _start_for_route(self, route: int) -> None:
         try:
-            if route == routes.POSTGRES:
+            if routes.canonical(route) == routes.POSTGRES:
                 self.start_postgres()
             elif route in (routes.REDIS_PORT, routes.REDIS_SOCKET):
                 self.start_redis()
@@ -153,13 +180,27 @@ class Session:
         except BaseException as error:  # C code is calling
             self.start_error = error
 
-    def _publish(self, path: Path, *indices: int) -> None:
-        for index in indices:
+    def _publish(self, path: Path, port_route: int, socket_route: int) -> None:
+        for index in (port_route, socket_route):
             self.page.routes[index].path = bytes(path)
-        alias = self.folder / path.name  # for subprocesses of the test, which have no shim
+        alias = self.folder / path.name  # for subprocesses of the test, whose connections are not redirected
         self._aliases[alias] = path
         if not self._is_exploring:
             alias.symlink_to(path)
+        self._forward(self._ports[port_route], alias)
+
+    def _forward(self, port: socket.socket, alias: Path) -> None:
+        port.listen(128)
+        script = Path(__file__).with_name("forwarder.py")
+        with self.guarded(Guard.SOCKETS):
+            forwarder = subprocess.Popen(
+                [sys.executable, "-I", "-S", script, str(port.fileno()), alias],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.DEVNULL,
+                pass_fds=[port.fileno()],
+                start_new_session=True,  # Ctrl-C is not meant for it
+            )
+        self._forwarders.append(forwarder)
 
     @contextmanager
     def exploring(self) -> Iterator[None]:
@@ -168,7 +209,8 @@ class Session:
         for alias in self._aliases:
             alias.unlink(missing_ok=True)
         try:
-            yield
+            with self.guarded(Guard.SOCKETS):
+                yield
         finally:
             self.page.now, self.page.entropy = now, 0
             self._is_exploring, self.page.sleep_advances = False, True
@@ -184,6 +226,8 @@ class Session:
         for server in (self.postgres, self.redis):
             if server is not None:
                 server.stop()
+        for forwarder in self._forwarders:
+            forwarder.communicate(b"\n")
         for reserved in self._ports.values():
             reserved.close()
         self.log.close()

@@ -5,9 +5,11 @@
 
    What a hook does depends on the role of the process:
      SERVER  The time of day and the entropy come from the shared page.
-     TEST    So does the time of day. Connections to the servers' aliases are redirected, and logged.
+     TEST    So does the time of day. Connections to the servers' aliases are redirected, and logged. While the guard
+             is on, nothing can be sent to another PostgreSQL or Redis.
+     HELPER  A program that the test started while the guard was on. Only the guard applies.
      ACTOR   All clocks are virtual. A timed wait publishes its deadline and blocks until the scheduler signals the
-             thread. Connections lead to the proxy or are refused.
+             thread. Connections lead to the proxy or are refused, and so are programs that would not load this library.
 
    shim.py mirrors struct page. */
 #define _GNU_SOURCE
@@ -15,12 +17,17 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <link.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <netdb.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
+#include <spawn.h>
+#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -34,20 +41,26 @@
 #include <sys/time.h>
 #include <sys/uio.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #define SECOND 1000000000LL
 #define MAX_ROUTES 64
 #define MAX_TIMERS 256
+#define MAX_PIDS 1024
 #define MAX_DESCRIPTORS 65536
 #define ADDRESS_BYTES 108
 #define WAKE_SIGNAL (SIGRTMIN + 5)
 #define FIRST_VIRTUAL_PID 5000000 /* above the largest real process id */
+#define HELPER_WAIT (SECOND / 4)  /* the longest real wait of a sleep in the test */
+#define CONNECT_KEY 0x65766572    /* an extra argument that marks the connect() calls of this library */
 #define NANOSECONDS(t) ((t)->tv_sec * SECOND + (t)->tv_nsec)
 #define REAL(name) ({ static __typeof__(hook_##name) *real; if (!real) real = dlsym(RTLD_NEXT, #name); real; })
 
-enum role { NONE, SERVER, TEST, ACTOR };
+enum role { NONE, SERVER, TEST, ACTOR, HELPER };
+enum guard { OFF, SOCKETS, SOCKETS_AND_PROGRAMS };
+enum refusal { ALLOWED, ADDRESS, PROGRAM, POSTGRES, REDIS, ENCRYPTED };
 
 static volatile struct page {
   int64_t now;          /* nanoseconds since 1970; 0 selects the real time */
@@ -57,7 +70,15 @@ static volatile struct page {
   int32_t sleep_advances; /* whether a sleep of the test's main thread advances the clock */
   int32_t has_effects;  /* set by an actor that changes something outside the servers */
   int32_t route_count;
-  char refused[256];    /* the first address that an actor was not allowed to reach */
+  int32_t guard;        /* enum guard, for the test */
+  int32_t has_helpers;  /* whether the test has started a thread or a process under the guard */
+  int32_t test_pid;
+  int32_t refusal;      /* enum refusal: why `refused` was refused */
+  int32_t refused_role; /* the role of the process that was refused */
+  int32_t first_pid, pid_count;
+  int32_t pids[MAX_PIDS]; /* the real ids of an actor's processes; the virtual ones count up from first_pid */
+  char refused[256];    /* the first address or program that was refused */
+  char folder[ADDRESS_BYTES]; /* contains the files of all servers */
   char proxy[ADDRESS_BYTES];
   struct { char address[ADDRESS_BYTES], path[ADDRESS_BYTES]; } routes[MAX_ROUTES];
   struct { int32_t pid, tid; int64_t deadline; } timers[MAX_TIMERS];
@@ -65,7 +86,8 @@ static volatile struct page {
 
 static enum role role;
 static uint64_t entropy, forks;
-static pid_t virtual_pid;
+static int virtualizes_forks;
+static char library[PATH_MAX], page_variable[PATH_MAX], role_variable[64]; /* for the programs that this one starts */
 static int log_descriptor = -1;
 static struct { int32_t route; int64_t inode; } routed[MAX_DESCRIPTORS]; /* the last routed socket of each descriptor */
 static void (*on_connect)(int route), (*on_send)(int descriptor);
@@ -73,13 +95,90 @@ static void (*on_connect)(int route), (*on_send)(int descriptor);
 int64_t everyway_source(void) { return SOURCE; }
 void everyway_patch(void);
 
-/* Process ids. An actor's is virtual, because programs put it into names and keys. */
+static int refuse(enum refusal why, const char *what) {
+  if (!page->refused[0]) {
+    page->refusal = why, page->refused_role = role;
+    snprintf((char *)page->refused, sizeof page->refused, "%.255s", *what ? what : "a socket");
+  }
+  return errno = EACCES, -1;
+}
+
+static void note_helper(void) {
+  if (role == TEST && page->guard == SOCKETS_AND_PROGRAMS) page->has_helpers = 1;
+}
+
+/* Process ids. Those of an actor and its forks are virtual, because programs put them into names and keys. A child of
+   vfork() or posix_spawn() keeps its real id. Either way all processes of the actor agree on it. */
 
 static pid_t real_pid(void) { return syscall(SYS_getpid); }
-static pid_t hook_getpid(void) { return virtual_pid ? virtual_pid : real_pid(); }
-static pid_t translate_pid(pid_t pid) { return virtual_pid && pid == virtual_pid ? real_pid() : pid; }
-static int hook_kill(pid_t pid, int number) { return syscall(SYS_kill, translate_pid(pid), number); }
-static pid_t hook_getpgid(pid_t pid) { return syscall(SYS_getpgid, translate_pid(pid)); }
+static int pid_count(void) { return role != ACTOR ? 0 : page->pid_count < MAX_PIDS ? page->pid_count : MAX_PIDS; }
+
+static pid_t to_virtual(pid_t pid) {
+  for (int slot = pid > 0 ? pid_count() : 0; slot--;)
+    if (page->pids[slot] == pid) return page->first_pid + slot;
+  return pid;
+}
+
+/* A negative id names a process group. */
+static pid_t to_real(pid_t pid) {
+  int count = pid_count(), slot = count ? abs(pid) - page->first_pid : -1;
+  if (slot < 0 || slot >= count || !page->pids[slot]) return pid;
+  return pid < 0 ? -page->pids[slot] : page->pids[slot];
+}
+
+static pid_t hook_fork(void) {
+  note_helper();
+  int slot = virtualizes_forks ? __sync_fetch_and_add(&page->pid_count, 1) : MAX_PIDS;
+  pid_t pid = REAL(fork)();
+  if (pid >= 0 && slot < MAX_PIDS) page->pids[slot] = pid ? pid : real_pid(); /* whichever runs first needs it */
+  return to_virtual(pid);
+}
+
+static pid_t hook_getpid(void) { return to_virtual(real_pid()); }
+static pid_t hook_getppid(void) { return to_virtual(syscall(SYS_getppid)); }
+static pid_t hook_getpgid(pid_t pid) { return to_virtual(syscall(SYS_getpgid, to_real(pid))); }
+static pid_t hook_getpgrp(void) { return hook_getpgid(0); }
+static pid_t hook_getsid(pid_t pid) { return to_virtual(syscall(SYS_getsid, to_real(pid))); }
+static int hook_setpgid(pid_t pid, pid_t group) { return syscall(SYS_setpgid, to_real(pid), to_real(group)); }
+static int hook_kill(pid_t pid, int number) { return syscall(SYS_kill, to_real(pid), number); }
+static int hook_killpg(pid_t group, int number) { return REAL(killpg)(to_real(group), number); }
+
+static pid_t hook_wait4(pid_t pid, int *status, int options, void *usage) {
+  return to_virtual(REAL(wait4)(to_real(pid), status, options, usage));
+}
+static pid_t hook_wait3(int *status, int options, void *usage) { return hook_wait4(-1, status, options, usage); }
+static pid_t hook_waitpid(pid_t pid, int *status, int options) { return hook_wait4(pid, status, options, NULL); }
+static pid_t hook_wait(int *status) { return hook_waitpid(-1, status, 0); }
+
+static int hook_waitid(idtype_t kind, id_t id, siginfo_t *child, int options) {
+  int result = REAL(waitid)(kind, to_real(id), child, options);
+  if (!result && child) child->si_pid = to_virtual(child->si_pid);
+  return result;
+}
+
+/* psutil reads /proc/PID. */
+static const char *with_real_pid(const char *path, char *buffer, size_t room) {
+  char *rest;
+  pid_t pid = role == ACTOR && path && !strncmp(path, "/proc/", 6) ? strtol(path + 6, &rest, 10) : 0;
+  if (to_real(pid) == pid) return path;
+  return snprintf(buffer, room, "/proc/%d%s", to_real(pid), rest), buffer;
+}
+
+static int hook_open64(const char *path, int flags, mode_t mode) {
+  char buffer[256];
+  return REAL(open64)(with_real_pid(path, buffer, sizeof buffer), flags, mode);
+}
+
+static int hook_pthread_create(pthread_t *thread, const pthread_attr_t *options, void *(*run)(void *), void *argument) {
+  return note_helper(), REAL(pthread_create)(thread, options, run, argument);
+}
+
+/* Celery's heartbeat carries it. */
+static int hook_getloadavg(double *loads, int count) {
+  if (role != ACTOR) return REAL(getloadavg)(loads, count);
+  for (int i = 0; i < count && i < 3; i++) loads[i] = 0;
+  return count < 3 ? count : 3;
+}
 
 /* Clocks. */
 
@@ -171,7 +270,12 @@ static int hook_clock_nanosleep(clockid_t id, int flags, const struct timespec *
     if (flags & TIMER_ABSTIME) hook_clock_gettime(id, &start);
     /* Whole milliseconds, so that the time spent since the caller read the clock does not show. */
     int64_t ms = (NANOSECONDS(t) - NANOSECONDS(&start) + 999999) / 1000000;
-    if (ms > 0) page->now += ms * 1000000;
+    if (ms <= 0) return 0;
+    page->now += ms * 1000000;
+    /* The test may be polling for something that a thread or a program does in real time. */
+    struct timespec wait = as_timespec(ms * 1000000 < HELPER_WAIT ? ms * 1000000 : HELPER_WAIT);
+    if (page->has_helpers) REAL(clock_nanosleep)(CLOCK_MONOTONIC, 0, &wait, NULL);
+    return 0;
   }
   return REAL(clock_nanosleep)(id, flags, t, left);
 }
@@ -235,6 +339,9 @@ static int hook_RAND_bytes(unsigned char *out, int size) {
 
 /* Pythons that were built for an old glibc call getrandom through syscall(). */
 static long hook_syscall(long number, long a, long b, long c, long d, long e, long f) {
+#ifdef SYS_pidfd_open
+  if (number == SYS_pidfd_open) a = to_real(a);
+#endif
   return number == SYS_getrandom ? hook_getrandom((void *)a, b, c) : syscall(number, a, b, c, d, e, f);
 }
 
@@ -257,15 +364,18 @@ static void format_address(const struct sockaddr *to, socklen_t size, char *text
     snprintf(text, room, "%.*s", (int)(size - offsetof(struct sockaddr_un, sun_path)), ((struct sockaddr_un *)to)->sun_path);
   else if (to->sa_family == AF_INET)
     snprintf(text, room, "%s:%d", inet_ntop(AF_INET, &v4->sin_addr, host, sizeof host), ntohs(v4->sin_port));
+  else if (to->sa_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr))
+    snprintf(text, room, "%s:%d", inet_ntop(AF_INET, v6->sin6_addr.s6_addr + 12, host, sizeof host), ntohs(v6->sin6_port));
   else if (to->sa_family == AF_INET6)
     snprintf(text, room, "[%s]:%d", inet_ntop(AF_INET6, &v6->sin6_addr, host, sizeof host), ntohs(v6->sin6_port));
   else
     snprintf(text, room, "an address of family %d", to->sa_family);
 }
 
-static int refuse(const char *address) {
-  if (!page->refused[0]) snprintf((char *)page->refused, sizeof page->refused, "%s", *address ? address : "a socket");
-  return errno = EACCES, -1;
+static int find_route(const char *address) {
+  for (int route = 0; route < page->route_count; route++)
+    if (!strcmp(address, (char *)page->routes[route].address)) return route;
+  return -1;
 }
 
 static int64_t inode(int fd) {
@@ -287,7 +397,8 @@ static int reconnect(int fd, const volatile char *path) {
   struct sockaddr_un to = {.sun_family = AF_UNIX};
   memcpy(to.sun_path, (const char *)path, ADDRESS_BYTES);
   int status = fcntl(fd, F_GETFL), flags = fcntl(fd, F_GETFD), fresh = socket(AF_UNIX, SOCK_STREAM, 0);
-  int failed = fresh < 0 || REAL(connect)(fresh, (void *)&to, sizeof to) || dup2(fresh, fd) < 0, error = errno;
+  int failed = fresh < 0 || syscall(SYS_connect, fresh, &to, sizeof to, (long)CONNECT_KEY) || dup2(fresh, fd) < 0;
+  int error = errno;
   close(fresh);
   if (failed) return errno = error, -1;
   fcntl(fd, F_SETFL, status);
@@ -307,15 +418,29 @@ static int hook_connect(int fd, const struct sockaddr *to, socklen_t size) {
   char address[ADDRESS_BYTES + 1];
   if ((role != TEST && role != ACTOR) || !to) return REAL(connect)(fd, to, size);
   format_address(to, size, address, sizeof address);
-  for (int route = 0; route < page->route_count; route++) {
-    if (strcmp(address, (char *)page->routes[route].address)) continue;
-    if (role == ACTOR) return everyway_connect_to_proxy(fd, route, 0);
-    if (!page->routes[route].path[0] && on_connect) on_connect(route); /* starts the server */
-    if (!page->routes[route].path[0]) return errno = ECONNREFUSED, -1;
-    if (reconnect(fd, page->routes[route].path)) return -1;
-    return note_route(fd, route), 0;
-  }
-  return role == ACTOR ? refuse(address) : REAL(connect)(fd, to, size);
+  int route = find_route(address);
+  if (route < 0) return role == ACTOR ? refuse(ADDRESS, address) : REAL(connect)(fd, to, size);
+  if (role == ACTOR) return everyway_connect_to_proxy(fd, route, 0);
+  if (!page->routes[route].path[0] && on_connect) on_connect(route); /* starts the server */
+  if (!page->routes[route].path[0]) return errno = ECONNREFUSED, -1;
+  if (reconnect(fd, page->routes[route].path)) return -1;
+  return note_route(fd, route), 0;
+}
+
+/* Makes the kernel refuse each connect() that bypasses the hook, in this process and all its descendants. This is a
+   second line of defence, which a kernel without seccomp lacks. */
+void everyway_forbid_direct_connections(void) {
+  struct sock_filter rules[] = {
+    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_connect, 0, 3),
+    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[3])),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, CONNECT_KEY, 1, 0),
+    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EACCES),
+    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+  };
+  struct sock_fprog program = {sizeof rules / sizeof *rules, rules};
+  prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L);
+  syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &program);
 }
 
 /* A name server is a connection too, which the C library makes without calling our connect(). */
@@ -326,13 +451,112 @@ static int hook_getaddrinfo(const char *host, const char *port, const struct add
     return REAL(getaddrinfo)(host, port, hints, out);
   gethostname(own, sizeof own - 1);
   if (!strcmp(host, "localhost") || !strcmp(host, own)) return REAL(getaddrinfo)("127.0.0.1", port, hints, out);
-  return refuse(host), EAI_FAIL;
+  return refuse(ADDRESS, host), EAI_FAIL;
 }
 
 /* The caller believes that it has a TCP socket. */
 static int hook_setsockopt(int fd, int level, int name, const void *value, socklen_t size) {
   int result = REAL(setsockopt)(fd, level, name, value, size);
   return result && errno == EOPNOTSUPP && is_routed(fd) ? 0 : result;
+}
+
+/* The guard. The test may use other services, so a server is recognised by what its client is about to send. */
+
+static int is_inline_redis_command(const char *data, size_t size) {
+  static const char *commands[] = {"PING", "AUTH", "HELLO", "SELECT", "FLUSHALL", "FLUSHDB", "SET", "DEL", "INCR", "EVAL"};
+  for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+    size_t length = strlen(commands[i]);
+    if (size > length && !strncasecmp(data, commands[i], length) && memchr(" \r\n", data[length], 3)) return 1;
+  }
+  return 0;
+}
+
+/* `data` begins a message, but not necessarily the first one: the connection may be older than the hooks. */
+static enum refusal recognize_protocol(const unsigned char *data, size_t size, const char *address) {
+  const char *port = *address == '/' || !strchr(address, ':') ? "" : strrchr(address, ':');
+  if (!strcmp(port, ":5432") || strstr(address, ".s.PGSQL.")) return POSTGRES;
+  if (!strcmp(port, ":6379")) return REDIS;
+  if (size >= 2 && data[0] == '*' && data[1] >= '1' && data[1] <= '9') return REDIS;
+  if (is_inline_redis_command((const char *)data, size)) return REDIS;
+  if (size >= 8 && !data[0] && !data[1]) { /* a startup packet, or a request for encryption or cancellation */
+    int is_startup = !memcmp(data + 4, "\0\3\0", 3) && memmem(data + 8, size - 8, "user", 5);
+    return is_startup || !memcmp(data + 4, "\x04\xd2\x16", 3) ? POSTGRES : ALLOWED;
+  }
+  if (size >= 5 && memchr("BCDEFHPQSXcdfp", data[0], 14) && data[1] < 8) return POSTGRES; /* a type and a length */
+  if (size < 6 || data[1] != 3 || !strcmp(port, ":443")) return ALLOWED;
+  /* TLS hides the protocol, unless the client's hello names HTTP. */
+  if (data[0] == 0x16 && data[5] == 1)
+    return memmem(data, size, "\x08http/1.1", 9) || memmem(data, size, "\x00\x03\x02h2", 5) ? ALLOWED : ENCRYPTED;
+  return data[0] == 0x17 ? ENCRYPTED : ALLOWED;
+}
+
+static int descends_from_test(pid_t pid) {
+  while (pid > 1 && pid != page->test_pid) {
+    char text[512] = "", *name_end;
+    snprintf(text, sizeof text, "/proc/%d/stat", pid);
+    int fd = open(text, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return 0;
+    ssize_t size = read(fd, text, sizeof text - 1);
+    close(fd);
+    if (size <= 0 || !(name_end = memrchr(text, ')', size))) return 0;
+    pid = atoi(name_end + strlen(") S "));
+  }
+  return pid == page->test_pid;
+}
+
+static int is_in_folder(const char *path) { return !strncmp(path, (char *)page->folder, strlen((char *)page->folder)); }
+
+/* A helper may also reach a unix socket of the test's other children, as a script does that starts a server. */
+static int is_own_server(int fd, const char *address) {
+  struct ucred peer = {0};
+  char link[32], folder[ADDRESS_BYTES] = "";
+  if (find_route(address) >= 0 || is_in_folder(address)) return 1;
+  if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) || !peer.pid) return 0;
+  snprintf(link, sizeof link, "/proc/%d/cwd", peer.pid); /* Redis's socket has a relative name */
+  if (readlink(link, folder, sizeof folder - 1) > 0 && is_in_folder(folder)) return 1;
+  return role == HELPER && descends_from_test(peer.pid);
+}
+
+/* getpeername() fails while a TCP connection is being established. SO_PEERNAME does not, but needs the exact size. */
+static int find_peer(int fd, struct sockaddr_storage *peer, socklen_t *size) {
+  if (!getpeername(fd, (void *)peer, size)) return 0;
+  return getsockopt(fd, SOL_SOCKET, SO_PEERNAME, peer, &(socklen_t){sizeof(struct sockaddr_in6)}) &&
+         getsockopt(fd, SOL_SOCKET, SO_PEERNAME, peer, &(socklen_t){sizeof(struct sockaddr_in)});
+}
+
+/* Returns whether `data` must not be sent, and then sets errno. */
+static int is_blocked(int fd, const void *data, size_t size) {
+  static struct { int64_t inode; enum refusal kind; } known[MAX_DESCRIPTORS];
+  struct stat status;
+  if ((role != TEST && role != HELPER) || !size || fstat(fd, &status) || !S_ISSOCK(status.st_mode)) return 0;
+  int is_known = fd < MAX_DESCRIPTORS && known[fd].inode == (int64_t)status.st_ino, error = errno;
+  if (is_known && known[fd].kind == ALLOWED) return 0;
+  struct sockaddr_storage peer = {0};
+  socklen_t length = sizeof peer;
+  char address[ADDRESS_BYTES + 1];
+  if (find_peer(fd, &peer, &length)) return errno = error, 0;
+  format_address((void *)&peer, length, address, sizeof address);
+  enum refusal kind = is_known ? known[fd].kind : *address ? recognize_protocol(data, size, address) : ALLOWED;
+  if (!is_known && kind != ALLOWED && is_own_server(fd, address)) kind = ALLOWED;
+  if (fd < MAX_DESCRIPTORS) known[fd].kind = kind, known[fd].inode = status.st_ino;
+  if (kind == ALLOWED || (role == TEST && page->guard == OFF)) return errno = error, 0;
+  /* The garbage collector may close an earlier test's connection, for which libpq sends Terminate. */
+  if (size != 5 || *(const char *)data != 'X') refuse(kind, address);
+  shutdown(fd, SHUT_RDWR); /* after a failed write, libpq waits for the server's explanation */
+  return errno = EACCES, 1;
+}
+
+static int are_blocked(int fd, const struct iovec *parts, size_t count) {
+  for (; count && !parts->iov_len; count--) parts++;
+  return count && is_blocked(fd, parts->iov_base, parts->iov_len);
+}
+
+static ssize_t hook_write(int fd, const void *data, size_t size) {
+  return is_blocked(fd, data, size) ? -1 : REAL(write)(fd, data, size);
+}
+
+static ssize_t hook_writev(int fd, const struct iovec *parts, int count) {
+  return count > 0 && are_blocked(fd, parts, count) ? -1 : REAL(writev)(fd, parts, count);
 }
 
 /* In the test, appends what was sent to the log that connection_log.py reads. In an actor, reports the call. */
@@ -352,7 +576,8 @@ static ssize_t note_sent(int fd, const struct iovec *parts, size_t count, ssize_
 
 static ssize_t hook_sendto(int fd, const void *data, size_t size, int flags, const struct sockaddr *to, socklen_t length) {
   char address[ADDRESS_BYTES + 1];
-  if (role == ACTOR && to) return format_address(to, length, address, sizeof address), refuse(address);
+  if (role == ACTOR && to) return format_address(to, length, address, sizeof address), refuse(ADDRESS, address);
+  if (is_blocked(fd, data, size)) return -1;
   return note_sent(fd, &(struct iovec){(void *)data, size}, 1, REAL(sendto)(fd, data, size, flags, to, length));
 }
 
@@ -361,10 +586,165 @@ static ssize_t hook_send(int fd, const void *data, size_t size, int flags) {
 }
 
 static ssize_t hook_sendmsg(int fd, const struct msghdr *message, int flags) {
+  char address[ADDRESS_BYTES + 1];
+  if (role == ACTOR && message->msg_name && message->msg_namelen)
+    return format_address(message->msg_name, message->msg_namelen, address, sizeof address), refuse(ADDRESS, address);
+  if (are_blocked(fd, message->msg_iov, message->msg_iovlen)) return -1;
   return note_sent(fd, message->msg_iov, message->msg_iovlen, REAL(sendmsg)(fd, message, flags));
 }
 
+/* Programs. Each loads this library too, whatever environment it is given. These hooks may run between vfork() and
+   exec, so they use the stack only. */
+
+static int has_hookable_segments(int fd, const ElfW(Ehdr) *file) {
+  int uses_glibc = 0;
+  for (int i = 0; i < file->e_phnum; i++) {
+    ElfW(Phdr) segment;
+    char content[512] = "";
+    if (pread(fd, &segment, sizeof segment, file->e_phoff + i * sizeof segment) != sizeof segment) return 0;
+    if (segment.p_type != PT_INTERP && segment.p_type != PT_NOTE) continue;
+    size_t size = segment.p_filesz < sizeof content ? segment.p_filesz : sizeof content - 1;
+    if (pread(fd, content, size, segment.p_offset) < 0) return 0;
+    if (segment.p_type == PT_INTERP) uses_glibc = strstr(content, "/ld-linux") != NULL;
+    else if (memmem(content, size, "\4\0\0\0Go\0", 8)) return 0; /* Go makes its system calls itself */
+  }
+  return uses_glibc;
+}
+
+/* Returns whether the hooks would work in a program. One that cannot be started at all is left to the kernel. */
+static int is_hookable(const char *path, int scripts_left) {
+  struct stat status;
+  union { ElfW(Ehdr) file; char line[256]; } start = {.line = ""};
+  if (access(path, X_OK) || stat(path, &status) || !S_ISREG(status.st_mode)) return 1;
+  if ((status.st_mode & S_ISUID && status.st_uid != getuid()) || (status.st_mode & S_ISGID && status.st_gid != getgid()))
+    return 0;
+  int fd = open(path, O_RDONLY | O_CLOEXEC), result = fd >= 0 && read(fd, &start, sizeof start - 1) >= 0;
+  if (!memcmp(start.line, ELFMAG, SELFMAG))
+    result = start.file.e_ident[EI_CLASS] == ELFCLASS64 && has_hookable_segments(fd, &start.file);
+  close(fd);
+  if (memcmp(start.line, "#!", 2)) return result;
+  char *interpreter = start.line + 2 + strspn(start.line + 2, " \t");
+  interpreter[strcspn(interpreter, " \t\n")] = 0;
+  return scripts_left && is_hookable(interpreter, scripts_left - 1);
+}
+
+/* Returns the file that execvp() would run. */
+static const char *search_path(const char *name, char found[PATH_MAX]) {
+  struct stat status;
+  const char *folder = getenv("PATH") ? getenv("PATH") : "/bin:/usr/bin";
+  for (int length; !strchr(name, '/'); folder += length + 1) {
+    length = strcspn(folder, ":");
+    snprintf(found, PATH_MAX, "%.*s%s%s", length, folder, length ? "/" : "", name);
+    if (!access(found, X_OK) && !stat(found, &status) && S_ISREG(status.st_mode)) return found;
+    if (!folder[length]) return "";
+  }
+  return name;
+}
+
+/* How to start a program: by posix_spawn() if `pid` is set, and otherwise by exec. */
+struct launch { const char *name; int searches; char *const *arguments; pid_t *pid; const void *actions, *options; };
+
+static int hook_execve(const char *, char *const[], char *const[]);
+static int hook_execvpe(const char *, char *const[], char *const[]);
+static int hook_posix_spawn(pid_t *, const char *, const void *, const void *, char *const[], char *const[]);
+static int hook_posix_spawnp(pid_t *, const char *, const void *, const void *, char *const[], char *const[]);
+
+static int launch_as_given(struct launch how, char *const *variables) {
+  if (!how.pid) return (how.searches ? REAL(execvpe) : REAL(execve))(how.name, how.arguments, variables);
+  return (how.searches ? REAL(posix_spawnp) : REAL(posix_spawn))(how.pid, how.name, how.actions, how.options,
+                                                                 how.arguments, variables);
+}
+
+static int starts_with(const char *text, const char *start) { return !strncmp(text, start, strlen(start)); }
+
+static int launch(struct launch how, char *const *given) {
+  if (role != ACTOR && role != HELPER && (role != TEST || page->guard != SOCKETS_AND_PROGRAMS))
+    return launch_as_given(how, given);
+  note_helper();
+  char found[PATH_MAX];
+  const char *path = how.searches ? search_path(how.name, found) : how.name, *others = "";
+  if (!is_hookable(path, 4)) {
+    /* ctypes.util.find_library() runs ldconfig, which only lists files. */
+    if (role != ACTOR || !strcmp(path, "/sbin/ldconfig")) return launch_as_given(how, given);
+    return refuse(PROGRAM, path), how.pid ? EACCES : -1;
+  }
+  size_t count = 0, kept = 0;
+  while (given && given[count]) count++;
+  char *variables[count + 5];
+  int needs_hash_seed = role == ACTOR;
+  for (size_t i = 0; i < count; i++) {
+    needs_hash_seed &= !starts_with(given[i], "PYTHONHASHSEED=");
+    if (starts_with(given[i], "LD_PRELOAD=")) others = given[i] + strlen("LD_PRELOAD=");
+    else if (!starts_with(given[i], "EVERYWAY_LIVE_")) variables[kept++] = given[i];
+  }
+  char preload[sizeof "LD_PRELOAD=:" + strlen(others) + strlen(library)];
+  sprintf(preload, strstr(others, library) ? "LD_PRELOAD=%s" : *others ? "LD_PRELOAD=%s:%s" : "LD_PRELOAD=%s%s", others, library);
+  variables[kept++] = preload, variables[kept++] = page_variable, variables[kept++] = role_variable;
+  if (needs_hash_seed) variables[kept++] = "PYTHONHASHSEED=0";
+  variables[kept] = NULL;
+  return launch_as_given(how, variables);
+}
+
+static int hook_execve(const char *path, char *const arguments[], char *const variables[]) {
+  return launch((struct launch){path, 0, arguments}, variables);
+}
+
+static int hook_execvpe(const char *name, char *const arguments[], char *const variables[]) {
+  return launch((struct launch){name, 1, arguments}, variables);
+}
+
+static int hook_execv(const char *path, char *const arguments[]) { return hook_execve(path, arguments, environ); }
+static int hook_execvp(const char *name, char *const arguments[]) { return hook_execvpe(name, arguments, environ); }
+
+static int hook_fexecve(int fd, char *const arguments[], char *const variables[]) {
+  char path[32];
+  if (role != ACTOR) return REAL(fexecve)(fd, arguments, variables);
+  return snprintf(path, sizeof path, "/proc/self/fd/%d", fd), hook_execve(path, arguments, variables);
+}
+
+#define EXEC_WITH_LIST(name, searches, variables)                            \
+  static int hook_##name(const char *path, char *first, ...) {              \
+    va_list rest;                                                           \
+    size_t count = 1;                                                       \
+    for (va_start(rest, first); first && va_arg(rest, char *);) count++;    \
+    va_end(rest);                                                           \
+    char *arguments[count + 1];                                             \
+    va_start(rest, first);                                                  \
+    for (size_t i = 0; (arguments[i] = i ? va_arg(rest, char *) : first);) i++; \
+    char *const *given = (variables);                                       \
+    va_end(rest);                                                           \
+    return launch((struct launch){path, searches, arguments}, given);       \
+  }
+EXEC_WITH_LIST(execl, 0, environ) EXEC_WITH_LIST(execlp, 1, environ) EXEC_WITH_LIST(execle, 0, va_arg(rest, char **))
+
+static int hook_posix_spawn(pid_t *pid, const char *path, const void *actions, const void *options,
+                            char *const arguments[], char *const variables[]) {
+  return launch((struct launch){path, 0, arguments, pid ? pid : &(pid_t){0}, actions, options}, variables);
+}
+
+static int hook_posix_spawnp(pid_t *pid, const char *name, const void *actions, const void *options,
+                             char *const arguments[], char *const variables[]) {
+  return launch((struct launch){name, 1, arguments, pid ? pid : &(pid_t){0}, actions, options}, variables);
+}
+
+/* The C library's own would not call the hooks above. */
+static int hook_system(const char *command) {
+  pid_t pid;
+  int status;
+  if (!command || (role != ACTOR && (role != TEST || page->guard != SOCKETS_AND_PROGRAMS))) return REAL(system)(command);
+  if (hook_posix_spawn(&pid, "/bin/sh", NULL, NULL, (char *[]){"sh", "-c", (char *)command, NULL}, environ)) return 127 << 8;
+  while (hook_waitpid(pid, &status, 0) < 0)
+    if (errno != EINTR) return -1;
+  return status;
+}
+
 /* Installing the hooks. */
+
+/* ctypes and cffi load libraries by their bare names, and then look up a function. */
+static void *hook_dlsym(void *handle, const char *name) {
+  if (handle != RTLD_NEXT && handle != RTLD_DEFAULT) everyway_patch();
+  return dlsym(handle, name); /* a tail call: the result depends on the caller's address */
+}
 
 static void *hook_dlopen(const char *path, int flags) {
   /* A tail call: the search for a bare name depends on the caller's address. */
@@ -377,14 +757,18 @@ static void *hook_dlopen(const char *path, int flags) {
 #define COMMON_HOOKS(X) \
   X(clock_gettime) X(gettimeofday) X(time) X(poll) X(__poll_chk) X(ppoll) X(epoll_pwait) X(epoll_wait) X(select) \
   X(clock_nanosleep) X(nanosleep) X(usleep) X(sem_clockwait) X(sem_timedwait) X(getrandom) X(getentropy) \
-  X(connect) X(getaddrinfo) X(setsockopt) X(sendto) X(send) X(sendmsg)
+  X(connect) X(getaddrinfo) X(setsockopt) X(sendto) X(send) X(sendmsg) X(write) X(writev) X(getloadavg) \
+  X(getpid) X(getppid) X(getpgid) X(getpgrp) X(getsid) X(setpgid) X(kill) X(killpg) X(wait) X(waitpid) X(wait3) \
+  X(wait4) X(waitid) X(execve) X(execvpe) X(execv) X(execvp) X(fexecve) X(execl) X(execlp) X(execle) X(posix_spawn) \
+  X(posix_spawnp)
 #define EXPORT(name) extern __typeof__(hook_##name) export_##name __asm__(#name) __attribute__((alias("hook_" #name)));
 #define ENTRY(name) {#name, hook_##name},
 
 COMMON_HOOKS(EXPORT) EXPORT(RAND_bytes) EXPORT(fopen) EXPORT(fopen64)
 
 static const struct { const char *name; void *hook; } patches[] = {
-  COMMON_HOOKS(ENTRY) ENTRY(getpid) ENTRY(kill) ENTRY(getpgid) ENTRY(syscall) ENTRY(dlopen)
+  COMMON_HOOKS(ENTRY) ENTRY(fork) ENTRY(open64) ENTRY(pthread_create) ENTRY(system) ENTRY(syscall) ENTRY(dlopen)
+  ENTRY(dlsym)
 };
 
 #if defined(__x86_64__)
@@ -446,10 +830,7 @@ void everyway_patch(void) {
 static void ignore_signal(int number) {}
 static void count_fork(void) { forks++; }
 
-static void reseed_child(void) {
-  entropy = mix(entropy + forks);
-  if (virtual_pid) virtual_pid = FIRST_VIRTUAL_PID + entropy % 1000000;
-}
+static void reseed_child(void) { entropy = mix(entropy + forks); }
 
 /* Gives this process a role and the page in the file at `path`. Returns 0, or -1 if the file cannot be mapped. */
 int everyway_attach(const char *path, int new_role, uint64_t seed) {
@@ -459,6 +840,9 @@ int everyway_attach(const char *path, int new_role, uint64_t seed) {
   if (mapped == MAP_FAILED) return -1;
   page = mapped;
   role = new_role;
+  snprintf(page_variable, sizeof page_variable, "EVERYWAY_LIVE_PAGE=%s", path);
+  snprintf(role_variable, sizeof role_variable, role == ACTOR ? "EVERYWAY_LIVE_SEED=%lu" : "EVERYWAY_LIVE_HELPER=1", seed);
+  if (role == HELPER) return 0;
   int earlier = __sync_fetch_and_add(&page->attached, 1);
   if (role == ACTOR) {
     entropy = mix(seed + earlier); /* each program that an actor starts gets other numbers */
@@ -469,13 +853,23 @@ int everyway_attach(const char *path, int new_role, uint64_t seed) {
 }
 
 void everyway_detach(void) { role = NONE, on_connect = NULL; }
-void everyway_virtualize_pid(void) { virtual_pid = FIRST_VIRTUAL_PID + mix(entropy) % 1000000; }
+void everyway_name_library(const char *path) { snprintf(library, sizeof library, "%s", path); }
+
+void everyway_virtualize_pid(void) {
+  page->first_pid = FIRST_VIRTUAL_PID + mix(entropy) % 1000000;
+  page->pids[page->pid_count++] = real_pid();
+  virtualizes_forks = 1;
+}
+
 void everyway_watch_sends(void (*callback)(int)) { on_send = callback; }
 void everyway_watch_connections(void (*callback)(int), int log) { on_connect = callback, log_descriptor = log; }
 
 __attribute__((constructor)) static void attach_from_environment(void) {
   const char *path = getenv("EVERYWAY_LIVE_PAGE"), *seed = getenv("EVERYWAY_LIVE_SEED");
-  if (path && everyway_attach(path, seed ? ACTOR : SERVER, seed ? strtoull(seed, NULL, 10) : 0)) abort();
+  Dl_info self;
+  if (dladdr(&page, &self)) everyway_name_library(self.dli_fname);
+  if (path && getenv("EVERYWAY_LIVE_HELPER")) everyway_attach(path, HELPER, 0); /* it may outlive the page */
+  else if (path && everyway_attach(path, seed ? ACTOR : SERVER, seed ? strtoull(seed, NULL, 10) : 0)) abort();
 }
 
 /* The fork server. Returns only in a new child, with the connection that asked for it. The loop is in C so that

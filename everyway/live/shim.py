@@ -26,10 +26,30 @@ Callback = ctypes.CFUNCTYPE(None, ctypes.c_int)
 
 
 class Role(IntEnum):
-    """The roles that Python processes take; see ``shim.c``."""
+    """The roles of processes other than servers; see ``shim.c``."""
 
     TEST = 2
     ACTOR = 3
+    HELPER = 4
+
+
+class Guard(IntEnum):
+    """What the shim keeps away from other PostgreSQL and Redis servers."""
+
+    OFF = 0
+    SOCKETS = 1
+    """The sockets of the test's process, but not the programs that it starts, since those are everyway's own."""
+    SOCKETS_AND_PROGRAMS = 2
+
+
+class Refusal(IntEnum):
+    """Why the shim has refused an address or a program."""
+
+    ADDRESS = 1
+    PROGRAM = 2
+    POSTGRES = 3
+    REDIS = 4
+    ENCRYPTED = 5
 
 
 class _Route(ctypes.Structure):
@@ -51,7 +71,16 @@ class Page(ctypes.Structure):
         ("sleep_advances", ctypes.c_int32),
         ("has_effects", ctypes.c_int32),
         ("route_count", ctypes.c_int32),
+        ("guard", ctypes.c_int32),
+        ("has_helpers", ctypes.c_int32),
+        ("test_pid", ctypes.c_int32),
+        ("refusal", ctypes.c_int32),
+        ("refused_role", ctypes.c_int32),
+        ("first_pid", ctypes.c_int32),
+        ("pid_count", ctypes.c_int32),
+        ("pids", ctypes.c_int32 * 1024),
         ("refused", ctypes.c_char * 256),
+        ("folder", ctypes.c_char * 108),
         ("proxy", ctypes.c_char * 108),
         ("routes", _Route * MAX_ROUTES),
         ("timers", _Timer * 256),

@@ -1,8 +1,22 @@
 """What an actor's process sees: identifiers, process ids, children and event loops."""
 
+import ctypes
+import multiprocessing
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
 import uuid
 
+import psutil
+import pytest
 from live_support import connect_redis, outcomes
+
+from everyway.live import UnsupportedError
 
 
 def test_time_based_uuids_repeat_and_differ_between_actors(live):
@@ -16,3 +30,102 @@ def test_time_based_uuids_repeat_and_differ_between_actors(live):
         return sorted(values)
 
     assert len(outcomes(live, {"a": actor, "b": actor}, check, cache=False)) == 1
+
+
+def test_parent_and_child_agree_on_their_ids_which_repeat(live):
+    def report(pipe):
+        pipe.send((os.getpid(), os.getppid()))
+        signal.pause()
+
+    def actor():
+        ours, theirs = multiprocessing.Pipe()
+        child = multiprocessing.get_context("fork").Process(target=report, args=(theirs,))
+        child.start()
+        assert ours.recv() == (child.pid, os.getpid())
+        assert psutil.Process(child.pid).is_running()
+        os.kill(child.pid, signal.SIGTERM)
+        assert os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT).si_pid == child.pid
+        assert os.wait() == (child.pid, signal.SIGTERM)
+        for options in ({}, {"preexec_fn": os.setsid}):  # by vfork and by fork
+            shell = subprocess.Popen(
+                "echo $$ $PPID", shell=True, stdout=subprocess.PIPE, text=True, **options
+            )
+            assert shell.communicate()[0] == f"{shell.pid} {os.getpid()}\n"
+        connect_redis().rpush("ids", os.getpid(), child.pid)
+
+    def check():
+        return len(ids := set(connect_redis().lrange("ids", 0, -1))), sorted(ids)
+
+    [(count, _)] = outcomes(live, {"a": actor, "b": actor}, check, cache=False)
+    assert count == 4
+
+
+def run_by_system(command):
+    os.environ.clear()
+    os.system(subprocess.list2cmdline(command))
+
+
+STARTS = {
+    "run": lambda command: subprocess.run(command, env={}, check=False),
+    "spawn": lambda command: os.waitpid(os.posix_spawn(command[0], command, {}), 0)[1],
+    "env": lambda command: subprocess.run(["env", "-i", *command], check=False),
+    "system": run_by_system,
+}
+
+
+@pytest.mark.parametrize("start", STARTS)
+def test_a_child_with_its_own_environment_uses_the_proxy(live, start):
+    if (client := shutil.which("redis-cli")) is None:
+        pytest.skip("redis-cli is not installed")
+    url = live.redis_url
+    actors = {name: lambda name=name: STARTS[start]([client, "-u", url, "SET", "k", name]) for name in "ab"}
+    assert outcomes(live, actors, lambda: connect_redis().get("k")) == [b"a", b"b"]
+
+
+def compile_c(folder, source, *options):
+    command = ["cc", "-x", "c", "-", "-o", folder / "program", *options]
+    if not shutil.which("cc") or subprocess.run(command, input=source, text=True, check=False).returncode:
+        pytest.skip("no C compiler for this program")
+    return str(folder / "program")
+
+
+@pytest.mark.slow
+def test_a_static_program_is_refused_before_it_runs(live, tmp_path):
+    source = f'#include <sys/stat.h>\nint main() {{ return mkdir("{tmp_path}/ran", 0700); }}'
+    program, script = compile_c(tmp_path, source, "-static"), tmp_path / "script"
+    script.write_text(f"#!{program}\n")
+    script.chmod(0o755)
+    for actor in [[program], [script], *(lambda start=start: start([program]) for start in STARTS.values())]:
+        with pytest.raises(UnsupportedError, match=r"a tried to start .* It was not started"):
+            live.verify({"a": actor}, on=1)
+    assert not (tmp_path / "ran").exists()
+
+
+def test_the_kernel_refuses_a_connection_that_bypasses_the_hook(live):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = server.getsockname()[1]
+        address = (
+            socket.AF_INET.to_bytes(2, sys.byteorder) + port.to_bytes(2) + bytes([127, 0, 0, 1, *[0] * 8])
+        )
+
+        def actor():
+            connect_redis().incr("n")
+            with socket.socket() as client:
+                return ctypes.CDLL("libc.so.6").connect(client.fileno(), address, len(address))
+
+        assert outcomes(live, {"a": actor}, lambda run: run.results["a"]) == [-1]
+
+
+def test_a_sleep_in_the_test_only_advances_the_clock(live):
+    start = time.time()
+    for _ in range(10_000):
+        time.sleep(3600)
+    assert round(time.time() - start) == 10_000 * 3600
+
+
+def test_the_test_can_poll_for_a_thread(live):
+    timer = threading.Timer(0.02, lambda: None)
+    timer.start()
+    for _ in range(200):
+        time.sleep(0.1 if timer.is_alive() else 0)
+    assert not timer.is_alive()

@@ -18,6 +18,7 @@ from attrs import frozen
 
 from .. import routes
 from ..errors import OutOfTimeError, UnsupportedError
+from ..refusals import explain_refusal
 from ..shim import TGKILL, Page, map_page
 from ..sockets import connect
 from . import messages
@@ -118,12 +119,8 @@ class ActorProcess:
         self._write()
         while (timer := self._next_timer(self._settle(give_up))) and timer[0] <= stimulus.now:
             ctypes.CDLL(None).syscall(TGKILL[platform.machine()], timer[2], timer[3], signal.SIGRTMIN + 5)
-        if address := self.page.refused.decode(errors="replace"):
-            raise UnsupportedError(
-                f"{self._name} tried to reach {address}, which is not a server of everyway.live. Take addresses from "
-                f"DATABASE_URL, PGHOST and REDIS_URL, and replace other services with live.service(). If the "
-                f"application reads the variables on import, set everyway_live in pytest's configuration."
-            )
+        if refusal := explain_refusal(self.page, self._name):
+            raise UnsupportedError(refusal)
         self._refuse_foreign_data()
         sent = tuple((number, bytes(data)) for number, data in sorted(self._received.items()))
         deadline = timer[0] if timer else None
@@ -168,7 +165,7 @@ class ActorProcess:
                     self._foreign.append(connection)
                     continue
                 self._sockets[number], self._inodes[number] = connection, inode
-                self._opened.append(Opened(number, route, inherited))
+                self._opened.append(Opened(number, routes.canonical(route), inherited))
         for number, connection in list(self._sockets.items()):
             try:
                 data = connection.recv(1 << 18)

@@ -72,6 +72,7 @@ def _serve(
     child = Child(scenario, adopted, foreign, SharedMemoryGuard(scenario.check), null)
     shim = load_shim()
     shim.everyway_patch()
+    shim.everyway_forbid_direct_connections()
     gc.freeze()  # a collection would touch, and so copy, every page of the heap
     control = shim.everyway_serve_forks(listener.detach(), acceptors)
     child.run(socket.socket(fileno=control))

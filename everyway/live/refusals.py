@@ -1,0 +1,42 @@
+"""Explains what the shim has refused."""
+
+from __future__ import annotations
+
+import textwrap
+
+from .shim import Page, Refusal
+
+_SERVERS = {
+    Refusal.POSTGRES: "a PostgreSQL server",
+    Refusal.REDIS: "a Redis server",
+    Refusal.ENCRYPTED: "an encrypted service that may be PostgreSQL or Redis",
+}
+
+
+def explain_refusal(page: Page, who: str) -> str:
+    """Return the error message for the refusal in a page, or "" if there is none."""
+    if not (what := page.refused.decode(errors="replace")):
+        return ""
+    if page.refusal == Refusal.PROGRAM:
+        return (
+            f"{who} tried to start {what}, whose clock and connections cannot be controlled: it is linked "
+            f"statically or not with glibc, is written in Go, or changes its user. It was not started. Run it "
+            f"before verify(), or use another build of it."
+        )
+    if page.refusal == Refusal.ADDRESS:
+        return (
+            f"{who} tried to reach {what}, which is not a server of everyway.live. Take addresses from "
+            f"DATABASE_URL, PGHOST and REDIS_URL, and replace other services with live.service(). If the "
+            f"application reads the variables on import, set everyway_live in pytest's configuration."
+        )
+    paragraphs = [
+        f"{who} tried to use {_SERVERS[page.refusal]} at {what}, which everyway.live did not start. It was "
+        f"stopped before it sent anything. If the application reads DATABASE_URL, REDIS_URL or PGHOST on import, "
+        f"add this line to pytest's configuration, which sets them first:",
+        "    everyway_live = postgres redis",
+        "The application must prefer these variables to its .env and settings files. In Django's DATABASES, leave "
+        "HOST and PORT empty.",
+    ]
+    return "\n".join(
+        textwrap.fill(one, 79, break_long_words=False, break_on_hyphens=False) for one in paragraphs
+    )
