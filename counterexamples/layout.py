@@ -461,7 +461,7 @@ def _segments(trace: Trace, marks: Sequence[Mark]) -> Iterator[Segment]:
 def _partition_sides(trace: Trace, nodes: Sequence[str]) -> Iterator[PartitionSide]:
     opened: TraceStep | None = None
     for step in [*trace.steps, None]:
-        is_end = step is None or step.kind in (Kind.PARTITION, Kind.HEAL)
+        is_end = step is None or (step.kind in (Kind.PARTITION, Kind.HEAL) and not step.link)
         if opened is not None and is_end:
             side = {node: number for number, group in enumerate(opened.sides) for node in group}
             last = len(trace.steps) if step is None else step.number - 1
@@ -499,7 +499,8 @@ def _lines(words: str, width: float, count: int = _MAX_ROW_LINES) -> tuple[str, 
 def _undelivered(trace: Trace) -> str:
     """Describe the messages that were still in flight at the end of the run."""
     parts = []
-    for fate, where in ((Fate.IN_FLIGHT, "Still in flight"), (Fate.CUT_OFF, "Cut off by the partition")):
+    cut_off = "Cut off" if any(step.link for step in trace.steps) else "Cut off by the partition"
+    for fate, where in ((Fate.IN_FLIGHT, "Still in flight"), (Fate.CUT_OFF, cut_off)):
         names = [
             f"{m.short_label or m.label} from {m.sender} to {m.to}" for m in trace.messages if m.fate is fate
         ]

@@ -155,7 +155,7 @@ class _MessageLog:
         return self.send(envelope, step, copy_of=self._equal(envelope)[0], copied_by=step)
 
     def final_messages(self, end: World) -> tuple[TraceMessage, ...]:
-        """Return all messages; those still in flight behind a partition are cut off."""
+        """Return all messages; those still in flight behind a partition or a cut link are cut off."""
         return tuple(
             evolve(message, fate=Fate.CUT_OFF)
             if message.fate is Fate.IN_FLIGHT and not end.can_reach(message.sender, message.to)
@@ -209,6 +209,7 @@ def _step(
         crashed_before_sending=tuple(log.shorten(f"{one.message} to {one.to}") for one in action.unsent),
         crashed=action.crashed or action.kind is Kind.CRASH,
         sides=action.sides,
+        link=action.link,
         is_fault=action.is_fault,
         changes=tuple(_changes(before, after)),
         causes=tuple(sorted(causes)),
@@ -297,6 +298,8 @@ def _changes(before: World, after: World) -> Iterator[Change]:
             yield Change("", variable, was, now_is)
     if before.cut_off != after.cut_off:
         yield Change("network", "partition", before.sides, after.sides)
+    if before.cut_links != after.cut_links:
+        yield Change("network", "cut links", before.cut_links, after.cut_links)
     for name, old, new in zip(before.roster.observers, before.memory, after.memory, strict=True):
         yield from (Change(name, *change) for change in _field_changes(old, new))
 

@@ -58,6 +58,7 @@ class _Painter:
         self._partition_sides()
         self._loop()
         self._lifelines()
+        self._links()
         for route in self.layout.routes:
             self._route(route)
         for mark in self.layout.marks:
@@ -240,6 +241,21 @@ class _Painter:
             self.canvas.line(x, top, x, bottom, colour, 3, more)
 
     # Messages.
+
+    def _links(self) -> None:
+        """Paint each cut or heal of a link as a dotted arrow from its sender to its receiver, crossed out if cut."""
+        canvas, layout = self.canvas, self.layout
+        for step in layout.shown():
+            if isinstance(step, range) or step.link is None:
+                continue
+            (start, end), y = (layout.columns[name] for name in step.link), layout.y(step.number)
+            turn, colour = 1 if end > start else -1, self.theme.fault if step.is_fault else self.theme.wall
+            canvas.line(start + turn * 6, y, end - turn * 12, y, colour, 1.6, ' stroke-dasharray="2 4"')
+            canvas.add(f'<path d="M{end - turn * 6:.1f} {y:.1f}l{-turn * 9} -4.5v9z" fill="{colour}"/>')
+            words, anchor = "link cut" if step.is_fault else "link healed", "end" if turn > 0 else "start"
+            canvas.text(end - turn * 18, y - 9, words, LABEL_SIZE, colour, anchor, bold=True)
+            if step.is_fault:
+                canvas.cross(end - turn * 40, y, 5, colour)
 
     def _route(self, route: Route) -> None:
         layout, theme, message = self.layout, self.theme, route.message

@@ -403,6 +403,9 @@ class _Painter:
         for route in layout.routes:
             if route.sent < row < route.end:
                 line.put(self._track(route), glyphs.track, "dim")
+        for step in self.trace.steps[int(row) - 1 : int(row)]:
+            if step.link and step.number == row:
+                self._link(line, *(self.x[name] for name in step.link), is_cut=step.is_fault)
         marked = {mark.node: self._mark(line, mark) for mark in layout.marks if mark.row == row}
         low, high = next(iter(marked.values()), (0, 0))
         edge = high
@@ -420,6 +423,15 @@ class _Painter:
                     high, line.put(edge, glyphs.dash * (self._track(route) - edge) + glyphs.own_turn)[1]
                 )
         return line, low, high
+
+    def _link(self, line: _Line, start: int, end: int, *, is_cut: bool) -> None:
+        """Draw a link that is cut or heals, from the lifeline of its sender to that of its receiver."""
+        glyphs, style = self.glyphs, "red" if is_cut else "magenta"
+        turn = 1 if end > start else -1
+        line.put(min(start, end) + 1, glyphs.lost * (abs(end - start) - 1), style)
+        line.put(end - turn, glyphs.right if turn > 0 else glyphs.left, style)
+        if is_cut:
+            line.put(end - 4 * turn, glyphs.cross, style)
 
     def _max_state_width(self, node: str) -> int:
         """Return the maximum width of a node's state label that leaves room for arrows."""

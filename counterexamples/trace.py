@@ -41,7 +41,7 @@ class Fate(Enum):
     TOO_LATE = "too late"
     """An answer that arrived after its caller had stopped waiting."""
     CUT_OFF = "cut off"
-    """Still in flight at the end, and separated from its receiver by a partition."""
+    """Still in flight at the end, and separated from its receiver by a partition or a cut link."""
     IN_FLIGHT = "in flight"
 
 
@@ -133,6 +133,8 @@ class TraceStep:
     """For production code: what pictures show in place of ``chip``; the task that ran, or the data that changed."""
     source: str = field(default="", kw_only=True)
     """For production code: the line at which that task waits next, e.g. "shop.py:12 await db.insert(order)"."""
+    link: tuple[str, str] | None = field(default=None, kw_only=True)
+    """The sender and the receiver of the link that is cut or heals."""
 
     @property
     def description(self) -> str:

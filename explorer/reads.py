@@ -16,10 +16,21 @@ from everyway.language.observer import Observer
 from everyway.language.world import Roster, World
 
 Part = Literal[
-    "node", "up", "messages", "cut_off", "left", "start", "observer", "action", "variable", "clock"
+    "node",
+    "up",
+    "messages",
+    "cut_off",
+    "left",
+    "start",
+    "observer",
+    "action",
+    "variable",
+    "clock",
+    "cut_links",
 ]
 """A part of a world: a node's state, whether it is up, its mailbox, the partition, the remaining faults, the index of
-the initial state, an observer's state; or the action between two worlds; a shared variable; or the timers."""
+the initial state, an observer's state; or the action between two worlds; a shared variable; the timers; or the
+cut links."""
 
 
 class Read(NamedTuple):
@@ -50,6 +61,7 @@ class Parts(NamedTuple):
     start: int
     cells: tuple[Any, ...] = ()
     clock: Clock | None = None
+    cut_links: frozenset[tuple[NodeId, NodeId]] = frozenset()
 
     @classmethod
     def of(cls, world: World) -> Parts:
@@ -65,6 +77,7 @@ class Parts(NamedTuple):
             world.start,
             world.cells,
             world.clock,
+            world.cut_links,
         )
 
     def world(self) -> World:
@@ -99,6 +112,8 @@ def value_of(read: Read, worlds: Sequence[World]) -> Hashable:
             return world.mailboxes[read.position]
         case "cut_off":
             return world.cut_off
+        case "cut_links":
+            return world.cut_links
         case "left":
             return world.faults_left(read.field) if read.field else world.left
         case "clock":

@@ -226,6 +226,10 @@ class _WatchedWorld(World):
         return self._record("cut_off").cut_off
 
     @property
+    def cut_links(self) -> frozenset[tuple[NodeId, NodeId]]:
+        return self._record("cut_links").cut_links
+
+    @property
     def left(self) -> tuple[int, ...]:
         return self._record("left").left
 

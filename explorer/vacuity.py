@@ -192,7 +192,7 @@ def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Ite
 def faults_that_never_struck(system: System, statistics: Statistics) -> dict[str, str]:
     """Return the kinds of faults that have a budget but never struck, each with the reason.
 
-    The reasons are valid after a complete search. A partition strikes only if there are messages to block.
+    The reasons are valid after a complete search. A partition or a cut strikes only if there are messages to block.
     """
     actions = statistics.action_counts
     has_messages = bool(+statistics.sent) or any(action.message for action in actions)
@@ -227,6 +227,8 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
             return "the network is never partitioned"
         case "partitions":
             return named or "no group of nodes that can fail can be cut off from the others"
+        case "cuts":
+            return named or "no two nodes have a link with an end that can fail"
         case "suspicions" if not system.has_handlers(Occasion.SUSPICION):
             return "no node has a @suspect handler"
         case "suspicions":

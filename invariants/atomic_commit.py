@@ -88,6 +88,7 @@ def _live_participants_decided(world: World) -> Any:
     reasons = [f"{enumerated(down)} {'is' if len(down) == 1 else 'are'} down"] if down else []
     if world.is_partitioned:
         reasons.append("the network is split")
+    reasons += [f"the link from {sender} to {to} is cut" for sender, to in sorted(world.cut_links)]
     because = f" while {enumerated(reasons)}" if reasons else ""
     return broken(f"{enumerated(waiting)} {waits} for ever{because}", waiting)
 

@@ -39,6 +39,9 @@ class Kind(Enum):
     DUPLICATION = "duplication"
     PARTITION = "partition"
     HEAL = "heal"
+    """A partition ended, or a cut link delivers again."""
+    CUT = "cut"
+    """One direction of a link stopped delivering."""
     OTHER = "step"
     """A step of a plain transition system, which has no nodes."""
 
@@ -95,6 +98,8 @@ class Action(Watchable):
     """Whether some messages were not resent because earlier copies were still in flight."""
     is_mere_reply: bool = False
     """For a delivery: whether the handler only sent messages, without ``become`` or ``stay``."""
+    link: tuple[NodeId, NodeId] | None = None
+    """The sender and the receiver of the link that is cut or heals."""
 
     @property
     def is_fault(self) -> bool:
@@ -111,7 +116,7 @@ class Action(Watchable):
 
     @property
     def is_repair(self) -> bool:
-        """Whether the step restarts a node or heals a partition."""
+        """Whether the step restarts a node or heals a partition or a cut link."""
         return self.kind in _REPAIRS
 
     def __str__(self) -> str:
@@ -165,8 +170,11 @@ class Action(Watchable):
             case Kind.PARTITION:
                 sides = " | ".join(" ".join(side) for side in self.sides)
                 return f"The network splits: {sides}" if in_prose else f"partition: {sides}"
+            case Kind.CUT | Kind.HEAL if self.link:
+                link = "{} link from {} to {}".format("The" if in_prose else "the", *self.link)
+                return f"{link} {'is cut' if self.kind is Kind.CUT else 'heals'}"
             case Kind.HEAL:
                 return "The network heals" if in_prose else "the partition heals"
-            case Kind.OTHER | Kind.DELIVERY | Kind.LOSS | Kind.DUPLICATION | Kind.DROP:
+            case Kind.OTHER | Kind.DELIVERY | Kind.LOSS | Kind.DUPLICATION | Kind.DROP | Kind.CUT:
                 return self.label or self.kind.value
         assert_never(self.kind)

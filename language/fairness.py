@@ -84,8 +84,8 @@ class Fairness:
     """The fairness of each kind of step: a ``Strength`` or its value, such as ``"weak"``.
 
     By default every message that is not lost is delivered and nodes keep acting, but crashed nodes may stay down and
-    partitions may last. Whatever the fairness, a run does not end while a node or the network can still act, except
-    for ``exempt`` handlers.
+    partitions and cuts may last. Whatever the fairness, a run does not end while a node or the network can still
+    act, except for ``exempt`` handlers.
 
     Raises ``UsageError`` for an unknown strength.
 
@@ -104,7 +104,7 @@ class Fairness:
     restarts: Strength = _strength_field(Strength.NONE)
     """Fairness for the restart of each crashed node."""
     heals: Strength = _strength_field(Strength.NONE)
-    """Fairness for the healing of a partition."""
+    """Fairness for the healing of a partition, and of each cut link."""
     exempt: frozenset[str] = field(default=frozenset(), converter=_names)
     """The names of handlers that never have to run, such as a client's request."""
     per: str = field(default="action", converter=_fairness_unit)
@@ -169,8 +169,8 @@ class Fairness:
             case Kind.RESTART:
                 return FairnessClass(("restart", action.node), self.restarts, must_go_on=False)
             case Kind.HEAL:
-                return FairnessClass(("heal",), self.heals, must_go_on=False)
-            case Kind.CRASH | Kind.LOSS | Kind.DUPLICATION | Kind.PARTITION | Kind.OTHER:
+                return FairnessClass(("heal", action.link), self.heals, must_go_on=False)
+            case Kind.CRASH | Kind.LOSS | Kind.DUPLICATION | Kind.PARTITION | Kind.CUT | Kind.OTHER:
                 return None
         assert_never(action.kind)
 

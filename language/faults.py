@@ -130,11 +130,13 @@ class Faults:
     partitions: Budget = _budget_field()
     """Partitions of the network into two sides; one at a time."""
     heals: Budget | None = _budget_field(None)
-    """Partitions that heal; None means all may."""
+    """Partitions and cut links that heal; None means all may."""
     suspicions: Budget = _budget_field()
     """False suspicions: a failure detector suspects a node that is up."""
     premature: Budget = _budget_field()
     """Premature timeouts: late timeouts that fire although another step is still possible."""
+    cuts: Budget = _budget_field()
+    """Cut links: the messages from one node to another wait until the link heals; the other direction still works."""
 
     def __iter__(self) -> Iterator[tuple[str, Budget]]:
         """Yield each kind of fault with its budget; ``heals`` only if limited."""
@@ -155,6 +157,7 @@ class FaultKeywords(TypedDict, total=False):
     heals: int | Budget
     suspicions: int | Budget
     premature: int | Budget
+    cuts: int | Budget
 
 
 @frozen
@@ -172,6 +175,8 @@ class FaultKind:
     help: str
     is_false_alarm: bool = False
     """Whether only the steps with ``is_false`` spend it."""
+    is_on_request: bool = False
+    """Whether the automatic search raises it only if it has a budget, or if an assumption names it."""
     indefinite: str = field(default=attrs.Factory(lambda self: f"a {self.singular}", takes_self=True))
     in_run: tuple[str, ...] = ()
     """Its singular and plural in the summary of a run, if they differ from the usual ones."""
@@ -192,14 +197,25 @@ FAULTS = {kind.name: kind for kind in (
     FaultKind("restarts", "restart", "restarts", "restart", "node", 0, "How many times a crashed node may restart."),
     FaultKind("partitions", "partition", "partitions", "partition", "link", 4,
               "How many times the network may split in two."),
-    FaultKind("heals", "heal", "heals", "heal", "link", 0, "How many partitions may heal (default: all)."),
+    FaultKind("heals", "heal", "heals", "heal", "link", 0, "How many partitions and cuts may heal (default: all)."),
     FaultKind("premature", "premature timeout", "premature timeouts", "timeout", "node", 7,
               "How many timeouts may fire while other steps are still possible.", is_false_alarm=True),
     FaultKind("suspicions", "false suspicion", "false suspicions", "suspicion", "node", 5,
               "How many times a live node may be suspected dead.", is_false_alarm=True),
+    FaultKind("cuts", "cut", "cuts", "cut", "link", 8, "How many times one direction of a link may stop delivering.",
+              is_on_request=True, indefinite="a cut link", in_run=("link cut", "links cut")),
 )}
 """The kinds of fault by name, in the order of reports and of the axes in stored automatic searches."""
 # fmt: on
 NO_FAULTS = Faults()
 FAULT_KINDS: tuple[str, ...] = tuple(declared.name for declared in attrs.fields(Faults))
 """Their names in the order of ``World.left``."""
+_FIRST_KINDS = 8
+"""The number of kinds in releases 0.1 to 0.3."""
+
+
+def without_unused_kinds(left: tuple[int, ...]) -> tuple[int, ...]:
+    """Return ``World.left`` without the zeros of later kinds at its end, so that a new kind changes no digest."""
+    while len(left) > _FIRST_KINDS and not left[-1]:
+        left = left[:-1]
+    return left

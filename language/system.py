@@ -146,6 +146,12 @@ class System:
         self.allows_resending = False
         """Whether nodes may resend messages that are still in flight, as proofs assume. Searches omit such steps."""
         self._splits = tuple(self._partitions())
+        self.cuttable = tuple(
+            link
+            for link in (itertools.permutations(names, 2) if faults.cuts else ())
+            if any(self._concerns(faults.cuts, end) for end in link)
+        )
+        """The sender and the receiver of each link that may be cut."""
         self._boundary = boundary_of(protocol)
         self.bottom_components = BottomComponents(self._changing_steps, self._is_within_boundary)
         self._expiring: dict[BottomComponent, tuple[set[NodeId], bool]] = {}
@@ -308,7 +314,7 @@ class System:
                 yield from self._on_occasion(world, Occasion.CHOICE, state)
         for mailbox in world.mailboxes:
             for envelope in mailbox.deliverable():
-                if world.is_up(envelope.to) and world.can_reach(*envelope.ends):
+                if world.is_up(envelope.to) and world.can_reach(envelope.sender, envelope.to):
                     yield from self._query(world, self._behaviour.on_delivery, world[envelope.to], envelope)
         if not all(world.up):
             for _, state, is_up in self._nodes_with_status(world):
@@ -341,7 +347,7 @@ class System:
             if is_up or not self._concerns(self.faults.restarts, name):
                 continue
             for envelope in world.mailboxes[self.roster.position[name]].deliverable():
-                is_here = envelope.to == name and world.can_reach(*envelope.ends)
+                is_here = envelope.to == name and world.can_reach(envelope.sender, name)
                 if is_here and not self.is_kept(envelope):
                     rest = self.link(world, *envelope.ends).lost(envelope)[0]
                     action = Action(Kind.DROP, envelope=envelope)
@@ -484,11 +490,17 @@ class System:
             for name, _, is_up in self._nodes_with_status(world):
                 if not is_up and self._concerns(self.faults.restarts, name):
                     yield from self.restarts(world, name)
-        if world.is_partitioned and (self.faults.heals is None or self._has_left(world, "heals")):
-            healed = evolve(world, cut_off=None)
-            if self.faults.heals is not None:
-                healed = _spend_fault(healed, "heals")
-            yield self._observed(world, Action(Kind.HEAL), healed)
+        if self.faults.heals is None or self._has_left(world, "heals"):
+            yield from self._heals(world)
+
+    def _heals(self, world: World) -> Iterator[tuple[Action, World]]:
+        spent = world if self.faults.heals is None else _spend_fault(world, "heals")
+        if world.is_partitioned:
+            yield self._observed(world, Action(Kind.HEAL), evolve(spent, cut_off=None))
+        for link in self.cuttable:
+            if link in world.cut_links:
+                healed = evolve(spent, cut_links=world.cut_links - {link})
+                yield self._observed(world, Action(Kind.HEAL, link=link), healed)
 
     def _faults(self, world: World) -> Iterator[tuple[Action, World]]:
         if self._has_left(world, "suspicions"):
@@ -514,6 +526,11 @@ class System:
             for side in self._splits:
                 split = _spend_fault(evolve(world, cut_off=side), "partitions")
                 yield self._observed(world, Action(Kind.PARTITION, sides=split.sides), split)
+        if self._has_left(world, "cuts"):
+            for link in self.cuttable:
+                if link not in world.cut_links:
+                    cut = _spend_fault(evolve(world, cut_links=world.cut_links | {link}), "cuts")
+                    yield self._observed(world, Action(Kind.CUT, link=link), cut)
 
     def _message_faults(self, world: World) -> Iterator[tuple[Action, World]]:
         for mailbox in world.mailboxes:
@@ -542,7 +559,7 @@ class System:
         yield from self._on_occasion(world, Occasion.CHOICE, state)
         for mailbox in world.mailboxes:
             for envelope in mailbox.deliverable():
-                if envelope.to == name and world.can_reach(*envelope.ends):
+                if envelope.to == name and world.can_reach(envelope.sender, name):
                     yield from self._query(world, self._behaviour.on_delivery, state, envelope)
         if self.timeouts is not Timeouts.NEVER:
             yield from self._on_occasion(world, Occasion.TIMEOUT, state)

@@ -60,6 +60,8 @@ class World:
     """The values of the protocol's variables, in the order of ``roster.layout``."""
     clock: Clock | None = field(default=None, repr=False)
     """The running timers of production code; None without such code, or unless timeouts are late."""
+    cut_links: frozenset[tuple[NodeId, NodeId]] = field(default=frozenset(), repr=False)
+    """The sender and the receiver of each link that is cut."""
 
     def __getitem__(self, node: NodeId) -> Node:
         return self.states[self._position(node)]
@@ -126,7 +128,7 @@ class World:
 
     @property
     def is_partitioned(self) -> bool:
-        """Whether the network is partitioned."""
+        """Whether the network is partitioned into two sides; see also ``cut_links``."""
         return self.cut_off is not None
 
     @property
@@ -140,10 +142,11 @@ class World:
         )
 
     def can_reach(self, sender: NodeId, to: NodeId) -> bool:
-        """Return whether two nodes are on the same side of the partition, if there is one."""
+        """Return whether messages from one node arrive at another: no partition or cut link is in their way."""
         for name in (sender, to):
             self._position(name)  # raises for an unknown node
-        return self.cut_off is None or (sender in self.cut_off) == (to in self.cut_off)
+        is_same_side = self.cut_off is None or (sender in self.cut_off) == (to in self.cut_off)
+        return is_same_side and (sender, to) not in self.cut_links
 
     def faults_left(self, kind: str) -> int:
         """Return the remaining budget of one kind of fault, e.g.
@@ -169,6 +172,8 @@ class World:
         if self.clock is not None:
             yield "timers", self.clock
         yield "partition", self.cut_off
+        if self.cut_links:
+            yield "cut links", self.cut_links
         yield "faults left", self.left
         for name, memory in zip(self.roster.observers, self.memory, strict=True):
             yield f"observer {name}", memory

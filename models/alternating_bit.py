@@ -148,7 +148,7 @@ def everything_can_be_delivered(world: World) -> bool:
 def everything_is_delivered(world: World) -> Any:
     """All items are eventually delivered, unless a node stays down or the network stays partitioned."""
     (sender,), (receiver,) = world.nodes(Sender), world.nodes(Receiver)
-    if len(world.live()) < 2 or world.is_partitioned:
+    if len(world.live()) < 2 or world.is_partitioned or world.cut_links:
         return True
     missing = sorted({*range(1, sender.items + 1)} - {*receiver.delivered})
     return not missing or f"item {missing[0]} is never delivered"

@@ -209,7 +209,8 @@ def replicas_agree(world: World) -> Any:
     """
     for one, other in itertools.combinations(world.live(Replica), 2):
         both_lost = one.seen != other.seen and one.id in other.informed and other.id in one.informed
-        if one.shown != other.shown and world.can_reach(one.id, other.id) and not both_lost:
+        are_connected = world.can_reach(one.id, other.id) and world.can_reach(other.id, one.id)
+        if one.shown != other.shown and are_connected and not both_lost:
             return False
     return True
 

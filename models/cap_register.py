@@ -365,7 +365,11 @@ partition_tolerant = both(linearizable, available, name="partition tolerant")
 
 def is_on_larger_side(world: World, replica: Replica) -> bool:
     """Return whether a replica can reach a majority, itself included."""
-    reached = [other for other in world.live(Replica) if world.can_reach(other.id, replica.id)]
+    reached = [
+        other
+        for other in world.live(Replica)
+        if world.can_reach(other.id, replica.id) and world.can_reach(replica.id, other.id)
+    ]
     return 2 * len(reached) > len(world)
 
 

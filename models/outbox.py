@@ -278,7 +278,7 @@ def in_order(world: World) -> Any:
 @eventually_always
 def eventual(world: World) -> Any:
     """Every committed order is eventually processed, unless a node stays down or the network stays partitioned."""
-    if len(world.live()) < len(tuple(world)) or world.is_partitioned:
+    if len(world.live()) < len(tuple(world)) or world.is_partitioned or world.cut_links:
         return True
     missing = sorted(producer(world).rows - {*consumer(world).effects})
     return not missing or f"order {missing[0]} is never processed"

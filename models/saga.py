@@ -189,7 +189,7 @@ def once(world: World) -> Any:
 @eventually_always
 def ends(world: World) -> Any:
     """Eventually all steps are done or none is, unless a node stays down or the network stays partitioned."""
-    if len(world.live()) < len(tuple(world)) or world.is_partitioned:
+    if len(world.live()) < len(tuple(world)) or world.is_partitioned or world.cut_links:
         return True
     done = [service for service in world.nodes(Service) if service.state is State.DONE]
     return len(done) in (0, len(world.nodes(Service))) or broken("the saga stays half done", done)

@@ -196,7 +196,7 @@ def nothing_from_nowhere(world: World) -> Any:
 @eventually_always
 def nothing_stays_reserved(world: World) -> Any:
     """Every reservation eventually ends, unless a node stays down or the network stays partitioned."""
-    if len(world.live()) < len(tuple(world)) or world.is_partitioned:
+    if len(world.live()) < len(tuple(world)) or world.is_partitioned or world.cut_links:
         return True
     held = [service for service in world.nodes(Service) if service.state is State.RESERVED]
     return not held or broken(f"{held[0].id} keeps its reservation forever", held)

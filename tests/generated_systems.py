@@ -536,13 +536,13 @@ def _sendings(draw: Any, names: tuple[NodeId, ...], to_several: bool) -> Sending
 
 @st.composite
 def _faults(draw: Any, protocol: Scripted, timeouts: Timeouts) -> Faults:
-    known = ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions"]
+    known = ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions", "cuts"]
     known += ["premature"] * (timeouts is Timeouts.LATE)
     kinds = {draw(st.sampled_from(known)) for _ in range(draw(st.sampled_from([1, 2, 2, 3, 0])))}
     if "restarts" in kinds:
         kinds.add("crashes")
     budgets: dict[str, Any] = {kind: draw(_budgets(protocol, kind)) for kind in sorted(kinds)}
-    if "partitions" in kinds:
+    if kinds & {"partitions", "cuts"}:
         budgets["heals"] = draw(st.sampled_from([None, 0, 1]))
     return Faults(**budgets)
 

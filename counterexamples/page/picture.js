@@ -89,7 +89,7 @@ function drawPicture(visited, steps, grid) {
   const marks = marksOf(shown, grid, reach)
   $('picture').replaceChildren(
     ...partitionSidesOf(steps, grid), ...loopOf(steps, grid), ...lifelinesOf(visited, steps, grid),
-    ...messagesOf(steps, grid, reach), ...marks, ...notesOf(shown, grid),
+    ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...marks, ...notesOf(shown, grid),
     ...(position < steps.length
       ? [el('rect', { class: 'veil', x: grid.text - 5, y: grid.below(position), width: grid.width - grid.text - grid.right + 9, height: grid.bottom - grid.below(position) + 2 })]
       : []))
@@ -114,6 +114,20 @@ function partitionSidesOf(steps, grid) {
     }
   }
   return found
+}
+
+/** Return a dotted arrow for each link that is cut or heals, from its sender to its receiver; crossed out if cut. */
+function linksOf(steps, grid) {
+  return steps.filter((step) => step.link).flatMap((step) => {
+    const [start, end] = step.link.map((name) => grid.x(place[name]))
+    const turn = Math.sign(end - start), y = grid.y(step.number), kind = step.isFault ? 'link cut' : 'link'
+    const cross = step.isFault ? `M${end - turn * 40 - 5} ${y - 5}l10 10m0 -10l-10 10` : ''
+    return [
+      el('path', { class: `${kind} dotted`, d: `M${start + turn * 6} ${y}H${end - turn * 8}` }),
+      el('path', { class: kind, d: `M${end - turn * 14} ${y - 5}l${turn * 8} 5l${-turn * 8} 5${cross}` }),
+      el('text', { class: step.isFault ? 'label lost' : 'label cut', x: end - turn * 18, y: y - 9, 'text-anchor': turn > 0 ? 'end' : 'start' }, step.isFault ? 'link cut' : 'link healed'),
+    ]
+  })
 }
 
 /** Return a dashed box around the loop of a lasso, with an arrow back to its first step. */
@@ -235,7 +249,7 @@ function labelOf(whole, item, near, turn, grid) {
 function notesOf(steps, grid) {
   const found = []
   for (const step of steps) {
-    const isSplit = step.kind === 'partition' || step.kind === 'heal'
+    const isSplit = step.kind === 'partition' || (step.kind === 'heal' && !step.link)
     if (!isSplit && (!grid.narrow || place[step.node] === undefined || step.message >= 0 || !step.note)) continue
     if (isSplit && !grid.narrow) continue
     const weight = isSplit ? 700 : 400, note = shorten(step.note, grid.width - grid.right - grid.text, 11, weight)

@@ -31,8 +31,8 @@ function stateOf(number) {
 }
 
 function actionOf(number) {
-  const [kind, node, story, note, isFault, message, sent, crashed, writes = [], code = null] = data.actions[number]
-  return { kind, node, story, note, isFault: Boolean(isFault), message, sent, crashed: Boolean(crashed), writes, code: code && { word: code[0], tone: code[1] }, source: code?.[2] ?? '' }
+  const [kind, node, story, note, isFault, message, sent, crashed, writes = [], code = null, link = null] = data.actions[number]
+  return { kind, node, story, note, isFault: Boolean(isFault), message, sent, crashed: Boolean(crashed), writes, link, code: code && { word: code[0], tone: code[1] }, source: code?.[2] ?? '' }
 }
 
 /** Return the state of one node, or of all variables where there are no nodes. */

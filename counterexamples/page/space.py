@@ -186,8 +186,8 @@ class Space:
         """Return the index of an action.
 
         Its row has the kind, the node, the description, a short note for phones, whether it is a fault, the message
-        received, the messages sent, whether the node crashed, the shared variables written, and for production code
-        the mark, its tone and the source line.
+        received, the messages sent, whether the node crashed, the shared variables written, for production code
+        the mark, its tone and the source line, and the link that is cut or heals.
         """
         if not isinstance(action, Action):
             return self.actions(
@@ -208,5 +208,6 @@ class Space:
                 int(action.crashed or action.kind.value == "crash"),
                 tuple(map(str, action.writes)),
                 None if mark is None else (self._shorten(mark), mark_tone(source), source),
+                *([action.link] if action.link else []),
             )
         )

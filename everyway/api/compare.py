@@ -238,7 +238,7 @@ def _event(action: Action) -> tuple[Any, ...]:
     """Return the event that triggered an action, without the node's reaction."""
     envelope = action.envelope
     message = None if envelope is None else (envelope.sender, envelope.to, str(envelope.message))
-    return action.kind, action.node, message, action.about, action.sides, action.crashed
+    return action.kind, action.node, message, action.about, action.sides, action.link, action.crashed
 
 
 def _effect(action: Action, after: Any) -> tuple[Any, ...]:

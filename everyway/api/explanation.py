@@ -34,7 +34,7 @@ MAX_STATES = 2_000_000
 UNLIMITED_SLACK_SECONDS = 10.0
 """By how much a part of an explanation may exceed its time if the check has no time limit."""
 _MARGIN_FAULTS = ("losses", "crashes", "duplicates", "partitions")
-"""The kinds of fault for which ``fault_margins`` raises the budget by one."""
+"""The kinds of fault for which ``fault_margins`` always raises the budget by one, in this order."""
 
 
 def explain(
@@ -186,8 +186,10 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
     if not kept or check.timing is not None or not isinstance(system, System):
         return found
     until = time.monotonic() + seconds
-    for number, kind in enumerate(_MARGIN_FAULTS):
-        left = (until - time.monotonic()) / (len(_MARGIN_FAULTS) - number)
+    asked = [kind for kind, budget in system.faults if budget and FAULTS[kind].is_on_request]
+    kinds = [*_MARGIN_FAULTS, *asked]
+    for number, kind in enumerate(kinds):
+        left = (until - time.monotonic()) / (len(kinds) - number)
         if left <= 0:
             break
         budget = getattr(system.faults, kind)

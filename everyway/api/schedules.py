@@ -76,12 +76,15 @@ def _spell_event(action: Action) -> str:
             return f"the network duplicates {_spell_envelope(envelope)}"
         case Kind.PARTITION:
             return "partition: " + " | ".join(" ".join(side) for side in action.sides)
+        case Kind.CUT | Kind.HEAL if action.link:
+            sender, to = action.link
+            return f"the link from {sender} to {to} {'is cut' if action.kind is Kind.CUT else 'heals'}"
         case Kind.HEAL:
             return "the partition heals"
         case Kind.OTHER:
             return action.label or action.kind.value
-        case Kind.DELIVERY | Kind.LOSS | Kind.DROP | Kind.DUPLICATION:
-            raise ValueError(f"a {action.kind.value} without a message cannot be stored")
+        case Kind.DELIVERY | Kind.LOSS | Kind.DROP | Kind.DUPLICATION | Kind.CUT:
+            raise ValueError(f"a {action.kind.value} without its message or link cannot be stored")
     assert_never(action.kind)  # a stored step must say all that is needed to replay it
 
 
@@ -186,6 +189,7 @@ def _is_same_event(action: Any, text: str) -> bool:
 _STEP_PATTERNS = [
     r"the partition heals",
     r"partition: .*",
+    r"the link from (?P<node>.+?) to (?P<other>.+) (?:is cut|heals)",
     r"the network (?:loses|duplicates) (?P<message>.*) from (?P<node>.+?) to (?P<other>.+)",
     r"(?P<message>.*) from (?P<node>.+?) to .+ arrives while (?P<other>.+) is down",
     r"(?P<node>[^:]+?) receives (?P<message>.*?) from (?P<other>[^:,]+)(?:, which no longer waits)?: .*",

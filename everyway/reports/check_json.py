@@ -175,6 +175,7 @@ def _step(step: TraceStep) -> dict[str, Any]:
         "is_fault": step.is_fault,
         "time": None if step.time is None else float(step.time),
         "sides": [list(side) for side in step.sides],
+        "link": step.link and list(step.link),
         "changes": [
             {
                 "where": change.where,

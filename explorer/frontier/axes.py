@@ -48,7 +48,14 @@ class Axis:
 def axes_of(system: Any) -> tuple[Axis, ...]:
     """Return the axes of a system. Its own parameters and faults are the default levels."""
     if isinstance(system, System):
-        return (*_parameter_axes(system.protocol), *_applicable_fault_axes(system))
+        parameters, faults = tuple(_parameter_axes(system.protocol)), tuple(_applicable_fault_axes(system))
+        for name in {axis.name for axis in parameters} & {axis.name for axis in faults}:
+            if FAULTS[name].is_on_request:
+                raise UsageError(
+                    f"{system.protocol.title()} has a parameter '{name}', so the automatic search cannot also raise "
+                    f"the fault of that name. Rename the parameter, or run a single check."
+                )
+        return (*parameters, *faults)
     return tuple(_parameter_axes(system)) if isinstance(system, Model) else ()
 
 
@@ -105,9 +112,10 @@ def _applicable_fault_axes(system: System) -> Iterator[Axis]:
         "premature": system.timeouts is Timeouts.LATE and handles(Occasion.TIMEOUT),
         "suspicions": handles(Occasion.SUSPICION),
     }
+    assumed = {kind for one in system.protocol.assumes for kind, _ in one.at_most}
     for kind in FAULTS:
         budget: Budget = getattr(system.faults, kind)
-        if applies.get(kind, True):
+        if applies.get(kind, not FAULTS[kind].is_on_request or budget or kind in assumed):
             levels = range(budget.count + MAX_INCREASE + 1)
             yield Axis(
                 kind, tuple(evolve(budget, count=count) for count in levels), budget.count, budget.count

@@ -32,6 +32,7 @@ from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
+from everyway.language.faults import FAULTS, NO_FAULTS
 
 from .coverage import Coverage, measure_coverage, with_budgets
 from .work import Effort
@@ -170,6 +171,7 @@ class CachedChecker:
 
         Raises ``ModelError`` if the model raises an exception or is impure.
         """
+        self._allow(faults)
         properties = [prop for prop in self.properties if prop.name not in skipped]
         system = with_budgets(self._system, faults)
         purity = Purity(system, properties) if self._tests_purity else None
@@ -234,6 +236,7 @@ class CachedChecker:
         self, attempt: Attempt, faults: Faults, limits: Limits, on_progress: ProgressCallback | None = None
     ) -> AttemptResult:
         """Run an attempt of the novelty search on the same tables. Raises ``ModelError`` as ``run`` does."""
+        self._allow(faults)
         starts = list(self._system.initial())
         search = NoveltySearch(
             self._system,
@@ -255,6 +258,14 @@ class CachedChecker:
             exhausted=search.effective_strategy if search.is_exhausted else None,
         )
 
+    def _allow(self, faults: Faults) -> None:
+        """Start new tables if the present ones lack a kind of fault, which is included only on request."""
+        if isinstance(self._system, System) and any(
+            budget and FAULTS[kind].is_on_request and not getattr(self._system.faults, kind)
+            for kind, budget in faults
+        ):
+            self._system, self._worker = _with_every_fault(self._system, faults), None
+
     def _confirm_purity(self, purity: Purity, search: _Search, *, samples_predicates: bool) -> None:
         """Raise ``ModelError`` if the model's responses depend on anything but the state."""
         # Without a sample it still repeats the handler calls and detects changed globals.
@@ -269,13 +280,15 @@ def budget_of(faults: Faults) -> tuple[int, ...]:
     return tuple(0 if budget is None else budget.count for budget in budgets)
 
 
-def _with_every_fault(system: System) -> System:
+def _with_every_fault(system: System, requested: Faults = NO_FAULTS) -> System:
     """Return the system with a budget of at least 1 for every applicable fault, keeping the restrictions."""
     faults = {
         kind: evolve(budget, count=max(1, budget.count))
         for kind, budget in system.faults
         if kind != "heals" and (kind != "premature" or system.timeouts is Timeouts.LATE)
+        if not FAULTS[kind].is_on_request
     }
+    faults |= {kind: budget for kind, budget in requested if budget and FAULTS[kind].is_on_request}
     return System(
         system.protocol,
         evolve(system.faults, **faults),

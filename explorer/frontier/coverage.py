@@ -36,8 +36,9 @@ UNUSED_BUDGET = "fault-never-spent"
 """The code of the notice that a fault was allowed but never occurred."""
 _PARTITION_NAMES = frozenset(
     {"is_partitioned", "can_reach", "sides", "cut_off", "PARTITION", "HEAL", "is_fault", "is_repair"}
+    | {"cut_links", "link", "CUT"}
 )
-"""Attributes through which a predicate or an observer can see a partition."""
+"""Attributes through which a predicate or an observer can see a partition or a cut link."""
 
 
 def _rows(rows: Iterable[Iterable[Any]]) -> tuple[tuple[Any, ...], ...]:
@@ -99,12 +100,10 @@ def measure_coverage(
     envelopes.update(one for action in actions if isinstance(action, Action) for one in action.sent)
     struck = {kind for kind, budget in system.faults if budget}
     struck -= faults_that_never_struck(system, statistics).keys()
-    if (
-        statistics.taken(Kind.PARTITION)
-        and "partitions" not in struck
-        and _sees_partitions(system, properties)
-    ):
-        struck.add("partitions")
+    for kind in FAULTS.values():
+        is_idle = kind.name in MESSAGE_FAULTS and kind.target == "link" and kind.name not in struck
+        if is_idle and statistics.taken(Kind(kind.step)) and _sees_partitions(system, properties):
+            struck.add(kind.name)
     return Coverage(
         struck,
         (kind for kind, count in statistics.spent.items() if count),
@@ -128,7 +127,7 @@ def measure_coverage(
 
 
 def _sees_partitions(system: System, properties: Sequence[Property]) -> bool:
-    """Return whether a partition could matter although it blocks no message."""
+    """Return whether a partition or a cut could matter although it blocks no message."""
     timeouts = (one for kind in system.node_classes for one in handlers_for(kind, Occasion.TIMEOUT))
     if any(one.trigger.awaiting is not None for one in timeouts):
         return True  # a late timeout does not wait for an awaited node that is unreachable
@@ -185,7 +184,7 @@ class TotalCoverage:
         immune = self._immune[kind]
         if kind in coverage.struck or not immune:
             return False
-        if kind == "partitions" and parameters not in immune:
+        if FAULTS[kind].target == "link" and parameters not in immune:
             return False  # other parameters may have nodes or promises that see partitions
         return immune.get(parameters, set()).issuperset(coverage.traffic)
 

@@ -237,8 +237,9 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
     breaks = {name: _breaks(climb, prop) for name, prop in climb.properties.items()}
     breaking = {kind for some in breaks.values() for one in some for kind in one.combination.faults}
     impossible = climb.coverage.impossible(climb.check)
-    if "partitions" in breaking:  # the promise sees them, although they block no message
-        impossible.pop("partitions", None)
+    for kind in breaking:
+        if FAULTS[kind].target == "link":  # the promise sees them, although they block no message
+            impossible.pop(kind, None)
     extent = Extent(climb, impossible)
     findings = (
         *_untried(climb),
@@ -306,7 +307,7 @@ def _untried(climb: Climb) -> Iterator[Finding]:
 
 def _unused(climb: Climb, impossible: Mapping[str, str], required: Collection[str]) -> Iterator[Finding]:
     """Yield a notice for each fault that was asked for and cannot occur."""
-    asked = {*required, *combination(climb, climb.space.default).faults}
+    asked = {*required, *(kind for kind, budget in climb.space.faults or () if budget)}
     if "restarts" in required and "crashes" not in required:
         impossible = {**impossible, "restarts": "nothing crashes"}
     for kind, reason in impossible.items():

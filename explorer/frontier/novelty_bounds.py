@@ -151,14 +151,15 @@ def _is_independent(system: Any, axis: Axis) -> bool:
 def _relevant_faults(system: Any, axes: Sequence[Axis]) -> list[str]:
     """Return the kinds of faults that can cause a violation of safety.
 
-    Without late timeouts, a partition only delays messages, and a loss on an unordered network does so forever.
+    Without late timeouts, a partition or a cut only delays messages, and a loss on an unordered network does so
+    forever.
     """
     kinds = [axis.name for axis in axes if axis.is_fault]
     if not isinstance(system, System) or system.has_late_timeouts:
         return kinds
     has_calls = any(issubclass(kind, Process) for kind in system.node_classes)
     losses_matter = has_calls or any(network.is_ordered for network in system.networks)
-    return [kind for kind in kinds if kind != "partitions" and (kind != "losses" or losses_matter)]
+    return [kind for kind in kinds if FAULTS[kind].target != "link" and (kind != "losses" or losses_matter)]
 
 
 def _within_assumptions(

@@ -19,6 +19,7 @@ from everyway.explorer.renaming import CachingSerializer, digest, serialize
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.parts import NodeValue
 from everyway.explorer.tables.protocol import ProtocolTables
+from everyway.language.faults import without_unused_kinds
 from everyway.language.network import Link
 from everyway.language.shared import Shared, groups_of
 from everyway.language.system import System
@@ -129,9 +130,14 @@ class Facts:
             yield part, partial(self._of_variable, cell)
         if isinstance(tables.system, System):
             yield tables.partition, lambda side: self._of_field(b"partition", side, None) if side else []
-            yield tables.left, lambda left: self._of_field(b"faults left", left, None) if any(left) else []
+            yield tables.left, self._of_budgets
+        if tables.cut_links is not None:
+            yield tables.cut_links, lambda links: self._of_field(b"cut links", links, None) if links else []
         for ends in sorted(tables.channels):
             yield tables.channels[ends], self._of_link
+
+    def _of_budgets(self, left: tuple[int, ...]) -> list[int]:
+        return self._of_field(b"faults left", without_unused_kinds(left), None) if any(left) else []
 
     def _of_node(self, part: int, value: NodeValue) -> list[int]:
         name, first = value.state.id, self._tables.model.parts[part].values[0].state

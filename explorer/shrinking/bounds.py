@@ -139,7 +139,9 @@ def _lowest_values(system: Any) -> dict[str, Any]:
     numbers = {
         one.name: int(one.bounds[0] or 0) for one in parameters if type(getattr(model, one.name)) is int
     }
-    return numbers | {kind: 0 for kind, _ in faults or () if kind != "heals"}
+    return {
+        kind: 0 for kind, _ in faults or () if kind != "heals"
+    } | numbers  # a parameter may have such a name
 
 
 def _lower(

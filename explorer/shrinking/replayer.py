@@ -27,7 +27,8 @@ def _route(envelope: Envelope | None) -> Any:
 def _shape(action: Any) -> Any:
     """Return what a step has in common with those that may replace it: not the contents of messages."""
     if isinstance(action, Action):
-        return action.kind, action.node, action.handler, action.about, action.sides, _route(action.envelope)
+        where = action.about, action.sides, action.link, _route(action.envelope)
+        return action.kind, action.node, action.handler, where
     return (action.name, action.arguments) if isinstance(action, Act) else action
 
 

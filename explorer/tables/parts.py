@@ -74,6 +74,7 @@ class ProtocolParts:
             for name, value in zip(system.roster.layout.names, first.cells, strict=True)
         ]
         self.clock = None if first.clock is None else model.part("timers", first.clock, matters=False)
+        self.cut_links = model.part("cut links", first.cut_links, matters=False) if faults.cuts else None
         self.channels: dict[tuple[int, int], int] = {}
         """The part that holds the messages in flight, by sender and receiver."""
 
@@ -118,6 +119,8 @@ class ProtocolParts:
         numbers += [model.number(part, value) for part, value in zip(self.cells, world.cells, strict=True)]
         if self.clock is not None:
             numbers.append(model.number(self.clock, world.clock))
+        if self.cut_links is not None:
+            numbers.append(model.number(self.cut_links, world.cut_links))
         contents = {}
         for to, mailbox in enumerate(world.mailboxes):
             for sender, link in mailbox.links:
@@ -159,6 +162,7 @@ class ProtocolParts:
             values(self.start),
             side_by_side([values(part) for part in self.cells]),
             repeat(None) if self.clock is None else values(self.clock),
+            repeat(frozenset()) if self.cut_links is None else values(self.cut_links),
         )
         return list(made)
 
@@ -230,6 +234,8 @@ class ProtocolParts:
                 yield self.left, field
             case "cut_off":
                 yield self.partition, field
+            case "cut_links" if self.cut_links is not None:
+                yield self.cut_links, field
             case "clock" if self.clock is not None:
                 yield self.clock, field
             case "start":

@@ -32,8 +32,8 @@ from .parts import NodeValue, ProtocolParts
 from .symmetry.symmetry import Symmetry
 from .transitions import TableMove, continue_with
 
-Reach = frozenset[str] | None
-"""The side of a partition that does not contain the first node; None if there is no partition."""
+Unheard = frozenset[str]
+"""The nodes whose messages cannot reach a certain node, because of a partition or a cut link."""
 
 
 class ProtocolTables(ProtocolParts):
@@ -96,7 +96,7 @@ class ProtocolTables(ProtocolParts):
             self.premature = [
                 Source(lookup) for i in struck if i not in clocked for lookup in self._premature_timeouts(i)
             ]
-            self.premature += [Source(self._triggered(i, Wait.NONE, None)) for i in clocked]
+            self.premature += [Source(self._triggered(i, Wait.NONE, frozenset())) for i in clocked]
             others += [lookup for i in struck if i in clocked for lookup in self._premature_timeouts(i)]
         self.ordinary = ordinary
 
@@ -104,6 +104,8 @@ class ProtocolTables(ProtocolParts):
             others += [self._restart(i) for i in everyone if self._strikes("restarts", i)]
         if faults.partitions:
             others.append(self._heal())
+        if faults.cuts:
+            others.append(self._link_changes(Kind.HEAL))
         if faults.suspicions:
             for i in everyone:
                 if self._handles(i, Occasion.SUSPICION):
@@ -118,6 +120,8 @@ class ProtocolTables(ProtocolParts):
             others += [self._crash(i) for i in everyone if self._strikes("crashes", i)]
         if faults.partitions:
             others.append(self._split())
+        if faults.cuts:
+            others.append(self._link_changes(Kind.CUT))
         self.others = [Source(lookup) for lookup in others]
 
     @property
@@ -159,9 +163,9 @@ class ProtocolTables(ProtocolParts):
             for envelope in link.deliverable():
                 if envelope not in receives:
                     receiver = self._position[envelope.to]
-                    receives[envelope] = self._at_node(
-                        receiver, "delivery", self._behaviour.on_delivery, envelope
-                    )
+                    receive = self._at_node(receiver, "delivery", self._behaviour.on_delivery, envelope)
+                    # A channel also carries the answers to calls, which travel the other way.
+                    receives[envelope] = self._unless_cut(envelope.sender, envelope.to, receive)
                 rest = link.take(envelope)
                 changes = () if rest is link else [(part, content, self.model.number(part, rest))]
                 moves.append(TableMove(None, changes, then=receives[envelope]))
@@ -183,6 +187,7 @@ class ProtocolTables(ProtocolParts):
 
         drop = self._cached_lookup(("drop", part), part, evaluate)
         lookup = self._if_node(to, is_up=False, then=drop)
+        lookup = self._unless_cut(self.names[sender], self.names[to], lookup)
         return self._if_left("restarts", self._where_connected(sender, to, lookup))
 
     def _suspicion(self, i: int, j: int, *, is_false: bool) -> int:
@@ -194,27 +199,39 @@ class ProtocolTables(ProtocolParts):
         return self._if_left("suspicions", lookup) if is_false else lookup
 
     def _timeouts(self, i: int) -> Iterator[int]:
-        """Yield the lookups of a node's late timeouts. The nodes that they wait for depend on the partition."""
+        """Yield the lookups of a node's late timeouts. The nodes that they wait for depend on who can reach it."""
         for handlers in self._asked_together(i, Occasion.TIMEOUT):
-            late = partial(self._late, i, handlers)
             if not self.system.faults.partitions:
-                yield late(None)
+                yield self._late_behind_cuts(i, handlers, frozenset())
                 continue
 
-            def evaluate(value: int, late: Callable[[Reach], int] = late) -> int:
-                return continue_with(late(self.model.parts[self.partition].values[value]))
+            def evaluate(value: int, handlers: tuple[Handler, ...] = handlers) -> int:
+                side = self.model.parts[self.partition].values[value] or frozenset()
+                other_side = frozenset(self.names) - side if self.names[i] in side else side
+                return continue_with(self._late_behind_cuts(i, handlers, other_side))
 
             yield self._cached_lookup(("late", i, handlers), self.partition, evaluate)
 
-    def _late(self, i: int, handlers: tuple[Handler, ...], side: Reach) -> int:
-        if self._is_clocked(i):
-            return self._triggered(i, Wait.UNTIL_DUE, side)
-        handle = partial(self._behaviour.on_occasion, Occasion.TIMEOUT, handlers=handlers)
-        return self._at_node(i, (Occasion.TIMEOUT, handlers), handle, side=side)
+    def _late_behind_cuts(self, i: int, handlers: tuple[Handler, ...], unheard: Unheard) -> int:
+        if self.cut_links is None:
+            return self._late(i, handlers, unheard)
+        values = self.model.parts[self.cut_links].values
 
-    def _triggered(self, i: int, wait: Wait, side: Reach) -> int:
+        def evaluate(value: int) -> int:
+            senders = {sender for sender, to in values[value] if to == self.names[i]}
+            return continue_with(self._late(i, handlers, unheard | senders))
+
+        return self._cached_lookup(("late", i, handlers, unheard), self.cut_links, evaluate)
+
+    def _late(self, i: int, handlers: tuple[Handler, ...], unheard: Unheard) -> int:
+        if self._is_clocked(i):
+            return self._triggered(i, Wait.UNTIL_DUE, unheard)
+        handle = partial(self._behaviour.on_occasion, Occasion.TIMEOUT, handlers=handlers)
+        return self._at_node(i, (Occasion.TIMEOUT, handlers), handle, unheard=unheard)
+
+    def _triggered(self, i: int, wait: Wait, unheard: Unheard) -> int:
         """Return the lookup of the steps of production code that wait for a timer."""
-        return self._at_node(i, wait, partial(self._behaviour.on_trigger, wait=wait), side=side)
+        return self._at_node(i, wait, partial(self._behaviour.on_trigger, wait=wait), unheard=unheard)
 
     def _timers(self, i: int, update: TimerUpdate | None) -> list[int]:
         """Return the put that applies a node's step to the clock, if one is needed."""
@@ -253,7 +270,7 @@ class ProtocolTables(ProtocolParts):
 
             def restarted(outcomes: Sequence[HandlerOutcome]) -> int:
                 if outcomes:
-                    return self._moves(i, value, outcomes, spends, None)
+                    return self._moves(i, value, outcomes, spends, frozenset())
                 up = self.model.number(self.nodes[i], NodeValue(held.state, True, held.initial))
                 action = Action(Kind.RESTART, node=self.names[i])
                 return self.model.add_moves(TableMove(action, [(self.nodes[i], value, up)], spends))
@@ -306,6 +323,24 @@ class ProtocolTables(ProtocolParts):
             return self.model.add_moves(*moves)
 
         return self._if_left("partitions", self._cached_lookup("split", self.partition, evaluate))
+
+    def _link_changes(self, kind: Kind) -> int:
+        """Return the lookup of the steps that cut a link, or of those that heal one."""
+        part, budget = self.cut_links, "cuts" if kind is Kind.CUT else "heals"
+        assert part is not None
+        is_limited = getattr(self.system.faults, budget) is not None
+
+        def evaluate(value: int) -> int:
+            moves, cut = [], self.model.parts[part].values[value]
+            for link in self.system.cuttable:
+                if (link in cut) == (kind is Kind.HEAL):
+                    change = (part, value, self.model.number(part, cut ^ {link}))
+                    spends = [self._spend(budget)] if is_limited else []
+                    moves.append(TableMove(Action(kind, link=link), [change], spends))
+            return self.model.add_moves(*moves)
+
+        lookup = self._cached_lookup(("links", kind), part, evaluate)
+        return self._if_left(budget, lookup) if is_limited else lookup
 
     def _message_faults(self, sender: int, to: int) -> int:
         """Return the lookup of the losses and duplications in a channel that the remaining budget allows."""
@@ -367,10 +402,21 @@ class ProtocolTables(ProtocolParts):
         values = self.model.parts[self.partition].values
 
         def evaluate(value: int) -> int:
-            side: Reach = values[value]
+            side = values[value]
             return continue_with(then) if side is None or (one in side) == (other in side) else 0
 
         return self._cached_lookup(("connected", then), self.partition, evaluate)
+
+    def _unless_cut(self, sender: str, to: str, then: int) -> int:
+        """Return a lookup that continues with ``then`` unless the link from one node to another is cut."""
+        if self.cut_links is None or (sender, to) not in self.system.cuttable:
+            return then
+        values = self.model.parts[self.cut_links].values
+        return self._cached_lookup(
+            ("uncut", sender, to, then),
+            self.cut_links,
+            lambda value: 0 if (sender, to) in values[value] else continue_with(then),
+        )
 
     def _spend(self, kind: str) -> int:
         """Return the put that decrements a fault budget."""
@@ -389,7 +435,7 @@ class ProtocolTables(ProtocolParts):
         handle: Callable[..., Answer],
         *about: Hashable,
         spends: Sequence[int] = (),
-        side: Reach = None,
+        unheard: Unheard = frozenset(),
     ) -> int:
         """Return a lookup that calls a node's handlers, provided that the node is up."""
 
@@ -397,10 +443,10 @@ class ProtocolTables(ProtocolParts):
             held: NodeValue = self.model.parts[self.nodes[i]].values[value]
             if not held.is_up:
                 return 0
-            then = partial(self._moves, i, value, spends=spends, side=side)
+            then = partial(self._moves, i, value, spends=spends, unheard=unheard)
             return self._call_node(i, kind, handle, (held.state, *about), then)
 
-        return self._cached_lookup((i, kind, about, side), self.nodes[i], evaluate)
+        return self._cached_lookup((i, kind, about, unheard), self.nodes[i], evaluate)
 
     def _call_node(
         self,
@@ -436,7 +482,7 @@ class ProtocolTables(ProtocolParts):
         value: int,
         outcomes: Iterable[HandlerOutcome],
         spends: Sequence[int],
-        side: Reach,
+        unheard: Unheard,
         *,
         is_due: bool = False,
     ) -> int:
@@ -446,17 +492,17 @@ class ProtocolTables(ProtocolParts):
         made = []
         for outcome in outcomes:
             if outcome.timers is not None and outcome.timers.can_be_early and not is_due:
-                offer = partial(self._moves, i, value, [outcome], spends, side, is_due=True)
+                offer = partial(self._moves, i, value, [outcome], spends, unheard, is_due=True)
                 made.append(TableMove(then=self._if_due(i, outcome.timers, offer)))
                 continue
             if outcome.only_resends:
-                said = partial(self._resend, i, value, outcome, spends, side)
+                said = partial(self._resend, i, value, outcome, spends, unheard)
                 may_be_there = [
                     one for one in dict.fromkeys(outcome.action.sent) if not self.system.is_kept(one)
                 ]
                 made.append(TableMove(then=said(may_be_there, [])))
                 continue
-            awaits = self._awaits(i, outcome, side) if outcome.action.kind is Kind.TIMEOUT else 0
+            awaits = self._awaits(i, outcome, unheard) if outcome.action.kind is Kind.TIMEOUT else 0
             after = self.model.number(part, NodeValue(outcome.state, True, held.initial))
             puts = [
                 *self._written(outcome.action),
@@ -476,7 +522,7 @@ class ProtocolTables(ProtocolParts):
         value: int,
         outcome: HandlerOutcome,
         spends: Sequence[int],
-        side: Reach,
+        unheard: Unheard,
         left: Sequence[Envelope],
         in_flight: Sequence[Envelope],
     ) -> int:
@@ -492,11 +538,11 @@ class ProtocolTables(ProtocolParts):
             if envelope in self.model.parts[part].values[content].content():
                 known.append(envelope)
             if others:
-                return continue_with(self._resend(i, value, outcome, spends, side, others, known))
+                return continue_with(self._resend(i, value, outcome, spends, unheard, others, known))
             fresh = outcome.without(known)
-            return self._moves(i, value, [evolve(fresh, only_resends=False)], spends, side) if fresh else 0
+            return self._moves(i, value, [evolve(fresh, only_resends=False)], spends, unheard) if fresh else 0
 
-        key = ("again", i, value, outcome, tuple(spends), side, tuple(left), tuple(in_flight))
+        key = ("again", i, value, outcome, tuple(spends), unheard, tuple(left), tuple(in_flight))
         return self._cached_lookup(key, part, evaluate)
 
     def _cuts(
@@ -525,10 +571,10 @@ class ProtocolTables(ProtocolParts):
         held: NodeValue = self.model.parts[self.nodes[i]].values[value]
         return held.state
 
-    def _awaits(self, i: int, outcome: HandlerOutcome, side: Reach) -> int:
+    def _awaits(self, i: int, outcome: HandlerOutcome, unheard: Unheard) -> int:
         """Return the index in ``awaited`` of what a timeout waits for."""
-        me, names = self.names[i], self.system.awaited(outcome)
-        reached = [name for name in names if side is None or (name in side) == (me in side)]
+        names = self.system.awaited(outcome)
+        reached = [name for name in names if name not in unheard]
         nodes, listened = (frozenset(map(self._position.__getitem__, some)) for some in (reached, names))
         listened = frozenset() if self._is_clocked(i) else listened or frozenset(range(len(self.names)))
         awaited = nodes, listened, outcome.touched

@@ -237,7 +237,7 @@ def test_steps_that_agree_on_the_reads_give_the_same_result(case, question, data
     6,
     40,
     question=st.sampled_from([*QUESTIONS]),
-    case=cases(faults=st.just(Faults(losses=1, crashes=1, partitions=1))),
+    case=cases(faults=st.just(Faults(losses=1, crashes=1, partitions=1, cuts=1))),
 )
 def test_a_cache_keyed_by_reads_is_right_for_every_world(question, case):
     worlds = explored(case.system(), 40)

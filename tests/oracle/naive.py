@@ -27,7 +27,17 @@ from generated_systems import (
 
 MAX_LOOKAHEAD_STATES = 1_000
 """A look-ahead that finds more states than this counts as infinite."""
-KINDS = ("losses", "duplicates", "crashes", "restarts", "partitions", "heals", "suspicions", "premature")
+KINDS = (
+    "losses",
+    "duplicates",
+    "crashes",
+    "restarts",
+    "partitions",
+    "heals",
+    "suspicions",
+    "premature",
+    "cuts",
+)
 
 
 class Letter(NamedTuple):
@@ -76,6 +86,8 @@ class State(NamedTuple):
     start: int
     """The initial state to which a crash resets volatile fields; 0 if nothing can crash."""
     table: tuple[int, ...] = ()
+    severed: frozenset[tuple[str, str]] = frozenset()
+    """The directions that deliver nothing, as (sender, receiver)."""
 
 
 class NaiveStep(NamedTuple):
@@ -137,6 +149,7 @@ class Model:
         moves += self.losses_and_duplicates(state)
         moves += self.crashes(state)
         moves += self.partitions(state)
+        moves += self.cuts(state)
         return moves
 
     def own_moves(self, state: State) -> list[NaiveStep]:
@@ -197,7 +210,7 @@ class Model:
             if not offered and not is_for_later and self.network_of(letter) != "set":
                 yield self.move(state, received, "delivery", letter.to)
         for call in self.distinct_calls(state):
-            if not self.connected(state, call.caller, call.callee):
+            if not self.can_travel(state, call):
                 continue
             if call.where == "asked" and call.callee in self.up(state) and self.is_idle(state, call.callee):
                 letter = Letter(call.caller, call.callee, call.note)
@@ -247,7 +260,7 @@ class Model:
                     if is_changed or (is_noted and is_step):
                         yield letter.to, letter.sender
         for call in state.calls:
-            if not self.connected(state, call.caller, call.callee):
+            if not self.can_travel(state, call):
                 continue
             if (
                 call.where == "answered"
@@ -480,14 +493,20 @@ class Model:
                     split = self.spend(state._replace(cut=frozenset(side)), "partitions")
                     yield self.move(state, split, "partition", "", is_fault=True)
 
+    def cuts(self, state: State) -> Iterator[NaiveStep]:
+        for sender, to in product(self.names, repeat=2):
+            is_struck = self.strikes("cuts", self.node_words(sender) | self.node_words(to))
+            if self.has(state, "cuts") and is_struck and sender != to and (sender, to) not in state.severed:
+                after = self.spend(state._replace(severed=state.severed | {(sender, to)}), "cuts")
+                yield self.move(state, after, "cut", "", is_fault=True)
+
     def heals(self, state: State) -> Iterator[NaiveStep]:
-        if not state.cut:
-            return
-        healed = state._replace(cut=frozenset())
-        if self.budgets["heals"] is None:
-            yield self.move(state, healed, "heal", "", is_repair=True)
-        elif self.has(state, "heals"):
-            yield self.move(state, self.spend(healed, "heals"), "heal", "", is_repair=True)
+        whole = [state._replace(cut=frozenset())] if state.cut else []
+        for healed in whole + [state._replace(severed=state.severed - {one}) for one in state.severed]:
+            if self.budgets["heals"] is None:
+                yield self.move(state, healed, "heal", "", is_repair=True)
+            elif self.has(state, "heals"):
+                yield self.move(state, self.spend(healed, "heals"), "heal", "", is_repair=True)
 
     # Taking a step.
 
@@ -756,8 +775,14 @@ class Model:
     def up(self, state: State) -> list[str]:
         return [name for name, actor in zip(self.names, state.actors, strict=True) if actor.up]
 
-    def connected(self, state: State, one: str, other: str) -> bool:
-        return (one in state.cut) == (other in state.cut)
+    def connected(self, state: State, sender: str, to: str) -> bool:
+        return (sender in state.cut) == (to in state.cut) and (sender, to) not in state.severed
+
+    def can_travel(self, state: State, call: Call) -> bool:
+        """Whether the request of a call can reach the callee, or its answer the caller."""
+        if call.where == "answered":
+            return self.connected(state, call.callee, call.caller)
+        return self.connected(state, call.caller, call.callee)
 
     def has(self, state: State, kind: str) -> bool:
         return state.left[KINDS.index(kind)] > 0

@@ -389,7 +389,9 @@ def _deeds(draw: Any, memory: int | None, is_reaction: bool) -> Deed:
 def _faults(draw: Any, has_hub: bool) -> Faults:
     kinds = draw(
         st.sets(
-            st.sampled_from(["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions"]),
+            st.sampled_from(
+                ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions", "cuts"]
+            ),
             max_size=2,
         )
     )

@@ -33,6 +33,7 @@ faults = st.sampled_from(
         Faults(crashes=at_most(1)),
         Faults(crashes=at_most(1), restarts=at_most(1)),
         Faults(partitions=at_most(1)),
+        Faults(cuts=1),
     ]
 )
 

@@ -44,6 +44,7 @@ def seen(case: Case, world: World) -> State:
         ledger,
         world.start,
         world.cells,
+        world.cut_links,
     )
 
 
@@ -102,6 +103,7 @@ def test_every_state_has_the_same_steps(case):
 
 
 splits_and_crashes = [Faults(), Faults(partitions=1), Faults(crashes=1), Faults(crashes=1, partitions=1)]
+splits_and_crashes += [Faults(cuts=1), Faults(cuts=2, heals=1)]
 
 
 @tried(15, 30, case=cases(timeouts=st.just(Timeouts.LATE), faults=st.sampled_from(splits_and_crashes)))

@@ -121,6 +121,7 @@ MODELS: list[tuple[str, dict[str, Any], Faults, Network, Timing]] = [
         "as-noted",
         {"participants": 1},
         Faults(partitions=1),
+        Faults(cuts=1),
         Network.FIFO,
         Timing("1..2s", timeouts={"participant": "5s", "coordinator": "3..4s"}),
     ),

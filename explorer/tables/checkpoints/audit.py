@@ -20,6 +20,7 @@ from everyway.explorer.tables.search import MAX_BLOCK, TableSearch
 from everyway.explorer.tables.transitions import SPARSE, TransitionTables
 from everyway.explorer.tables.worker import Tally
 from everyway.invariants.property import PropertyKind
+from everyway.language.faults import without_unused_kinds
 
 MAX_AUDITED_STATES = 200_000
 """In a larger search, about this many states are expanded again, in blocks spread over all states."""
@@ -40,7 +41,9 @@ class TableDigest:
         for number, entries in enumerate([model.move_list, *(part.values for part in model.parts)]):
             running = self._hashes.setdefault(number, hashlib.blake2b(digest_size=16))
             for some in slices(len(entries), _BLOCK, self._counts.get(number, 0)):
-                if number:
+                if number and model.parts[number - 1].name == "faults left":
+                    running.update(b"".join(map(fingerprint, map(without_unused_kinds, entries[some]))))
+                elif number:
                     running.update(b"".join(map(fingerprint, entries[some])))
                 else:  # not the action: its wording may change
                     moves = ([*move.changes, *move.puts, move.then, move.is_cut] for move in entries[some])

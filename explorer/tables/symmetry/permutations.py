@@ -163,6 +163,8 @@ class Permutations:
             return back.get(part, part), under
         if part == tables.partition:
             return part, partial(self.renamed_side, names=names)
+        if part == tables.cut_links:
+            return part, under
         if part in tables.observers:
             name = tables.system.roster.observers[tables.observers.index(part)]
             return part, partial(under, owner=name)
@@ -225,6 +227,7 @@ class Permutations:
             up=tuple([parts.up[i] for i in order]),
             mailboxes=mailboxes,
             cut_off=self.renamed_side(parts.cut_off, names),
+            cut_links=rename_nodes(parts.cut_links, names),
             memory=tuple(
                 [of(m, names, name) for name, m in zip(parts.roster.observers, parts.memory, strict=True)]
             ),

@@ -1,0 +1,27 @@
+"""The faults that random cases draw rarely, in every case: each engine agrees with the naive semantics."""
+
+from generated_systems import SMALL, cases
+from hypothesis import strategies as st
+from naive import Model, Space
+from random_cases import tried
+from test_the_language_against_naive_semantics import assert_same_steps
+
+from everyway import Faults, check
+
+BUDGETS = [
+    Faults(cuts=1),
+    Faults(cuts=2, heals=0),
+    Faults(cuts="1:A", partitions=1, heals=1),
+    Faults(cuts="1:B", crashes="1:B", restarts=1),
+]
+
+
+@tried(6, 40, case=cases(faults=st.sampled_from(BUDGETS)))
+def test_all_engines_have_the_states_and_steps_of_the_naive_semantics(case):
+    assert_same_steps(case, max_states=40)
+    if not check(case.system(), [], deadlock=False, limits=SMALL).is_complete:
+        return
+    space = Space(Model(case))
+    for engine in ("auto", "diagrams"):
+        counts = check(case.system(), [], deadlock=False, engine=engine).statistics
+        assert (counts.states, counts.transitions) == (len(space.depths), space.transitions), engine
