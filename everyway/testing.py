@@ -288,14 +288,16 @@ def assert_explained(
     *logs: Path | str,
     names: Mapping[str, str] | None = None,
     max_seconds: Duration = 60.0,
+    fields: Mapping[str, str] | None = None,
 ) -> LogReport:
     """Assert that some run of a protocol matches the logs of a real system, and return the result.
 
     Args:
         protocol: the protocol, or its class for the default parameters.
-        logs: files of JSON lines or OpenTelemetry spans; ``docs/logs.md`` describes them.
+        logs: files or folders; ``docs/logs.md`` describes their formats.
         names: maps names in the logs to node names, where they differ.
         max_seconds: the time limit.
+        fields: maps keys, such as ``event``, to their paths in the records, as ``--field`` does.
 
     Raises:
         CounterexampleFound: if no run matches the logs, or time ran out.
@@ -309,6 +311,7 @@ def assert_explained(
             protocol() if isinstance(protocol, type) else protocol,
             logs,
             names=names,
+            fields=fields,
             max_seconds=parse_duration(max_seconds, "max_seconds"),
         )
     except EverywayError as error:

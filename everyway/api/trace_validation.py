@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
 from pathlib import Path
-from typing import Any
 
 from attrs import evolve, field, frozen
 
@@ -20,12 +20,15 @@ from everyway.explorer.implementations.log_search import Line, LogSearch, Obstac
 from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
 from everyway.language.handler import handlers_of, message_types
+from everyway.language.plain import plain
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 from everyway.support.quantity import Duration, parse_duration
 
-from .logs.records import CUT_OFF, read_records
+from .logs.fields import apply_fields
+from .logs.memory import InputBudget, refusing_large_input, while_memory_lasts
+from .logs.records import CUT_OFF, RecordReader
 from .logs.sources import read_sources
-from .logs.steps import StepReader, apply_fields, node_names
+from .logs.steps import StepReader, node_names
 from .report import Report
 
 MAX_QUOTED_CHARS = 160
@@ -39,6 +42,8 @@ GRACE_SECONDS = 0.5
 """Time after the limit in which the best partial run may still be extended."""
 MAX_ADDED_NODES = 30
 """Maximum increase of a size parameter to fit the nodes in the logs."""
+STEP_BYTES = 3_000
+"""A low estimate of the memory that the search needs for each line."""
 
 
 class _ResumedSystem(System):
@@ -164,6 +169,10 @@ class LogReport:
 
 
 @reduced_gc()
+@refusing_large_input(
+    "the log",
+    "Remove the lines that are not steps, for example with grep, or check only the start of the run.",
+)
 def explain_logs(
     protocol: Protocol,
     paths: Iterable[Path | str],
@@ -184,24 +193,28 @@ def explain_logs(
         names: maps names in the logs to nodes. A name that maps to an empty string is omitted.
         network: the kind of network; by default the protocol's.
         max_seconds: the time limit of the search.
-        fields: maps standard keys, such as ``event``, to dotted paths in the records.
+        fields: maps standard keys, such as ``event``, to dotted paths in the records; ``record`` to the path of the
+            records within an export.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
-        UsageError: if a log cannot be read, or names nodes that the protocol does not have.
+        UsageError: if a log cannot be read, does not fit into memory, or names nodes that the protocol does not have.
     """
     max_seconds = parse_duration(max_seconds, "max_seconds")
     deadline = time.monotonic() + max_seconds
-    spans: set[Any] = set()
-    records = [one for file, text in read_sources(paths) for one in read_records(text, file, spans)]
+    parser = RecordReader((fields or {}).get("record", ""))
+    parsed = (one for file, text in read_sources(paths) for one in parser.read(text, file))
+    records = list(while_memory_lasts(parsed))
     if not records:
         raise UsageError("the logs are empty. Check the paths, and that the nodes flush their logs.")
-    apply_fields(records, fields or {})
+    records = list(apply_fields(records, fields or {}))
     logged_names = {str(name) for one in records for name in (*node_names(one), one.values.get("from") or "")}
     protocol = _with_nodes(protocol, {(names or {}).get(name, name) for name in logged_names} - {""})
     reader = StepReader(System(protocol, network=network), names or {})
     logs = reader.lines(records)
-    raised = _with_raised_bounds(protocol, sum(map(len, logs.values())))
+    total = sum(map(len, logs.values()))
+    InputBudget().add(STEP_BYTES * total)
+    raised = _with_raised_bounds(protocol, total)
     crashes = any(line.is_crash for lines in logs.values() for line in lines)
     attempts = [(protocol, 0)] if raised == protocol else [(protocol, 0), (raised, 0)]
     attempts += [(raised, lost) for lost in range(1, MAX_LOST_STEPS + 1) if crashes]
@@ -228,9 +241,15 @@ def explain_logs(
         return decisive[0], Outcome.UNKNOWN if any(one.gave_up for one in decisive) else Outcome.VIOLATED
 
     search, outcome = search_all(logs)
+    if outcome is Outcome.VIOLATED and any(line.uninterpreted for lines in logs.values() for line in lines):
+        # The violation stands only if it also occurs when the values that could not be interpreted match anything.
+        logs = _lenient(logs)
+        search, outcome = search_all(logs)
+        if search.is_explained:
+            reader.unreadable += _describe_uninterpreted(search.uninterpreted())
     obstacle = search.obstacle()
     if obstacle is not None and outcome is Outcome.VIOLATED and not (reader.doubts or reader.unreadable):
-        if any(search_all(other)[1] is not Outcome.VIOLATED for other in reader.other_orders):
+        if any(search_all(_lenient(other))[1] is not Outcome.VIOLATED for other in reader.other_orders):
             reader.doubts.append("the times allow another order of the lines, which may be a correct run")
         elif CUT_OFF in reader.left_out and obstacle.is_waiting:
             lost, seconds = reader.left_out[CUT_OFF], deadline - time.monotonic()
@@ -273,6 +292,20 @@ def explain_logs(
         dict(reader.left_out),
         reader,
     )
+
+
+def _lenient(logs: Mapping[NodeId, list[Line]]) -> dict[NodeId, list[Line]]:
+    return {node: [evolve(line, is_lenient=True) for line in lines] for node, lines in logs.items()}
+
+
+def _describe_uninterpreted(lines: Iterable[Line]) -> list[str]:
+    """Say which values of some lines could not be interpreted. The result is never empty."""
+    return [
+        f"{line.place}: cannot interpret {json.dumps(logged, ensure_ascii=False):.60} as {name}; the model has "
+        f"values such as {json.dumps(str(value) if name == 'state' else plain(value), ensure_ascii=False):.60}"
+        for line in sorted(lines, key=lambda line: line.when)
+        for name, (logged, value) in line.uninterpreted.items()
+    ] or ["some values could not be interpreted"]
 
 
 def _with_nodes(protocol: Protocol, names: set[NodeId]) -> Protocol:

@@ -28,6 +28,7 @@ from attrs import evolve, field, frozen
 from everyway.language import (
     FAULT_KINDS,
     Action,
+    Envelope,
     Faults,
     Kind,
     Network,
@@ -40,8 +41,10 @@ from everyway.language import (
     World,
 )
 from everyway.language.handler import Occasion, handlers_for, handlers_of
-from everyway.language.plain import agrees, alike, plain_fields
+from everyway.language.plain import plain_fields
 from everyway.support.naming import enumerated, shown, spaced
+
+from .comparison import Agreement, Comparison
 
 LOCAL_KINDS = frozenset({Kind.TIMEOUT, Kind.CHOICE, Kind.RESTART, Kind.CRASH})
 """The kinds of steps that depend on nothing but the node's own state."""
@@ -72,6 +75,11 @@ class Line:
     place: str = ""
     """The file and the line."""
     text: str = ""
+    comparison: Comparison = field(factory=Comparison, repr=False)
+    is_lenient: bool = False
+    """Whether a value that cannot be interpreted matches anything, rather than nothing."""
+    uninterpreted: dict[str, tuple[Any, Any]] = field(factory=dict, init=False, repr=False)
+    """The values that could not be interpreted so far, by name, each with a value of the model."""
     _state_mismatches: dict[int, tuple[Node, str]] = field(factory=dict, init=False, repr=False)
     """Cached state mismatches by ``id`` of the node state. The state is stored so that its id is not reused."""
 
@@ -92,7 +100,9 @@ class Line:
             and (self.sender is None or (envelope is not None and envelope.sender == self.sender))
             and (self.about is None or action.about == self.about)
             and all(
-                envelope is not None and agrees(logged, getattr(envelope.message, name, _MISSING))
+                envelope is not None
+                and hasattr(envelope.message, name)
+                and self._agrees(name, logged, getattr(envelope.message, name))
                 for name, logged in self.content.items()
             )
         )
@@ -103,22 +113,47 @@ class Line:
             return "the line has a different input"
         if self.handlers is not None and action.handler not in self.handlers:
             return f"the line names {enumerated(sorted(map(spaced, self.handlers)))}"
-        left = list(action.sent)
-        for to, logged in self.sends:
-            found = next((one for one in left if to in (None, one.to) and agrees(logged, one.message)), None)
-            if found is None:
-                return f"it sends {enumerated([f'{one.message} to {one.to}' for one in action.sent]) or 'nothing'}"
-            left.remove(found)
+        if self.sends and not self._are_among(action.sent):
+            return (
+                f"it sends {enumerated([f'{one.message} to {one.to}' for one in action.sent]) or 'nothing'}"
+            )
         if id(after) not in self._state_mismatches:
             self._state_mismatches[id(after)] = after, self._state_mismatch(after)
         return self._state_mismatches[id(after)][1]
 
+    def _agrees(self, name: str, logged: Any, value: Any) -> bool:
+        return self._decide(self.comparison.compare(logged, value), name, logged, value)
+
+    def _decide(self, agreement: Agreement, name: str, logged: Any, value: Any) -> bool:
+        if agreement is None:
+            self.uninterpreted.setdefault(name, (logged, value))
+        return self.is_lenient if agreement is None else agreement
+
+    def _are_among(self, sent: Sequence[Envelope]) -> bool:
+        """Return whether each logged message is a different one of those sent: a bipartite matching (Kuhn)."""
+        owners: dict[int, int] = {}
+
+        def assign(i: int, tried: set[int]) -> bool:
+            to, logged = self.sends[i]
+            for k, one in enumerate(sent):
+                if k not in tried and to in (None, one.to) and self._agrees("sends", logged, one.message):
+                    tried.add(k)
+                    if k not in owners or assign(owners[k], tried):
+                        owners[k] = i
+                        return True
+            return False
+
+        return all(assign(i, set()) for i in range(len(self.sends)))
+
     def _state_mismatch(self, after: Node) -> str:
         if isinstance(self.state, str):
-            return "" if alike(self.state, str(after)) else f"its state becomes {after}, not {self.state}"
+            agrees = self._decide(
+                self.comparison.compare_label(self.state, after), "state", self.state, after
+            )
+            return "" if agrees else f"its state becomes {after}, not {self.state}"
         for name, logged in self.state.items():
-            value = getattr(after, name, _MISSING)
-            if not agrees(logged, value):
+            value = getattr(after, name)
+            if not self._agrees(name, logged, value):
                 return f"{name} would be {shown(value)}, not {logged}"
         return ""
 
@@ -127,10 +162,21 @@ class Line:
         if action.envelope is None or self.sender is None or self.messages is None:
             return False
         message = action.envelope.message
-        return attrs.has(type(message)) and len(self.messages) == 1 and plain_fields(message) == self.content
-
-
-_MISSING = object()
+        if not attrs.has(type(message)) or len(self.messages) != 1:
+            return False
+        fields = plain_fields(message)
+        # A printed object may omit fields, but a printed scalar describes only one value.
+        return fields == self.content or (
+            fields.keys() == self.content.keys()
+            and all(
+                fields[name] == logged
+                or (
+                    not isinstance(fields[name], (dict, list))
+                    and self.comparison.compare(logged, getattr(message, name))
+                )
+                for name, logged in self.content.items()
+            )
+        )
 
 
 @frozen(cache_hash=True)
@@ -464,6 +510,22 @@ class LogSearch:
         while trail is not None:
             trail, move = trail
             found += [action for action, _ in move.steps if action.handler and not move.explains]
+        return found[::-1]
+
+    def uninterpreted(self) -> list[Line]:
+        """Return the lines that match their steps in the best run only leniently, with the values concerned."""
+        assert self._best is not None
+        state, trail, _ = self._best
+        at, found = list(state.at), []
+        while trail is not None:
+            trail, move = trail
+            at[move.node] -= move.explains
+            if move.explains and (line := self.logs[move.node][at[move.node]]).uninterpreted:
+                if move.steps and not move.steps[-1][0].crashed:
+                    action, world = move.steps[-1]
+                    line = evolve(line)  # without the values that other steps left uninterpreted
+                    line.mismatch(action, world[line.node])
+                found += [line] if line.uninterpreted else []
         return found[::-1]
 
     def obstacle(self) -> Obstacle | None:

@@ -5,9 +5,22 @@ import io
 import json
 import logging
 import random
-from datetime import UTC, datetime, timedelta
 
 import pytest
+from logged_runs import (
+    CORRECT,
+    FAULTY,
+    flat,
+    json_lines,
+    outcome_of,
+    save,
+    stamp,
+    timed,
+    with_loguru,
+    with_structlog,
+    without,
+    wrap,
+)
 from typer.testing import CliRunner
 
 from everyway import Outcome, UsageError
@@ -15,22 +28,7 @@ from everyway.api.trace_validation import explain_logs
 from everyway.cli.program import app
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
-
-def receive(node, message, sender, phase):
-    return {"node": node, "event": "receive", "message": message, "from": sender, "state": {"phase": phase}}
-
-
-CORRECT = [
-    {"node": "C", "event": "ask_for_votes", "state": {"phase": "waiting"}},
-    receive("P1", "prepare", "C", "prepared"),
-    receive("P2", "prepare", "C", "prepared"),
-    receive("C", "yes", "P1", "waiting"),
-    receive("C", "yes", "P2", "committed"),
-    receive("P1", "commit", "C", "committed"),
-    receive("P2", "commit", "C", "committed"),
-]
-FAULTY = [*CORRECT[:-1], receive("P2", "commit", "C", "aborted")]
-FORMATS = {}
+FORMATS = {"json_lines": json_lines}
 
 
 def log_format(write):
@@ -43,50 +41,7 @@ def explain(*arguments, stdin=None):
     return CliRunner().invoke(app, ["explain", "2pc", *map(str, arguments)], input=stdin)
 
 
-def save(content, folder):
-    for name, data in (content if isinstance(content, dict) else {"run.log": content}).items():
-        (folder / name).write_bytes(data.encode() if isinstance(data, str) else data)
-    return folder
-
-
-def stamp(seconds):
-    return (datetime(2025, 3, 1, tzinfo=UTC) + timedelta(seconds=seconds)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-
-
-def without(step, *keys):
-    return {key: value for key, value in step.items() if key not in keys}
-
-
-def flat(step):
-    return without(step, "state") | {f"state.{key}": value for key, value in step["state"].items()}
-
-
-def timed(steps, per_second=1):
-    return [step | {"time": stamp(index // per_second)} for index, step in enumerate(steps)]
-
-
-@log_format
-def json_lines(steps):
-    return "".join(json.dumps(step) + "\n" for step in steps)
-
-
-def wrap(steps, wrapper):
-    return "".join(wrapper(json.dumps(step), index) + "\n" for index, step in enumerate(steps))
-
-
 # Python's logging libraries
-
-
-def with_structlog(steps, renderer):
-    import structlog
-
-    out = io.StringIO()
-    processors = [structlog.processors.add_log_level, structlog.processors.TimeStamper("iso"), renderer]
-    logger = structlog.wrap_logger(structlog.PrintLogger(out), processors)
-    logger.info("listening", port=8080)
-    for step in steps:
-        logger.info(step["event"], **without(step, "event"))
-    return out.getvalue()
 
 
 @log_format
@@ -170,16 +125,6 @@ def ecs_logging(steps):
             for step in steps
         ],
     )
-
-
-def with_loguru(calls):
-    logger, out = pytest.importorskip("loguru").logger, io.StringIO()
-    sink = logger.add(out, serialize=True)
-    logger.info("listening on 8080")
-    for message, extra in calls:
-        logger.bind(**extra).info(message)
-    logger.remove(sink)
-    return out.getvalue()
 
 
 @log_format
@@ -438,10 +383,6 @@ def test_a_correct_run_is_explained_and_a_faulty_run_is_not(name, tmp_path):
     for steps, expected in ((CORRECT, (Outcome.HOLDS, 7, 7)), (FAULTY, (Outcome.VIOLATED, 6, 7))):
         report = explain_logs(TwoPhaseCommit(), [save(FORMATS[name](steps), tmp_path)])
         assert (report.outcome, report.explained, report.lines) == expected
-
-
-def outcome_of(content, folder, **options):
-    return explain_logs(TwoPhaseCommit(), [save(content, folder)], **options).outcome
 
 
 def test_standard_input_and_show_steps():

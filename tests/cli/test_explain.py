@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import gzip
 import json
 import re
 import zlib
@@ -89,3 +90,14 @@ def test_model_parameters_can_be_mixed_with_log_files(everyway, logs):
     result = everyway("explain", "2pc", "--participants", "3", *logs)
     assert result.exit_code == 0, result.output
     assert "2pc, 3 participants" in result.stdout
+
+
+@pytest.mark.parametrize(
+    "command", [("explain", "2pc"), ("history", "--object", "register")], ids=lambda one: one[0]
+)
+@pytest.mark.parametrize("compress", [bytes, gzip.compress])
+def test_input_that_exceeds_the_memory_is_refused(everyway, command, compress, tmp_path, monkeypatch):
+    monkeypatch.setattr("everyway.api.logs.memory.available_memory", lambda: 20 << 20)
+    (tmp_path / "run.log").write_bytes(compress(b"a line\n" * 100_000))
+    complaint = everyway.complaint(*command, str(tmp_path / "run.log"))
+    assert "is too large for the available memory (20.0 MiB)" in complaint

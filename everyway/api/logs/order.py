@@ -34,7 +34,7 @@ def order_records(by_node: Mapping[str, Sequence[Record]]) -> dict[str, Order]:
         parts = [own[file] for own in files.values() if file in own]
         # Clocks of different nodes are compared only if no node's own clock shows a direction.
         trends[file] = set().union(*map(_trend, parts)) or _trend(
-            sorted(itertools.chain(*parts), key=lambda record: record.number)
+            sorted(itertools.chain(*parts), key=lambda record: record.position)
         )
     return {node: _order(own, trends) for node, own in files.items()}
 
@@ -48,7 +48,7 @@ def _order(files: Mapping[str, list[Record]], trends: Mapping[str, set[bool]]) -
         is_unordered = all(line.is_unordered for line in lines)
         has_uncertain_ties |= is_unordered or True not in trends[file]
         if is_unordered:
-            lines = sorted(lines, key=_time)
+            lines = sorted(lines[::-1] if trends[file] == {False} else lines, key=_time)
         elif trends[file] == {False}:
             lines = lines[::-1]
         elif False in _trend(lines):
@@ -66,7 +66,7 @@ def _order(files: Mapping[str, list[Record]], trends: Mapping[str, set[bool]]) -
                     doubt = f"{other.place}: repeats {one.place}; remove the overlap of the files"
         elif len(set(map(_rotation, files))) < len(files):
             doubt = f"{ordered[0].file}: a node's steps are in several files without times; the given order was used"
-    is_reversed = any(trends[file] == {False} for file in files)
+    is_reversed = any(trends[file] == {False} and not files[file][0].is_unordered for file in files)
     as_written = [record for file in by_age for record in files[file]] if is_reversed else ordered
     return Order(ordered, (_reverse_ties(ordered) if has_uncertain_ties else ordered, as_written), doubt)
 

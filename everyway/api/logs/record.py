@@ -10,7 +10,8 @@ from typing import Any
 
 from attrs import define
 
-TIME_KEYS = ("time", "timestamp", "@timestamp", "ts", "at", "asctime")
+KEYS = ("node", "event", "name", "message", "from", "about", "sends", "state")
+TIME_KEYS = ("time", "timestamp", "@timestamp", "ts", "at", "instant", "timemillis", "asctime")
 
 
 @define
@@ -29,11 +30,38 @@ class Record:
     """Whether only its time, and not its position in the file, determines its order."""
     problem: str = ""
     """Why the line could not be parsed; ``values["msg"]`` is then its text."""
+    entry: tuple[int, ...] = ()
+    """Its position, if several records start on its line or lie within one export."""
+    route: tuple[str, ...] = ()
+    """The keys that lead to it within an export."""
+    parents: tuple[Any, ...] = ()
+    """The objects around it, innermost first, which ``--field`` can still read."""
 
     @property
     def place(self) -> str:
         """The file and line, for messages."""
-        return f"{self.file}, line {self.number}"
+        entry = f", entry {'.'.join(map(str, self.entry))}" if self.entry else ""
+        return f"{self.file}, line {self.number}{entry}"
+
+    @property
+    def position(self) -> tuple[int, ...]:
+        """A sort key for the order within its file."""
+        return self.number, *self.entry
+
+    def assign(self, values: dict[str, Any]) -> None:
+        """Set the values, and take the time and the service's name from them. A log service's time has precedence."""
+        self.values, self.sources = values, (*_service_names(values.get("service")), *self.sources)
+        if not self.is_unordered:
+            times = (parse_time(values[key]) for key in TIME_KEYS if key in values)
+            self.time = next((time for time in times if time is not None), self.time)
+
+
+def _service_names(service: Any) -> tuple[str, ...]:
+    """Return the names in a ``service`` value, such as ECS's ``service.node.name`` and ``service.name``."""
+    if isinstance(service, dict):
+        service = nest_keys(service)
+        return *_service_names(service.get("node")), *_service_names(service.get("name"))
+    return (service,) if isinstance(service, str) and service else ()
 
 
 def nest_keys(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -54,6 +82,14 @@ def nest_keys(values: Mapping[str, Any]) -> dict[str, Any]:
 
 def parse_time(value: Any) -> int | None:
     """Return a number of seconds or an ISO 8601 time in nanoseconds; None for other values."""
+    if isinstance(value, dict):  # log4j2's instant, or a timestamp of protobuf
+        parts = (
+            value.get("epochSecond", value.get("seconds")),
+            value.get("nanoOfSecond", value.get("nanos", 0)),
+        )
+        return (
+            parts[0] * 10**9 + parts[1] if all(type(part) is int and part < 1e30 for part in parts) else None
+        )
     if isinstance(value, str):
         if re.fullmatch(r"\d{1,30}(\.\d+)?", value):
             return parse_time(float(value) if "." in value else int(value))
@@ -67,3 +103,11 @@ def parse_time(value: Any) -> int | None:
     if type(value) in (int, float) and abs(value) < 1e30 and math.isfinite(value):
         return int(value * 10**9)
     return None
+
+
+def parse_epoch(value: Any) -> int | None:
+    """Like ``parse_time``, for a log service: a number counts seconds, or a smaller unit, since 1970."""
+    time = parse_time(value)
+    while time is not None and time > 10**20 and not (isinstance(value, str) and ":" in value):
+        time //= 1000
+    return time

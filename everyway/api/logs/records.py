@@ -1,206 +1,237 @@
-"""Splits text into records: JSON in any layout, logfmt, and the wrappers of log collectors."""
+"""Splits text into records, and takes them out of the wrappers of container runtimes and log services."""
 
 from __future__ import annotations
 
-import ast
-import json
+import csv
+import io
 import re
-import warnings
 from collections.abc import Iterator
 from typing import Any
 
-from attrs import define, field
+from attrs import evolve
 
 from everyway.language import UsageError
 
+from .layouts import FIRST_KEYS, LAYOUTS, Layout, decompress_subscription, flatten, has_event
 from .otel import is_telemetry, read_telemetry
-from .record import TIME_KEYS, Record, nest_keys, parse_time
+from .paths import look_up, pairs_as_object, parse_path, select
+from .record import Record, parse_epoch, parse_time
+from .text import MAX_NESTING, MAX_VALUE_CHARS, decode_json, exceeds_limits, parse_line, parse_literal
 
-MAX_VALUE_CHARS = 1_000_000
-MAX_NESTING = 100
 DOCKER_CHUNK_BYTES = 16_384
 """Docker splits longer lines."""
+MAX_ROUTE = 30
+"""The number of keys on the way to a record after which no further wrapper is removed."""
 CUT_OFF = "cut-off last line"
-_DECODE = json.JSONDecoder(strict=False).raw_decode
 _START = re.compile(r"[^\s,\]]")
-_JSON_START = re.compile(r'\{\s*"|\[\s*(?=\{)')
+_JSON_START = re.compile(r'\{\s*"|\[\s*(?=\{|"\{|\[\s*\{)')
+_INSIGHTS_ROW = re.compile(r'\[\s*\{\s*"field"\s*:\s*"[^"]*"\s*,\s*"value"')
+_QUOTED_LINE = re.compile(r'"(?=[^"\n]*[{=])(?:[^"\\\n]|\\.)*+"(?= *(?:[,\]\n]|$))')
+"""A line as a JSON string, as ``jq`` and ``aws --query`` extract it."""
 _COLOUR = re.compile(r"\x1b\[[\d;]*m")
-_PREFIX = re.compile(r"(?:([\w.-]+) +\| ?)?(?:(\d{4}-\d\d-\d\dT\S+) (?:(std(?:out|err)) ([FP]) )?)?")
-_WORD = re.compile(r"(?!(?:true|false|null|True|False|None)$)[A-Za-z_][\w.-]*")
-_PAIR = re.compile(r"""(?<!\S)([\w.@-]+)=("(?:[^"\\]|\\.)*"|'[^']*'|\{[^=]*\}|\S*)""")
-CONTAINERS = ("extra", "metadata", "fields", "@fields", "payload", "jsonpayload")
-"""Keys under which loggers nest the caller's values."""
+_PREFIX = re.compile(
+    r"(?:([\w.-]+) +\| ?)?"  # Docker Compose
+    r"(?:(\d{4}-\d\d-\d\dT\S+) (?:(std(?:out|err)) ([FP]) "  # CRI
+    r'|\{((?:\w+="(?:[^"\\]|\\.)*+",? ?)*+)\} +(?=\S))?)?'  # logcli
+)
+_CSV_HEADER = re.compile(r'(?:sep=.\n)?("?[\w@. ]+"?(?:([,;\t])"?[\w@. /-]*"?)++)\n')
+_CSV_COLUMNS = re.compile(
+    r'(?:^|[,;\t])"?(?:event|@?message|line|textPayload|jsonPayload\.\w+)"?(?:$|[,;\t])', re.I
+)
 
 
-@define
-class _Context:
-    """What the parser remembers between lines."""
+class RecordReader:
+    """Reads the records of several files.
 
-    seen_spans: set[Any]
-    partial: dict[str, tuple[int, str]] = field(factory=dict)
-    """For each stream, the line number and text so far of a line that the container runtime has split."""
+    Args:
+        path: where the records lie within the files' objects, if not in a known layout.
+    """
 
-    def join(self, stream: str, text: str, record: Record) -> str:
-        """Return the text with the earlier parts of its line, and point the record at the first part."""
-        record.number, before = self.partial.pop(stream, (record.number, ""))
+    def __init__(self, path: str = "") -> None:
+        self._own = Layout(path, time="") if path else None
+        self._seen: set[Any] = set()
+        """The identifiers of spans and exported entries."""
+        self._partial: dict[Any, tuple[Record, str]] = {}
+        """For each stream, the first record and the text so far of a line that the container runtime has split."""
+
+    def read(self, text: str, file: str) -> Iterator[Record]:
+        """Yield the records of a file; unparsable lines become records with a ``problem``.
+
+        Raises ``UsageError`` for a malformed export.
+        """
+        text = _COLOUR.sub("", text)
+        header = _CSV_HEADER.match(text, 0, 10_000)
+        if header and _CSV_COLUMNS.search(header[1]):
+            yield from self._read_csv(text[header.start(1) :], header[2], file)
+        else:
+            yield from self._read_values(text, file)
+        while self._partial:
+            record, line = self._partial.pop(next(iter(self._partial)))
+            yield from self._read_line(line, record)
+
+    def _read_csv(self, text: str, delimiter: str, file: str) -> Iterator[Record]:
+        rows = csv.reader(io.StringIO(text), delimiter=delimiter)
+        columns, number = [name.strip() for name in next(rows)], 2
+        try:
+            for row in rows:
+                record, number = Record({}, file, number), rows.line_num + 1
+                if len(row) > len(columns) or 0 < len(row) < len(columns):
+                    yield evolve(record, values={"msg": " ".join(row)}, problem="not a row of the table")
+                elif row != columns and any(row):
+                    values = {name: cell for name, cell in zip(columns, row, strict=True) if cell}
+                    yield from self._unwrap(values, record)
+        except csv.Error as error:
+            raise UsageError(f"{file}, line {number}: cannot read this CSV ({error}). Export JSON.") from None
+
+    def _read_values(self, text: str, file: str) -> Iterator[Record]:
+        position, number, counted, entry = 0, 1, 0, 0
+        while start := _START.search(text, position):
+            position = start.start()
+            newlines, counted = text.count("\n", counted, position), position
+            number, entry = number + newlines, 1 if newlines else entry + 1
+            record = Record({}, file, number, entry=(entry,) if entry > 1 else ())
+            if opening := _JSON_START.match(text, position):
+                if opening[0][0] == "[" and not _INSIGHTS_ROW.match(text, position):
+                    position, entry = opening.end(), entry - 1  # the elements of an array are read one by one
+                    continue
+                try:
+                    values, end = decode_json(text, position)
+                except (ValueError, RecursionError):
+                    pass
+                else:
+                    _check_limits(values, end - position, record)
+                    yield from self._read_entry(pairs_as_object(values), record)
+                    position = end
+                    continue
+            elif quoted := _QUOTED_LINE.match(text, position):
+                yield from self._read_entry(parse_literal(quoted[0]), record)
+                position = quoted.end()
+                continue
+            end = text.find("\n", position)
+            line = text[position:] if end < 0 else text[position:end]
+            position += len(line)
+            is_open = end < 0 and _JSON_START.search(line) and line.count("{") > line.count("}")
+            if is_open and len(re.findall(r'"event\\*"', line, re.I)) < 2:  # else a whole export is cut off
+                yield evolve(record, problem=CUT_OFF)
+            else:
+                yield from self._read_line(line, record)
+
+    def _join(self, stream: str, text: str, record: Record) -> tuple[Any, str]:
+        """Return a stream's key, and the text with the earlier parts of its line. The record moves to the first."""
+        key = stream, record.sources
+        first, before = self._partial.pop(key, (record, ""))
+        record.number, record.entry = first.number, first.entry
         if len(before) > 10 * MAX_VALUE_CHARS:
             raise UsageError(f"{record.place}: a split line is longer than 10 MB. Remove it.")
-        return before + text
+        return key, before + text
 
-
-def read_records(text: str, file: str, seen_spans: set[Any]) -> Iterator[Record]:
-    """Yield the records of a file; unparsable lines become records with a ``problem``.
-
-    Raises ``UsageError`` for a malformed OpenTelemetry export.
-    """
-    text = _COLOUR.sub("", text)
-    position, number, counted = 0, 1, 0
-    context = _Context(seen_spans)
-    while start := _START.search(text, position):
-        position = start.start()
-        number, counted = number + text.count("\n", counted, position), position
-        opening = _JSON_START.match(text, position)
-        if opening and opening[0][0] == "[":  # the elements of an array are read one by one
-            position = opening.end()
-            continue
-        if opening:
-            try:
-                values, end = _DECODE(text, position)
-            except (ValueError, RecursionError):
-                pass
-            else:
-                yield from _unwrap(values, end - position, Record({}, file, number), context)
-                position = end
-                continue
-        end = text.find("\n", position)
-        line = text[position:] if end < 0 else text[position:end]
-        position += len(line)
-        if end < 0 and _JSON_START.search(line) and line.count("{") > line.count("}"):
-            yield Record({}, file, number, problem=CUT_OFF)
+    def _read_line(self, line: str, record: Record) -> Iterator[Record]:
+        """Parse one line that may have a prefix, as Docker Compose, CRI, kubectl and logcli write it."""
+        prefix = _PREFIX.match(line)
+        assert prefix is not None
+        if prefix[1]:
+            record.sources = (prefix[1], re.sub(r"[-_]\d+$", "", prefix[1]))
+        if not record.is_unordered:
+            record.time = parse_time(prefix[2]) or record.time
+        if prefix[5] is not None:
+            labels = parse_line(prefix[5]) or {}
+            record.sources, record.parents = tuple(map(str, labels.values())), ({"labels": labels}, labels)
+            record.is_unordered = record.time is not None
+        line = line[prefix.end() :]
+        if prefix[3]:
+            key, line = self._join(prefix[3], line, record)
+            if prefix[4] == "P":
+                self._partial[key] = record, line
+                return
+        line = line.strip()
+        if (values := parse_line(line)) is None:
+            record.values, record.problem = {"msg": line}, "not JSON or logfmt"
+            yield record
         else:
-            yield from _read_line(line, Record({}, file, number), context)
-    for number, line in context.partial.values():
-        yield from _read_line(line, Record({}, file, number), _Context(seen_spans))
+            _check_limits(values, len(line), record)
+            yield from self._unwrap(values, record)
+
+    def _read_entry(self, value: Any, record: Record) -> Iterator[Record]:
+        if isinstance(value, str):
+            yield from self._read_line(_COLOUR.sub("", value), record)
+        else:
+            yield from self._unwrap(value if isinstance(value, dict) else {"msg": value}, record)
+
+    def _unwrap(self, values: dict[str, Any], record: Record) -> Iterator[Record]:
+        if is_telemetry(values):
+            try:
+                yield from read_telemetry(values, record.file, record.number, self._seen)
+            except (AttributeError, KeyError, TypeError, ValueError):
+                raise UsageError(f"{record.place}: this is not a valid OpenTelemetry export.") from None
+        elif (batch := decompress_subscription(values)) is not values:
+            if batch is None or record.route:
+                raise UsageError(f"{record.place}: this is not a valid CloudWatch subscription record.")
+            yield from self._read_line(batch, evolve(record, route=("awslogs", "data")))
+        elif len(record.route) < MAX_ROUTE and (layout := self._layout_of(values, record)):
+            yield from self._read_export(values, layout, record)
+        elif (line := self._runtime_line(values, record)) is not None:
+            yield from self._read_entry(line, record) if line else ()
+        else:
+            record.assign(flatten(values))
+            yield record
+
+    def _layout_of(self, values: dict[str, Any], record: Record) -> Layout | None:
+        if self._own and not record.route and look_up((values,), self._own.line) is not None:
+            return self._own
+        keys = {key.lower() for key in values}
+        if has_event(values) or keys.isdisjoint(FIRST_KEYS):
+            return None
+        for layout in LAYOUTS:
+            if (
+                parse_path(layout.line)[0] in keys
+                and all(look_up((values,), mark) is not None for mark in layout.marks)
+                and isinstance(look_up((values,), layout.line), (str, dict))
+            ):
+                return layout
+        return None
+
+    def _read_export(self, values: dict[str, Any], layout: Layout, outer: Record) -> Iterator[Record]:
+        path = parse_path(layout.line)
+        entries = list(select(values, path))
+        for entry, (line, parents, _) in enumerate(entries, 1):
+            record = evolve(outer, route=(*outer.route, *path), parents=(*parents, *outer.parents))
+            record.entry += (entry,) if len(entries) > 1 else ()
+            if layout.time and (time := parse_epoch(look_up(parents[:1], layout.time))) is not None:
+                record.time, record.is_unordered = time, True
+            if layout.identifier and (identifier := look_up(parents[:1], layout.identifier)):
+                if (key := (str(identifier), record.time, hash(str(line)))) in self._seen:
+                    continue
+                self._seen.add(key)
+            names = (look_up(parents, name) for name in layout.names)
+            record.sources = (*(name for name in names if isinstance(name, str) and name), *outer.sources)
+            _check_limits(line, MAX_VALUE_CHARS, record)
+            yield from self._read_entry(line, record)
+
+    def _runtime_line(self, values: dict[str, Any], record: Record) -> str | None:
+        """Return the line in a record of Docker or journald; empty if it is incomplete, None for other records."""
+        is_journal = "__REALTIME_TIMESTAMP" in values
+        line = values.get("MESSAGE") if is_journal else values.get("log") if "stream" in values else None
+        if is_journal and isinstance(line, list):  # journald writes unprintable text as bytes
+            line = bytes(byte % 256 for byte in line if isinstance(byte, int)).decode(errors="replace")
+        if not isinstance(line, str):
+            return None
+        if not record.is_unordered:
+            record.time = parse_epoch(values.get("__REALTIME_TIMESTAMP") or values.get("time"))
+        names = (str(values[key]) for key in ("CONTAINER_NAME", "SYSLOG_IDENTIFIER") if key in values)
+        record.sources, record.parents = (*names, *record.sources), (values, *record.parents)
+        if is_journal:
+            is_split = values.get("CONTAINER_PARTIAL_MESSAGE") == "true"
+        else:
+            is_split = len(line.encode(errors="replace")) >= DOCKER_CHUNK_BYTES
+        key, line = self._join(str(values.get("stream")), line, record)
+        if not line.endswith("\n") and (is_split or (not is_journal and line.count("{") > line.count("}"))):
+            self._partial[key] = record, line
+            return ""
+        return line
 
 
-def _read_line(line: str, record: Record, context: _Context) -> Iterator[Record]:
-    """Parse one line that may have a prefix, as Docker Compose, CRI, kubectl and journalctl write it."""
-    prefix = _PREFIX.match(line)
-    assert prefix is not None
-    if prefix[1]:
-        record.sources = (prefix[1], re.sub(r"[-_]\d+$", "", prefix[1]))
-    record.time = parse_time(prefix[2]) or record.time
-    line = line[prefix.end() :]
-    if stream := prefix[3]:
-        line = context.join(stream, line, record)
-        if prefix[4] == "P":
-            context.partial[stream] = record.number, line
-            return
-    line = line.strip()
-    before, brace, rest = line.partition("{")
-    values = parse_literal(brace + rest) if brace and "=" not in before else None
-    if isinstance(values, dict):
-        values = {"msg": before, **values} if before else values
-    elif pairs := _PAIR.findall(line):
-        values = {"msg": re.sub(r"^\[\w+ *\]", "", _PAIR.sub("", line)).strip() or None}
-        values |= {key: parse_literal(value) for key, value in pairs}
-    else:
-        record.values, record.problem = {"msg": line}, "not JSON or logfmt"
-        yield record
-        return
-    yield from _unwrap(values, len(line), record, context)
-
-
-def parse_literal(text: str) -> Any:
-    """Return the value of a JSON or Python literal, or the text itself if it is neither."""
-    if _WORD.fullmatch(text):
-        return text
-    for parse in (json.loads, _parse_python) if len(text) <= MAX_VALUE_CHARS else ():
-        try:
-            value = json.loads(json.dumps(parse(text), default=list))
-        except (ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
-            continue
-        return value
-    return text
-
-
-def parse_structured(value: Any) -> Any:
-    """Parse an object or list that was logged as a string; return other values unchanged."""
-    if isinstance(value, str) and value.startswith(("{", "[")):
-        parsed = parse_literal(value)
-        return value if _exceeds_limits(parsed) else parsed
-    return value
-
-
-def _parse_python(text: str) -> Any:
-    with warnings.catch_warnings(action="ignore"):  # such as for invalid escape sequences
-        return ast.literal_eval(text)
-
-
-def _unwrap(values: dict[str, Any], size: int, record: Record, context: _Context) -> Iterator[Record]:
-    if size > 2 * MAX_NESTING and _exceeds_limits(values):
+def _check_limits(values: Any, size: int, record: Record) -> None:
+    if size > 2 * MAX_NESTING and exceeds_limits(values):
         raise UsageError(
             f"{record.place}: a value is larger than 1 MB or nested deeper than {MAX_NESTING} levels. Remove it."
         )
-    if is_telemetry(values):
-        try:
-            yield from read_telemetry(values, record.file, record.number, context.seen_spans)
-        except (AttributeError, KeyError, TypeError, ValueError):
-            raise UsageError(f"{record.place}: this is not a valid OpenTelemetry export.") from None
-        return
-    is_journal = "__REALTIME_TIMESTAMP" in values
-    inner = values.get("MESSAGE") if is_journal else values.get("log") if "stream" in values else None
-    if is_journal and isinstance(inner, list):  # journald writes unprintable text as bytes
-        inner = bytes(byte % 256 for byte in inner if isinstance(byte, int)).decode(errors="replace")
-    if isinstance(inner, str) and not is_journal:
-        is_chunk = len(inner.encode(errors="replace")) >= DOCKER_CHUNK_BYTES
-        inner = context.join(stream := str(values["stream"]), inner, record)
-        if not inner.endswith("\n") and (is_chunk or inner.count("{") > inner.count("}")):
-            context.partial[stream] = record.number, inner
-            return
-    if isinstance(inner, str):
-        record.time = parse_time(values.get("__REALTIME_TIMESTAMP") or values.get("time"))
-        record.sources = tuple(str(values[k]) for k in ("CONTAINER_NAME", "SYSLOG_IDENTIFIER") if k in values)
-        yield from _read_line(_COLOUR.sub("", inner), record, context)
-        return
-    if "text" in values and isinstance(loguru := values.get("record"), dict):
-        time = loguru["time"].get("repr") if isinstance(loguru.get("time"), dict) else None
-        values = {"msg": loguru.get("message"), "time": time, "extra": loguru.get("extra")}
-    values = nest_keys(values)
-    for key in CONTAINERS:
-        if isinstance(values.get(key), dict) and "event" not in values:
-            values |= nest_keys(values.pop(key))
-    for key in ("message", "msg") if "event" not in values else ():
-        inner = parse_structured(values.get(key))
-        if isinstance(inner, dict) and "event" in map(
-            str.lower, inner
-        ):  # the whole step was logged as the text
-            del values[key]
-            values |= nest_keys(inner)
-    record.sources = (*_service_names(values.get("service")), *record.sources)
-    times = (parse_time(values[key]) for key in TIME_KEYS if key in values)
-    record.values, record.time = values, next((time for time in times if time is not None), record.time)
-    yield record
-
-
-def _service_names(service: Any) -> tuple[str, ...]:
-    """Return the names in a ``service`` value, such as ECS's ``service.node.name`` and ``service.name``."""
-    if isinstance(service, dict):
-        service = nest_keys(service)
-        return *_service_names(service.get("node")), *_service_names(service.get("name"))
-    return (service,) if isinstance(service, str) and service else ()
-
-
-def _exceeds_limits(values: Any) -> bool:
-    level = [values]
-    for _ in range(MAX_NESTING + 1):
-        if any(isinstance(value, str) and len(value) > MAX_VALUE_CHARS for value in level):
-            return True
-        groups = (
-            value.values() if isinstance(value, dict) else value
-            for value in level
-            if isinstance(value, (dict, list))
-        )
-        if not (level := [value for group in groups for value in group]):
-            return False
-    return True

@@ -14,15 +14,18 @@ from typing import Any
 
 import attrs
 
+from everyway.explorer.implementations.comparison import NULLS, Comparison, name_key
 from everyway.explorer.implementations.log_search import STEPS, Line
+from everyway.explorer.implementations.printed import member_name, parse_printed, unquote
 from everyway.language import Kind, NodeId, System, UsageError, did_you_mean
 from everyway.language.handler import handlers_of, message_handlers, message_types
 from everyway.language.node import is_managed_field
 from everyway.language.plain import TYPE
 
 from .order import order_records
-from .record import TIME_KEYS, Record, parse_time
-from .records import CONTAINERS, parse_structured
+from .paths import open_value, pairs_as_object
+from .record import KEYS, TIME_KEYS, Record
+from .text import parse_fields, parse_structured
 
 EVENTS = {
     "receive": Kind.DELIVERY,
@@ -34,7 +37,6 @@ EVENTS = {
     "start": Kind.RESTART,
 }
 """The events of every node. A ``start`` before a node's first step is not a step."""
-KEYS = ("node", "event", "name", "message", "from", "about", "sends", "state")
 LOGGER_KEYS = ("level", "log", "process", "pid", "service")
 """Keys that loggers add. They are never read as fields of a node."""
 RECEIVE_WORDS = ("received", "receives", "receiving", "recv", "got")
@@ -43,51 +45,12 @@ MIN_TYPO_SIMILARITY = 0.8
 
 
 @lru_cache(maxsize=1 << 12)
-def _key(name: str) -> str:
-    return re.sub(r"[\W_]+", "", name).lower()
-
-
-@lru_cache(maxsize=1 << 12)
 def _resembles_event(text: str, events: frozenset[str]) -> bool:
     """Return whether an unknown event is a misspelled event, or one with a qualifier such as ``tx.commit``."""
     words = re.findall(r"[^\W_]+", text.lower())
     if len(words) == 2 and any(word in events and (word != words[0] or " " not in text) for word in words):
         return True
-    return bool(difflib.get_close_matches(_key(text), events, n=1, cutoff=MIN_TYPO_SIMILARITY))
-
-
-def apply_fields(records: Iterable[Record], fields: Mapping[str, str]) -> None:
-    """Move values to the standard keys, as ``--field event=msg.action`` requests.
-
-    Raises ``UsageError`` for an unknown key, or a path that no record has.
-    """
-    for key in sorted(fields.keys() - {*KEYS, "time"}):
-        raise UsageError(f"--field: unknown key '{key}'. The keys are {', '.join(KEYS)}, time.")
-    unused = dict(fields)
-    for record in records if fields else ():
-        found = {key: value for key, path in fields.items() if (value := _take(record, path)) is not None}
-        record.values |= found
-        if "time" in found:
-            record.time = parse_time(found["time"])
-        for key in found:
-            unused.pop(key, None)
-    for key, path in unused.items():
-        raise UsageError(f"--field {key}={path}: no line has the key '{path}'. Check its spelling.")
-
-
-def _take(record: Record, path: str) -> Any:
-    """Remove and return the value at a dotted path; None if there is none."""
-    parts = path.lower().split(".")
-    while len(parts) > 1 and parts[0] in ("record", *CONTAINERS) and parts[0] not in record.values:
-        del parts[0]  # the parser has already unwrapped this level
-    value: Any = record.values
-    for part in parts:
-        parent = value
-        key = next((k for k in parent if k.lower() == part), None) if isinstance(parent, dict) else None
-        if key is None:
-            return None
-        value = parent[key]
-    return parent.pop(key)
+    return bool(difflib.get_close_matches(name_key(text), events, n=1, cutoff=MIN_TYPO_SIMILARITY))
 
 
 def node_names(record: Record) -> tuple[str, ...]:
@@ -95,7 +58,17 @@ def node_names(record: Record) -> tuple[str, ...]:
     node = record.values.get("node")
     if isinstance(node, dict):
         node = node.get("name", node.get("id", node))
-    return (str(node),) if node not in (None, "") else (*record.sources, _stem(record.file))
+    return (_name(node),) if node not in (None, "") else (*record.sources, _stem(record.file))
+
+
+def _name(value: Any) -> str:
+    """Return a logged name, which may be quoted or a printed enum member."""
+    return member_name(unquote(str(value)))
+
+
+def _is_absent(value: Any) -> bool:
+    """Return whether a key has no value. Loggers that only write strings print None, and Go writes an empty string."""
+    return value is None or value == "" or value in NULLS
 
 
 @lru_cache(maxsize=1 << 10)
@@ -105,29 +78,54 @@ def _stem(file: str) -> str:
 
 @lru_cache(maxsize=1 << 10)
 def _message_fields(classes: tuple[type, ...]) -> dict[str, str]:
-    return {_key(f.name): f.name for kind in classes if attrs.has(kind) for f in attrs.fields(kind)}
+    return {name_key(f.name): f.name for kind in classes if attrs.has(kind) for f in attrs.fields(kind)}
 
 
 def _pop_type(message: dict[str, Any]) -> Any:
     """Remove and return the class name of a logged message; None if it has none."""
-    return message.pop(next((key for key in message if key.lower() == TYPE), TYPE), None)
+    name = message.pop(next((key for key in message if key.lower() == TYPE), TYPE), None)
+    return None if name is None else _name(name)
 
 
-def _find_state(path: str, value: Any, fields: Mapping[str, str]) -> str:
+def _find_event(value: Any, events: Container[str], depth: int = 8) -> list[str] | None:
+    """Return the path of a nested object that names an event; None if there is none."""
+    value = pairs_as_object(open_value(value))
+    if isinstance(value, dict) and name_key(str(value.get("event"))) in events:
+        return []
+    items = value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ()
+    for key, inner in items if depth else ():
+        if (path := _find_event(inner, events, depth - 1)) is not None:
+            is_element = isinstance(key, int) and (
+                not isinstance(inner, str) or isinstance(open_value(value[0]), dict)
+            )
+            return path if is_element else [str(key), *path]
+    return None
+
+
+def _find_state(path: str, value: Any, fields: Mapping[str, str], depth: int = 8) -> str:
     """Return the dotted path of a nested object that holds a node's fields; empty if there is none."""
-    value = parse_structured(value)
-    for key, inner in value.items() if isinstance(value, dict) else ():
-        if _key(key) in fields:
+    value = open_value(value)
+    items = value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ()
+    for key, inner in items if depth else ():
+        if name_key(str(key)) in fields:
             return path
-        if _key(key) == "state":
+        if name_key(str(key)) == "state":
             return f"{path}.{key}"
-        if found := _find_state(f"{path}.{key}", inner, fields):
+        if found := _find_state(f"{path}.{key}", inner, fields, depth - 1):
             return found
     return ""
 
 
+def _similar_fields(key: str, fields: Mapping[str, str]) -> list[str]:
+    """Return the fields that a key may stand for, such as ``term`` for ``currentterm``."""
+    near = difflib.get_close_matches(key, fields, n=1)
+    return [
+        fields[one] for one in near or [one for one in fields if one in key or (len(key) > 2 and key in one)]
+    ]
+
+
 def _without_first_start(records: list[Record]) -> list[Record]:
-    return records[1:] if _key(str(records[0].values.get("event"))) == "start" else records
+    return records[1:] if name_key(str(records[0].values.get("event"))) == "start" else records
 
 
 class StepReader:
@@ -148,22 +146,24 @@ class StepReader:
             classes.extend(set(type.__subclasses__(kind)) - set(classes))
         self._all_messages = tuple(classes)
         self._messages = {
-            _key(k.__name__): tuple(c for c in classes if c.__name__ == k.__name__) for k in classes
+            name_key(k.__name__): tuple(c for c in classes if c.__name__ == k.__name__) for k in classes
         }
-        self._handlers = {k: {_key(h.name): h for h in handlers_of(k)} for k in system.node_classes}
+        self._comparison = Comparison(system.roster.names, self._messages, names)
+        self._handlers = {k: {name_key(h.name): h for h in handlers_of(k)} for k in system.node_classes}
         self._fields = {
-            kind: {_key(f.name): f.name for f in attrs.fields(kind) if not is_managed_field(f)}
+            kind: {name_key(f.name): f.name for f in attrs.fields(kind) if not is_managed_field(f)}
             for kind in system.node_classes
         }
         self._labels = {
-            name: {
-                _key(member.name)
+            type(node): [
+                (name_key(member.name), field)
                 for field in self._fields[type(node)].values()
                 if isinstance(value := getattr(node, field), Enum)
                 for member in type(value)
-            }
-            for name, node in system.start.items()
+            ]
+            for node in system.start.values()
         }
+        """For each class of nodes, the members of its enums, each with its field."""
         self._events = {
             *EVENTS,
             *self._messages,
@@ -229,13 +229,14 @@ class StepReader:
         event = values.get("event")
         if isinstance(event, dict):  # Elastic Common Schema, or OpenTelemetry's event.name
             event = values["event"] = event.get("action") or event.get("name")
-        if event is not None and _key(str(event)) in self._events:
+        if event is not None and name_key(_name(event)) in self._events:
+            values["event"] = _name(event)
             return True
         if event is None and not record.problem:
             for key in ("msg", "message"):
-                if isinstance(values.get(key), str) and _key(values[key]) in self._events:
-                    is_message = key == "message" and _key(values[key]) in self._messages
-                    values["event"] = "receive" if is_message else values.pop(key)
+                if isinstance(values.get(key), str) and name_key(_name(values[key])) in self._events:
+                    is_message = key == "message" and name_key(_name(values[key])) in self._messages
+                    values["event"] = "receive" if is_message else _name(values.pop(key))
                     return True
             if isinstance(values.get("message"), dict) and TYPE in values["message"]:
                 values["event"] = "receive"
@@ -246,6 +247,11 @@ class StepReader:
         if self._resembles_step(values):
             near = did_you_mean(str(event)[:40], self._events) if event else ""
             reason = f"unknown event {str(event)[:40]!r}" if event else "no event; see --field"
+            if path := _find_event(values, self._events):
+                near, reason = (
+                    "",
+                    f"the steps seem to be under '{'.'.join(path)}'; use --field record={'.'.join(path)}",
+                )
             self._reject(record, f"{record.problem or reason}.{near}".rstrip("."))
         else:
             self._ignore(record, record.problem or (f"no event '{str(event)[:40]}'" if event else "no event"))
@@ -255,7 +261,7 @@ class StepReader:
         """Return whether a value mentions a node's field, a message or a handler."""
         if isinstance(value, dict):
             return any(
-                _key(k) in self._step_keys or self._resembles_step(v, k)
+                name_key(k) in self._step_keys or self._resembles_step(v, k)
                 for k, v in value.items()
                 if k not in LOGGER_KEYS
             )
@@ -263,8 +269,10 @@ class StepReader:
             return any(self._resembles_step(item, key) for item in value)
         if not isinstance(value, str) or key in ("name", "logger", "function", "module"):
             return False
-        words = {_key(word) for word in re.findall(r"[\w-]+", value)}
-        if re.search(r"""["']\s*:""", value):  # damaged or embedded JSON
+        words = {name_key(word) for word in re.findall(r"[\w-]+", value)}
+        if re.search(
+            r"""["']\s*:|\w=|\{\w+:""", value
+        ):  # damaged or embedded JSON, logfmt or a printed object
             return bool(words & (self._events | self._step_keys | {"event"}))
         if value.lower().startswith(("starting ", "listening ", "/")):  # a banner or a URL path
             return False
@@ -273,7 +281,7 @@ class StepReader:
         if key in ("from", "about") and value.lower() in self._nodes:
             return True
         has_context = any(word in self._nodes or word in RECEIVE_WORDS for word in words)
-        return _key(value) in self._events or (has_context and bool(words & self._events - {"start"}))
+        return name_key(value) in self._events or (has_context and bool(words & self._events - {"start"}))
 
     def _node(self, record: Record, name: str) -> NodeId:
         """Return the node for a name in a record; empty if it is omitted."""
@@ -290,7 +298,7 @@ class StepReader:
     def _line(self, record: Record, node: NodeId) -> Line | None:
         values = self._renamed(record.values) if self._names else record.values
         kind = type(self._system.start[node])
-        handlers, event = self._handlers[kind], _key(str(values.get("event") or ""))
+        handlers, event = self._handlers[kind], name_key(str(values.get("event") or ""))
         step: dict[str, Any] = {"kinds": STEPS}
         messages = self._messages.get(event, ())
         if event in EVENTS:
@@ -303,42 +311,59 @@ class StepReader:
         elif event:
             self._reject(record, f"{node} has no handler '{values['event']}'")
             return None
-        message = parse_structured(values.get("message"))
-        if message is None and event == "receive" and _key(str(values.get("msg"))) in self._messages:
+        message = self._message(values.get("message"))
+        if message is None and event == "receive" and name_key(str(values.get("msg"))) in self._messages:
             message = values["msg"]
         if message is not None and Kind.DELIVERY in step["kinds"]:
             content = dict(message) if isinstance(message, dict) else {}
             name = _pop_type(content) if isinstance(message, dict) else str(message)
             known = (messages or self._all_messages) if name is None else self._message_classes(str(name))
             if messages and known and not set(known) & set(messages):
-                if _key(str(name)) in self._messages:
+                if name_key(str(name)) in self._messages:
                     self._reject(record, f"the event is '{values['event']}', but the message is '{name}'")
                     return None
                 known = ()  # free text that ends in the name of another message
             if known:
                 content = self._content(record, content, known)
                 step |= {"kinds": frozenset({Kind.DELIVERY}), "messages": known, "content": content}
-            elif event == "receive":
+            elif event == "receive" or isinstance(message, dict) or self._is_printed_message(message):
                 self._reject(record, f"unknown message '{str(name)[:40]}'")
                 return None
-        if handler := handlers.get(_key(str(values.get("name", "")))):
+        if handler := handlers.get(name_key(_name(values.get("name", "")))):
             step["handlers"] = frozenset({handler.name})
         for key, field in (("from", "sender"), ("about", "about")):
-            if record.values.get(key) is not None:
-                step[field] = self._node(record, str(record.values[key])) or None
-        state = self._state(record, values, kind)
+            if not _is_absent(record.values.get(key)):
+                step[field] = self._node(record, _name(record.values[key])) or None
+        state = self._state(record, values, kind, "messages" in step and isinstance(message, dict))
         if "messages" not in step and Kind.DELIVERY in step["kinds"]:
             self._reject_misplaced(record, "message", self._messages)
         if not state:
-            self._reject_misplaced(record, "state", self._labels[node])
+            self._reject_misplaced(record, "state", dict(self._labels[kind]))
         shown = {key: values[key] for key in KEYS[1:] if key in values} | ({"state": state} if state else {})
         text = json.dumps(shown, ensure_ascii=False)
         self.keys.update(key for key, value in values.items() if value is not None)
         self.readings.append((record, f"{node} {text}"))
         when = (record.time or 0) / 1e9
-        return Line(
-            node, sends=self._sends(record), state=state, when=when, place=record.place, text=text, **step
-        )
+        step |= {"sends": self._sends(record), "state": state, "comparison": self._comparison}
+        return Line(node, when=when, place=record.place, text=text, **step)
+
+    def _message(self, value: Any) -> Any:
+        """Return a logged message as an object or a name; None if there is none."""
+        value = parse_structured(value)
+        if not isinstance(value, str):
+            return value
+        printed = parse_printed(value)
+        if printed and isinstance(printed.parts, dict):
+            fields = self._comparison.parse(value)
+            if name_key(printed.name) in self._messages:
+                return {TYPE: printed.name} | {key: one for key, one in fields.items() if key.lower() != TYPE}
+            if TYPE in map(str.lower, fields):
+                return fields
+        return None if _is_absent(value) else _name(value)
+
+    def _is_printed_message(self, text: Any) -> bool:
+        """Return whether a log text is a printed object, whose content must not be ignored."""
+        return isinstance(text, list) or (parse_printed(str(text)) is not None and str(text)[-1] in ")]}")
 
     def _reject_misplaced(self, record: Record, key: str, names: Container[str]) -> None:
         """Reject a record that lacks ``key`` but has one of its possible values under an ignored key."""
@@ -349,26 +374,26 @@ class StepReader:
                 "module",
                 "function",
             )
-            if is_ignored and isinstance(value, str) and _key(value) in names:
+            if is_ignored and isinstance(value, str) and name_key(_name(value)) in names:
                 self._reject(record, f"the {key} seems to be under '{other}'; use --field {key}={other}")
 
     def is_used(self, key: str) -> bool:
         """Return whether a top-level key contributes to a step."""
-        return key in KEYS or key in TIME_KEYS or _key(key) in self._step_keys
+        return key in KEYS or key in TIME_KEYS or name_key(key) in self._step_keys
 
     def _message_classes(self, name: str) -> tuple[type, ...]:
         """Look up a message by name, or by its last word: winston appends it to the log text."""
-        return self._messages.get(_key(name)) or self._messages.get(_key(name.rpartition(" ")[2]), ())
+        return self._messages.get(name_key(name)) or self._messages.get(name_key(name.rpartition(" ")[2]), ())
 
     def _content(self, record: Record, content: Mapping[str, Any], classes: Sequence[type]) -> dict[str, Any]:
         """Return the logged fields of a message that the model has, under their names in the model."""
         declared, found = _message_fields(tuple(classes)), {}
         for key, value in content.items():
-            if name := declared.get(_key(key)):
+            if name := declared.get(name_key(key)):
                 found[name] = value
             elif any(hasattr(kind, key) for kind in classes):
                 found[key] = value
-            elif declared.keys() - set(map(_key, content)) or isinstance(value, dict):
+            elif declared.keys() - set(map(name_key, content)) or isinstance(value, dict):
                 # It may be another name for a field that the line lacks.
                 near = did_you_mean(key, declared.values())
                 self._reject(record, f"the message has no field '{key}'.{near}".rstrip("."))
@@ -376,32 +401,57 @@ class StepReader:
                 self.left_out[f"the message has no field '{key}'"] += 1
         return found
 
-    def _state(self, record: Record, values: Mapping[str, Any], kind: Any) -> Any:
-        fields, state = self._fields[kind], parse_structured(values.get("state"))
+    def _state(self, record: Record, values: Mapping[str, Any], kind: Any, has_content: bool) -> Any:
+        """Return the logged fields of a node, or its label. With ``has_content``, ``message`` has been read."""
+        fields, state = self._fields[kind], values.get("state")
+        state = None if _is_absent(state) else self._comparison.parse(parse_structured(state))
         if state is not None and not isinstance(state, dict):
-            return str(state)
+            return str(values["state"])
         found = {}
         for key, value in values.items():
-            if key in KEYS or key in TIME_KEYS or key in LOGGER_KEYS or key == "msg":
+            is_text = key == "msg" or (key == "message" and not has_content)
+            if not is_text and (key in KEYS or key in TIME_KEYS or key in LOGGER_KEYS):
                 continue
-            if name := fields.get(_key(key).removeprefix("state")):
+            if not is_text and (name := fields.get(name_key(key).removeprefix("state"))):
                 found[name] = value
-            elif path := _find_state(key, value, fields):
+            elif not (is_text and state) and (path := _find_state(key, value, fields)):
                 self._reject(record, f"the state seems to be under '{path}'; use --field state={path}")
-        for key, value in (state or {}).items():
-            if name := fields.get(_key(key)):
-                found[name] = value
-            elif (near := did_you_mean(key, fields.values())) or isinstance(value, dict):
-                self._reject(record, f"{kind.__name__} has no field '{key}'.{near}".rstrip("."))
+        return found | self._named_fields(record, state or {}, kind, found)
+
+    def _named_fields(
+        self, record: Record, state: Mapping[str, Any], kind: Any, others: Container[str]
+    ) -> Any:
+        """Return the fields within ``state``. Another key is ignored unless it may stand for a missing field."""
+        fields = self._fields[kind]
+        found = {fields[name_key(key)]: value for key, value in state.items() if name_key(key) in fields}
+        missing = {key: name for key, name in fields.items() if name not in found and name not in others}
+        for key, value in state.items():
+            if name_key(key) in fields:
+                continue
+            reason = f"{kind.__name__} has no field '{key}'"
+            names = (name for label, name in self._labels[kind] if label == name_key(_name(value)))
+            near = [
+                *_similar_fields(name_key(key), missing),
+                *(name for name in names if name in missing.values()),
+            ]
+            if near or isinstance(value, dict) or _find_state(key, value, fields):
+                self._reject(record, f"{reason}. Did you mean '{near[0]}'?" if near else reason)
             else:
-                self.left_out[f"{kind.__name__} has no field '{key}'"] += 1
-        if state and not found and not self.unreadable:
+                self.left_out[reason] += 1
+        if state and not found and not others and not self.unreadable:
             self._reject(record, f"no key of the state is a field of {kind.__name__}")
         return found
 
     def _sends(self, record: Record) -> tuple[tuple[NodeId | None, Any], ...]:
         """Return the sent messages with their receivers, except those to omitted nodes."""
-        sent = parse_structured(record.values.get("sends")) or []
+        sent = record.values.get("sends")
+        sent = [] if _is_absent(sent) else parse_structured(sent) or []
+        if isinstance(sent, str):
+            printed = parse_printed(sent)
+            sent = [parse_fields(item) for item in printed.parts] if printed else [None]
+            if None in sent:
+                self._reject(record, "cannot read sends; log it as JSON")
+                return ()
         if not isinstance(sent, list) or not all(isinstance(item, dict) for item in sent):
             raise UsageError(
                 f'{record.place}: sends is a list of objects, such as [{{"to": "P1", "message": "commit"}}].'
@@ -409,8 +459,8 @@ class StepReader:
         pairs = []
         for item in sent:
             item = {key.lower(): value for key, value in item.items()}
-            to = None if item.get("to") is None else self._node(record, str(item["to"]))
-            message = self._renamed(parse_structured(item.get("message")))
+            to = None if _is_absent(item.get("to")) else self._node(record, _name(item["to"]))
+            message = self._message(self._renamed(item.get("message")))
             if message is None:
                 self._reject(record, "an entry of sends has no message")
             elif isinstance(message, dict) and (name := _pop_type(message)) is not None:
@@ -423,7 +473,7 @@ class StepReader:
     def _renamed(self, value: Any) -> Any:
         """Replace the names of nodes within a value."""
         if isinstance(value, dict):
-            return {key: self._renamed(item) for key, item in value.items()}
+            return {self._names.get(key) or key: self._renamed(item) for key, item in value.items()}
         if isinstance(value, list):
             return [self._renamed(item) for item in value]
         return self._names.get(value, value) if isinstance(value, str) else value

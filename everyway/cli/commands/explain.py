@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
@@ -26,12 +26,11 @@ from everyway.cli.terminal import console, print_json, results, say, supports_un
 from everyway.counterexamples.story import told
 from everyway.explorer import Outcome
 from everyway.language import Protocol, UsageError
-from everyway.reports.check_json import trace_as_json
 from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.logs import describe_alternatives, logs_as_json
 from everyway.support.naming import counted
 from everyway.support.printable import printable
 
-SCHEMA = "everyway-logs/1"
 DEFAULT_MAX_SECONDS = 60.0
 MAX_ALTERNATIVES = 6
 """The maximum number of alternative steps listed for an unmatched line."""
@@ -47,8 +46,8 @@ MAX_ALTERNATIVES = 6
     ],
     notes=[
         'A log has one JSON object for each step of a node, such as {"node": "P1", "event": "receive", '
-        '"message": "commit", "from": "C"}; or it is a file of OpenTelemetry spans. docs/logs.md '
-        "describes both.",
+        '"message": "commit", "from": "C"}. docs/logs.md lists the formats, among them logfmt, OpenTelemetry '
+        "and the exports of CloudWatch, Loki and Google Cloud.",
         "Exit codes: 0 explained, 1 no run matches, 2 bad input, 3 unknown (time limit, unreadable lines or unclear "
         "order).",
     ],
@@ -67,7 +66,9 @@ def explain(
     field: Annotated[
         list[str],
         typer.Option(
-            "--field", help="Read a key from another place, e.g. event=msg.action.", metavar="KEY=PATH"
+            "--field",
+            help="Read a key from another place, e.g. event=msg.action, or whole records: record=items.body.",
+            metavar="KEY=PATH",
         ),
     ] = [],  # noqa: B006
     show_steps: Annotated[bool, typer.Option("--show-steps", help="Print how each line was read.")] = False,
@@ -103,14 +104,14 @@ def explain(
         max_seconds=DEFAULT_MAX_SECONDS if max_seconds is None else max_seconds,
     )
     if show_steps:
-        for record, reading in sorted(result.reader.readings, key=lambda one: (one[0].file, one[0].number)):
+        for record, reading in sorted(result.reader.readings, key=lambda one: (one[0].file, one[0].position)):
             typer.echo(
                 printable(f"{record.place}: {reading}"),
                 file=None if output.json else results(),
                 err=output.json,
             )
     if output.json:
-        print_json(_as_json(result), ascii_only=output.ascii)
+        print_json(logs_as_json(result), ascii_only=output.ascii)
     else:
         _print(result, ascii_only=output.ascii)
     if diagram is not None:
@@ -136,7 +137,7 @@ def _is_log(word: str) -> bool:
     path = Path(word)
     return word == "-" or (
         not word.startswith("-")
-        and (path.exists() or path.suffix.lower() in (".json", ".jsonl", ".log", ".ndjson"))
+        and (path.exists() or path.suffix.lower() in (".json", ".jsonl", ".log", ".ndjson", ".csv", ".gz"))
     )
 
 
@@ -172,22 +173,10 @@ def _print(result: LogReport, *, ascii_only: bool) -> None:
             say(out, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
 
 
-def _describe_alternatives(result: LogReport) -> list[str]:
-    """Describe the steps that are enabled at the unmatched line, starting with those that have its input."""
-    if result.obstacle is None:
-        return []
-    line = result.obstacle.line
-    ways = sorted(result.obstacle.ways, key=lambda way: not line.has_input_of(way[0]))
-    return [
-        f"{told(action)}{f', but {mismatch}' if line.has_input_of(action) else ''}"
-        for action, mismatch in ways
-    ]
-
-
 def _sections(result: LogReport) -> Iterator[tuple[str, list[str]]]:
     """Yield the heading and lines of each section: alternatives, coverage, and how the logs were read."""
     if result.obstacle is not None:
-        ways = _describe_alternatives(result) or [f"{result.obstacle.line.node} has no enabled step"]
+        ways = describe_alternatives(result) or [f"{result.obstacle.line.node} has no enabled step"]
         more = [f"and {len(ways) - MAX_ALTERNATIVES} more"] if len(ways) > MAX_ALTERNATIVES else []
         yield "instead", [*ways[:MAX_ALTERNATIVES], *more]
     unlogged = result.unlogged()
@@ -222,29 +211,3 @@ def _sections(result: LogReport) -> Iterator[tuple[str, list[str]]]:
     reasons = [f"{counted(number, 'line')}: {what}" for what, number in reader.left_out.most_common()]
     for lead, items in (("left out", reasons), ("unread", reader.unreadable), ("order", reader.doubts[:1])):
         yield lead, items[:2] + ([f"and {len(items) - 2:,} more; see --show-steps"] if len(items) > 2 else [])
-
-
-def _as_json(result: LogReport) -> dict[str, Any]:
-    obstacle = result.obstacle
-    return {
-        "schema": SCHEMA,
-        "model": str(result.system),
-        "bounds": result.system.bounds,
-        "outcome": {Outcome.HOLDS: "explained", Outcome.VIOLATED: "unexplained"}.get(
-            result.outcome, "unknown"
-        ),
-        "exit_code": exit_code_of(result.outcome),
-        "lines": result.lines,
-        "explained": result.explained,
-        "line": None
-        if obstacle is None
-        else {"place": obstacle.line.place, "node": obstacle.line.node, "text": obstacle.line.text},
-        "instead": _describe_alternatives(result),
-        "unlogged": list(map(told, result.unlogged())),
-        "vague": result.vague,
-        "left_out": dict(result.left_out),
-        "unreadable": result.reader.unreadable,
-        "order_doubts": result.reader.doubts,
-        "reached": result.reached(),
-        "trace": trace_as_json(result.trace()),
-    }

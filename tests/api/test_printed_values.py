@@ -1,0 +1,232 @@
+"""Printed values are read, and a value that cannot be interpreted neither accepts nor rejects a log."""
+
+import dataclasses
+import enum
+import random
+from typing import NamedTuple
+
+import pytest
+from attrs import frozen
+from logged_runs import CORRECT, FAULTY, json_lines, outcome_of, save, with_loguru, with_structlog, without
+from recorded import random_run
+
+from everyway import Outcome
+from everyway.api.trace_validation import explain_logs
+from everyway.explorer.implementations.comparison import Comparison
+from everyway.language.plain import plain_fields
+from everyway.models.catalogue import model
+from everyway.models.two_phase_commit import Commit, TwoPhaseCommit
+from everyway.models.two_phase_commit import Phase as ModelPhase
+
+Phase = enum.Enum("Phase", "WAITING PREPARED COMMITTED ABORTED")
+Name = enum.Enum("Name", "ASK_FOR_VOTES RECEIVE PREPARE YES COMMIT")
+
+
+@dataclasses.dataclass
+class State:
+    phase: Phase
+    peers: set
+
+
+def as_objects(step):
+    """Return a step with the values that a Python program holds."""
+    values = step | {"state": State(Phase[step["state"]["phase"].upper()], {"P1", "P2"})}
+    return values | ({"message": Name[step["message"].upper()]} if "message" in step else {})
+
+
+def structlog_renderer(name):
+    structlog = pytest.importorskip("structlog")
+    return (
+        structlog.dev.ConsoleRenderer(colors=False)
+        if name == "console"
+        else getattr(structlog.processors, name)()
+    )
+
+
+@pytest.mark.parametrize(
+    "logger", ["JSONRenderer", "KeyValueRenderer", "LogfmtRenderer", "console", "loguru"]
+)
+@pytest.mark.parametrize(
+    "convert",
+    [lambda state: state, dataclasses.asdict, lambda state: state.phase],
+    ids=["dataclass", "dict", "enum"],
+)
+def test_python_loggers_print_objects_that_are_read(logger, convert, tmp_path):
+    for steps, expected in ((CORRECT, Outcome.HOLDS), (FAULTY, Outcome.VIOLATED)):
+        steps = [step | {"state": convert(step["state"])} for step in map(as_objects, steps)]
+        if logger == "loguru":
+            log = with_loguru(("step", step | {"event": Name[step["event"].upper()]}) for step in steps)
+        else:
+            log = with_structlog(steps, structlog_renderer(logger))
+        assert outcome_of(log, tmp_path) is expected
+
+
+def printed_log(steps, form):
+    return "".join(
+        " ".join(f"{key}={value}" for key, value in without(step, "state").items())
+        + f" state={form.replace('#', step['state']['phase'].title())} level=INFO\n"
+        for step in steps
+    )
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        "{Phase:#}",
+        "{#}",
+        '"{Phase:# Peers:[P1 P2] Host:}"',
+        "&{Host: Phase:Phase# Peers:map[P1:true P2:true]}",
+        'main.State{Phase:"#", Peers:[]string{"P1", "P2"}}',
+        "map[phase:# term:1]",
+        "State[phase=#, peers=[P1, P2]]",
+        "State{phase=#, name='a, b'}",
+        "com.shop.State@1b6d[phase=#,term=1]",
+        "{phase=#, term=1}",
+        "State { phase: Phase::#, peers: {} }",
+        "\"phase=<Phase.#: 'x'> peers=set()\"",
+    ],
+)
+def test_printed_structs_are_read(form, tmp_path):
+    assert outcome_of(printed_log(CORRECT, form), tmp_path) is Outcome.HOLDS
+    assert outcome_of(printed_log(FAULTY, form), tmp_path) is Outcome.VIOLATED
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"state": "{committed map[] 3}"},
+        {"state": "com.shop.State@1b6d3586"},
+        {"state": "<shop.State object at 0x7f3a>"},
+        {"state": "0xc000012345"},
+        {"state": "[object Object]"},
+        {"state": "{Phase:committed Pee"},
+        {"state": "State(inner=Inner(phase=aborted))"},
+        {"state": 3},
+        {"state": {"phase": 3}},
+        {"state": {"phase": "done"}},
+        {"state": {"phase": "[REDACTED]"}},
+        {"state": {"phase": {"ordinal": 3}}},
+        {"state": {"phase": "committed", "coordinator": "10.0.0.1:80"}},
+        {"state": {"status": "aborted", "vote": "yes"}},
+        {"state": "{CurrentPhase:3 Vote:yes}"},
+        {"message": "Commit(7)"},
+        {"event": "commit", "message": "Decision{commit=false}"},
+        {"state": None, "msg": "State(phase=aborted)"},
+        {"sends": "[{C yes}]"},
+    ],
+    ids=str,
+)
+def test_a_value_that_cannot_be_interpreted_makes_the_outcome_unknown(change, tmp_path):
+    report = explain_logs(
+        TwoPhaseCommit(), [save(json_lines([*CORRECT[:-1], CORRECT[-1] | change]), tmp_path)]
+    )
+    assert report.outcome is Outcome.UNKNOWN
+    assert {reason.partition(": ")[0] for reason in report.reader.unreadable} == {
+        f"{tmp_path / 'run.log'}, line 7"
+    }
+
+
+def test_the_report_names_the_value(tmp_path):
+    log = json_lines([CORRECT[0] | {"state": {"phase": 1}}])
+    (reason,) = explain_logs(TwoPhaseCommit(), [save(log, tmp_path)]).reader.unreadable
+    assert reason.endswith('line 1: cannot interpret 1 as phase; the model has values such as "WAITING"')
+
+
+def test_a_violation_elsewhere_is_still_found(tmp_path):
+    report = explain_logs(
+        TwoPhaseCommit(), [save(json_lines([FAULTY[0] | {"state": 1}, *FAULTY[1:]]), tmp_path)]
+    )
+    assert (report.outcome, report.explained) == (Outcome.VIOLATED, 6)
+
+
+def test_names_are_mapped_within_printed_values(tmp_path):
+    for votes, expected in (("[b]", Outcome.HOLDS), ("[a]", Outcome.VIOLATED), ("[z]", Outcome.UNKNOWN)):
+        log = json_lines([*CORRECT[:3], CORRECT[3] | {"from": "b", "state": f"{{YesVotes:{votes}}}"}])
+        assert outcome_of(log, tmp_path, names={"a": "P1", "b": "P2"}) is expected
+
+
+def test_sent_messages_are_matched_in_any_order(tmp_path):
+    for last, expected in (
+        ("Prepare()", Outcome.HOLDS),
+        ("Commit()", Outcome.VIOLATED),
+        ("ping", Outcome.UNKNOWN),
+    ):
+        log = json_lines([CORRECT[0] | {"sends": [{"message": "prepare"}, {"to": "P1", "message": last}]}])
+        assert outcome_of(log, tmp_path) is expected
+
+
+@frozen
+class Entry:
+    term: int
+    value: str
+
+
+class Ballot(NamedTuple):
+    number: int
+    node: str
+
+
+PEERS = frozenset({"P1", "P2"})
+
+
+@pytest.mark.parametrize(
+    ("value", "same", "different", "unclear"),
+    [
+        (
+            ModelPhase.WAITING,
+            ["PHASE_WAITING", "'waiting'", "Optional[WAITING]"],
+            ["commit", None],
+            [1, "wait"],
+        ),
+        (3, ["3", 3.0, "Some(3)"], ["4", None, "null"], ["three", [3], True]),
+        (True, ["true", "True", 1], ["false", 0], ["yes", 2]),
+        (
+            None,
+            ["None", "<nil>", "Optional.empty"],
+            ["P1", 3, "Some(P1)"],
+            ["", 0, -1, "0xc0000a", "Vote.NONE"],
+        ),
+        ("P1", ["p1", "'P1'", "Node.P1"], ["P2", None], [1, "shop-1"]),
+        ("a", ['"a"'], ["b"], ["A", "b'a'", "***"]),
+        (
+            PEERS,
+            ["{'P2', 'P1'}", "frozenset({'P1', 'P2'})", "Set(P1, P2)"],
+            ["set()", ["P1", "P1"]],
+            [2, "P1,P2"],
+        ),
+        (
+            PEERS,
+            ["map[P1:{} P2:{}]", {"P1": True, "P2": True}],
+            ["map[]"],
+            [{"P1": True, "P2": False}, "[...]"],
+        ),
+        (frozenset(), ["set()", "[]", "map[]", {}], ["[P1]"], [None]),
+        ((1, 2), ["(1, 2)", "[1 2]", "deque([1, 2])"], ["[2 1]", "(1,)"], ["1-2"]),
+        (("a b",), [["a b"], "['a b']"], [["a", "b"]], ["[a b]"]),
+        ({1: "a"}, ["{1: 'a'}", "map[1:a]", "{1=a}"], ["{2=a}", "{}"], [[[1, "a"]]]),
+        (
+            Entry(1, "a"),
+            ["LogEntry(term=1, value='a')", "{Term:1}"],
+            ["{Term:2 Value:a}"],
+            ["{1 a}", {"index": 1}],
+        ),
+        (Ballot(1, "P1"), ["Ballot(number=1, node='P1')", "{1 P1}"], ["Ballot[number=2]"], ["Ballot@1b"]),
+        (Commit(), ["Commit[]", "Kind.COMMIT", {"type": "commit"}], ["Abort()", "abort"], ["Decision{}"]),
+    ],
+)
+def test_a_comparison_has_three_results(value, same, different, unclear):
+    compare = Comparison(["P1", "P2"], ["Commit", "Abort"]).compare
+    results = [[compare(data, value) for data in group] for group in (same, different, unclear)]
+    assert results == [[True] * len(same), [False] * len(different), [None] * len(unclear)]
+
+
+@pytest.mark.parametrize("name", ["raft", "paxos", "tcc"])
+def test_the_repr_of_a_value_agrees_with_it_and_with_no_other(name):
+    run, rng = random_run(model(name)(), 60, 0), random.Random(0)
+    compare = Comparison().compare
+    for action, world in run:
+        node, other = world[action.node], rng.choice(run)[1][action.node]
+        for field in plain_fields(node):
+            value, second = getattr(node, field), getattr(other, field)
+            assert compare(repr(value), value) is True, value
+            assert bool(compare(repr(value), second)) == (value == second), (value, second)
