@@ -15,12 +15,14 @@ from . import just_in_time
 from .depth_first import SearchResult, depth_first
 from .history import History, Operation
 from .just_in_time import JustInTime
-from .objects import OVERWRITTEN, SequentialObject
+from .objects import OVERWRITTEN, Register, SequentialObject
 from .program_order import ProgramOrder
 from .state_sets import StateSets
 
 MAX_LISTED = 4
 """Maximum number of preceding operations listed in an explanation."""
+NIL_HINT_SECONDS = 2.0
+"""The least time that is spent on finding out whether reads of None alone cause a violation."""
 
 
 @frozen
@@ -41,18 +43,69 @@ class Judgement:
         return self.ok
 
 
-def linearizable(history: History, kind: SequentialObject, *, max_seconds: float = math.inf) -> Judgement:
+def linearizable(
+    history: History,
+    kind: SequentialObject,
+    *,
+    max_seconds: float = math.inf,
+    nil_matches_any: bool | None = None,
+) -> Judgement:
     """Decide whether a history is linearizable (Herlihy & Wing, "Linearizability", TOPLAS 1990).
 
     Each operation must take effect at one moment between its invocation and its return. Incomplete operations may take
     effect at any time after their invocation, or never. Raises ``TimeoutError`` after ``max_seconds``.
+
+    With ``nil_matches_any=True``, a read that returned None matches any value, as in Knossos. By default it does not,
+    but the explanation says if that alone causes a register's violation; ``False`` saves this second search.
 
     >>> from everyway.invariants.consistency import Call, Invoked, Register, Returned
     >>> stale = [Invoked(Call("A", "write", 1)), Returned("A"), Invoked(Call("B", "read")), Returned("B", 0)]
     >>> linearizable(History.of(stale), Register(0)).explanation
     'after A: write(1) → none nothing explains B: read() → 0; one copy could have answered 1'
     """
-    deadline = time.monotonic() + max_seconds
+    return _judge(_linearizable, history, kind, max_seconds, nil_matches_any)
+
+
+def _judge(
+    check: Callable[[History, SequentialObject, float], Judgement],
+    history: History,
+    kind: SequentialObject,
+    max_seconds: float,
+    nil_matches_any: bool | None,
+) -> Judgement:
+    """Run a check with one of the readings of None."""
+    started = time.monotonic()
+    deadline = started + max_seconds
+    judgement = check(history.without_nil_reads() if nil_matches_any else history, kind, deadline)
+    wants_hint = nil_matches_any is None and isinstance(kind, Register) and not judgement
+    if wants_hint and is_caused_by_nil_reads(
+        history, lambda rest, end: check(rest, kind, end), started, deadline
+    ):
+        hint = "Knossos would accept it, as it lets a read of None match any value; see nil_matches_any"
+        return evolve(judgement, explanation=f"{judgement.explanation}. {hint}")
+    return judgement
+
+
+def is_caused_by_nil_reads(
+    history: History, check: Callable[[History, float], Judgement], started: float, deadline: float
+) -> bool:
+    """Return whether a history that fails a check passes it without its reads of None; False if that takes too long.
+
+    Args:
+        history: the history.
+        check: takes a history and a deadline.
+        started: the value of ``time.monotonic()`` when the failed check began. This one may take twice as long.
+        deadline: its value at which to give up in any case.
+    """
+    rest, now = history.without_nil_reads(), time.monotonic()
+    try:
+        seconds = max(NIL_HINT_SECONDS, 2 * (now - started))
+        return len(rest) < len(history) and check(rest, min(deadline, now + seconds)).ok
+    except TimeoutError:
+        return False
+
+
+def _linearizable(history: History, kind: SequentialObject, deadline: float) -> Judgement:
     part: Callable[[Any], Hashable] = getattr(kind, "part", lambda call: None)
     parts: dict[Hashable, list[Operation]] = {}
     for one in history:
@@ -124,14 +177,21 @@ def _prefix(
 
 
 def sequentially_consistent(
-    history: History, kind: SequentialObject, *, max_seconds: float = math.inf
+    history: History,
+    kind: SequentialObject,
+    *,
+    max_seconds: float = math.inf,
+    nil_matches_any: bool | None = None,
 ) -> Judgement:
     """Decide whether a history is sequentially consistent (Lamport, IEEE ToC 1979).
 
     Some total order of the operations must explain all results and respect each client's program order. Raises
-    ``TimeoutError`` after ``max_seconds``.
+    ``TimeoutError`` after ``max_seconds``. ``nil_matches_any`` is as for ``linearizable``.
     """
-    deadline = time.monotonic() + max_seconds
+    return _judge(_sequentially_consistent, history, kind, max_seconds, nil_matches_any)
+
+
+def _sequentially_consistent(history: History, kind: SequentialObject, deadline: float) -> Judgement:
     operations = list(history)
     own: dict[str, list[int]] = {}
     for k, one in enumerate(operations):

@@ -139,6 +139,12 @@ class History:
     def __len__(self) -> int:
         return len(self.operations)
 
+    def without_nil_reads(self) -> History:
+        """Return the history without the reads that returned None, which amounts to letting them match anything."""
+        return History(
+            [one for one in self if one.call.name not in ("read", "get") or one.result is not None]
+        )
+
     def by_client(self) -> dict[str, list[Operation]]:
         """Return each client's operations in program order."""
         found: dict[str, list[Operation]] = {}

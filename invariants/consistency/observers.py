@@ -226,7 +226,7 @@ def is_sequentially_consistent(
     @lru_cache(maxsize=100_000)
     def explain_violation(own: frozenset[tuple[Operation, ...]]) -> str:
         history = History([one for operations in own for one in operations])
-        judgement = sequentially_consistent(history, kind)
+        judgement = sequentially_consistent(history, kind, nil_matches_any=False)
         return "" if judgement else judgement.explanation
 
     def sequential(world: World) -> bool | str:

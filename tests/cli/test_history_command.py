@@ -326,3 +326,30 @@ def test_any_bytes_give_a_result_or_a_usage_error():
             timeline_lines(intervals(report), 80)
             outcomes.add(history_as_json(report)["outcome"])
     assert outcomes == {"h", "holds", "violated"}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "steps", "codes", "mentions_knossos"),
+    [
+        ("cas-register", "0 write 1; 1 read nil", (1, 0), True),
+        ("register --sequential", "0 write 1; 0 read nil", (1, 0), True),
+        ("register", "0 write [:x 1]; 0 write [:y 2]; 1 read [:y nil]; 1 read [:x 1]", (1, 0), True),
+        ("register", "0 write 1; 1 :invoke :write nil; 0 read nil; 0 read 1", (1, 0), True),
+        ("register", "0 write 1; 1 read nil; 1 read 2", (1, 1), False),
+        ("cas-register", "0 write 1; 0 cas [nil 2]", (1, 1), False),
+        ("register", "0 read nil", (0, 0), False),
+    ],
+)
+def test_a_read_of_nil_may_match_any_value(everyway, tmp_path, arguments, steps, codes, mentions_knossos):
+    (tmp_path / "h").write_text(script(steps))
+    command = ("history", tmp_path / "h", "--object", *arguments.split())
+    strict, lenient = everyway(*command), everyway(*command, "--nil-matches-any", "--json")
+    assert (strict.exit_code, lenient.exit_code) == codes
+    assert ("Knossos" in strict.stdout) == mentions_knossos
+    assert json.loads(lenient.stdout)["nil_matches_any"]
+
+
+def test_a_queue_has_no_reads_of_nil(everyway, tmp_path):
+    (tmp_path / "h").write_text(script("0 enqueue 1; 1 dequeue nil"))
+    complaint = everyway.complaint("history", tmp_path / "h", "--object", "queue", "--nil-matches-any")
+    assert "applies to reads, and a queue has none" in complaint

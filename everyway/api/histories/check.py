@@ -16,11 +16,13 @@ from everyway.invariants.consistency import (
     linearizable,
     sequentially_consistent,
 )
+from everyway.invariants.consistency.checker import is_caused_by_nil_reads
 from everyway.language import UsageError
+from everyway.support.naming import counted
 
 from .errors import HistoryError
 from .operations import RecordedHistory
-from .specifications import process_of, specification
+from .specifications import OBJECTS, process_of, specification
 
 FIRST_SLICE_SECONDS = 2.0
 """The time for each key in the first pass. It keeps a hard key from hiding another key's violation."""
@@ -37,6 +39,10 @@ class HistoryReport:
     """None if the check was stopped."""
     stopped_by: str | None
     seconds: float
+    nil_matches_any: bool = False
+    """Whether a read of nil matched any value, as in Knossos."""
+    notices: tuple[str, ...] = ()
+    """How the verdict depends on reads of nil."""
 
     @property
     def outcome(self) -> Outcome:
@@ -47,25 +53,48 @@ class HistoryReport:
 
 
 def check_history(
-    history: RecordedHistory, *, sequential: bool = False, initial: Hashable = None, max_seconds: float
+    history: RecordedHistory,
+    *,
+    sequential: bool = False,
+    initial: Hashable = None,
+    nil_matches_any: bool = False,
+    max_seconds: float,
 ) -> HistoryReport:
     """Check a history for linearizability or sequential consistency; ``initial`` is a register's first value."""
     if initial is not None and not history.object_name.endswith("register"):
         raise UsageError(f"--initial applies to registers; a {history.object_name} starts empty.")
+    if nil_matches_any and "read" not in OBJECTS[history.object_name]:
+        raise UsageError(f"--nil-matches-any applies to reads, and a {history.object_name} has none.")
     if history.reversed_lines and not sequential:
         first, second = history.reversed_lines
         problem = f"by its times, this operation ends before that of line {first} starts"
         raise HistoryError(history.file, second, f"{problem}. Sort the events by time, or remove the times.")
     started = time.monotonic()
-    judgement, stopped_by = None, None
+    judgement, stopped_by, notices = None, None, []
+
+    def check(part: History, deadline: float) -> Judgement:
+        decide = _check_sequential_consistency if sequential else _check_linearizability
+        return decide(evolve(history, operations=part.operations), initial, deadline)
+
+    whole, deadline = History(history.operations), started + max_seconds
+    checked = whole.without_nil_reads() if nil_matches_any else whole
+    if skipped := len(whole) - len(checked):
+        notices.append(
+            f"{counted(skipped, 'read')} of nil matched any value, so lost writes may go unnoticed"
+        )
     try:
-        check = _check_sequential_consistency if sequential else _check_linearizability
-        judgement = check(history, initial, started + max_seconds)
+        judgement = check(checked, deadline)
+        if not judgement and is_caused_by_nil_reads(checked, check, started, deadline):
+            notices.append(
+                "Knossos, Jepsen's checker, lets a read of nil match any value, and this history has no other "
+                "violation. If nil stands for an unknown value here, add --nil-matches-any"
+            )
     except TimeoutError:
         stopped_by = "max_seconds"
     except KeyboardInterrupt:
-        stopped_by = "interrupt"
-    return HistoryReport(history, sequential, judgement, stopped_by, time.monotonic() - started)
+        stopped_by = "interrupt" if judgement is None else None
+    seconds = time.monotonic() - started
+    return HistoryReport(history, sequential, judgement, stopped_by, seconds, nil_matches_any, tuple(notices))
 
 
 def _check_linearizability(history: RecordedHistory, initial: Hashable, deadline: float) -> Judgement:
@@ -84,7 +113,8 @@ def _check_linearizability(history: RecordedHistory, initial: Hashable, deadline
             kind = specification(history.object_name, operations, initial)
             part = History(operations if earliest.ok else _before(operations, earliest.stuck[0]))
             try:
-                judgement = linearizable(part, kind, max_seconds=min(left, seconds) if current[1:] else left)
+                limit = min(left, seconds) if current[1:] else left
+                judgement = linearizable(part, kind, max_seconds=limit, nil_matches_any=False)
             except TimeoutError:
                 undecided.append(operations)
                 continue
@@ -115,4 +145,5 @@ def _check_sequential_consistency(history: RecordedHistory, initial: Hashable, d
             cure = "For --sequential, give it a new number afterwards, as Jepsen does."
             raise HistoryError(history.file, history.line_at(one.invoked), f"{problem}. {cure}")
     kind = specification(history.object_name, history.operations, initial)
-    return sequentially_consistent(History(history.operations), kind, max_seconds=deadline - time.monotonic())
+    left = deadline - time.monotonic()
+    return sequentially_consistent(History(history.operations), kind, max_seconds=left, nil_matches_any=False)

@@ -30,7 +30,7 @@ _REPORT = re.compile(
 
 
 @frozen
-class Event:
+class HistoryEvent:
     """The invocation or completion of a client's operation."""
 
     line: int
@@ -51,7 +51,7 @@ class EventReader:
         """The lines of a text log that are not events."""
         self.notices: list[str] = []
 
-    def read(self, text: str) -> Iterator[Event]:
+    def read(self, text: str) -> Iterator[HistoryEvent]:
         """Yield the clients' events in the order of the file. Raises ``HistoryError`` for a malformed one."""
         first = _FIRST_MAP.match(text, skip_space(text, 0))
         if first is None:
@@ -67,7 +67,7 @@ class EventReader:
             else:
                 yield self._event(line, fields)
 
-    def _event(self, line: int, fields: dict[str, Any]) -> Event:
+    def _event(self, line: int, fields: dict[str, Any]) -> HistoryEvent:
         for key in ("process", "type", "f"):
             if fields.get(key) is None:
                 problem = f"the event has no '{key}'. Every event needs process, type and f."
@@ -77,7 +77,7 @@ class EventReader:
             raise HistoryError(self.file, line, f"unknown type '{kind:.40}'. Use one of {', '.join(TYPES)}.")
         if "\ufffd" in to_edn((fields.get("key"), fields.get("value"))):
             raise HistoryError(self.file, line, "a value has undecodable bytes. Save the file as UTF-8.")
-        return Event(line, _name(fields["process"]), kind, _name(fields["f"]).lower(), fields)
+        return HistoryEvent(line, _name(fields["process"]), kind, _name(fields["f"]).lower(), fields)
 
     def _structured_records(
         self, text: str, read: Callable[[str, int], tuple[Any, int]]

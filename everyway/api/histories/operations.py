@@ -13,12 +13,13 @@ from typing import Any, TypeGuard
 
 from attrs import evolve, frozen
 
+from everyway.api.logs.memory import while_memory_lasts
 from everyway.invariants.consistency import Call, Operation
 from everyway.language import UsageError
 
 from .edn import FALSE, TRUE, Atom, to_edn
 from .errors import HistoryError
-from .events import Event, EventReader
+from .events import EventReader, HistoryEvent
 from .specifications import OBJECTS, READS, RETURN_A_VALUE, TAKE_A_VALUE, abandoned
 
 _ACKNOWLEDGEMENTS = (None, TRUE, Atom(":ok"), "ok", "OK")
@@ -66,7 +67,7 @@ def read_history(file: str, text: str, object_name: str, has_keys: bool | None =
         UsageError: if an event is not understood, or no operation succeeded.
     """
     reader = EventReader(file)
-    events = list(reader.read(text))
+    events = list(while_memory_lasts(reader.read(text)))
     if not events:
         raise UsageError(
             f"{file} has no operations of clients. Give a Jepsen or Maelstrom history as EDN, JSON or text log."
@@ -104,7 +105,7 @@ def read_history(file: str, text: str, object_name: str, has_keys: bool | None =
     )
 
 
-def _pair_events(file: str, events: Sequence[Event]) -> list[tuple[int, int | None]]:
+def _pair_events(file: str, events: Sequence[HistoryEvent]) -> list[tuple[int, int | None]]:
     """Return the index of each invocation with that of its completion, if any."""
     pending: dict[str, int] = {}
     ends: dict[int, int | None] = {}
@@ -126,7 +127,7 @@ def _pair_events(file: str, events: Sequence[Event]) -> list[tuple[int, int | No
     return list(ends.items())
 
 
-def _check_order(file: str, events: Sequence[Event]) -> tuple[str, ...]:
+def _check_order(file: str, events: Sequence[HistoryEvent]) -> tuple[str, ...]:
     """Raise ``HistoryError`` if indices decrease. Times only cause a notice, as threads race to log their events."""
     if event := _first_decrease(events, "index"):
         raise HistoryError(file, event.line, "the index decreases. Sort the events by index.")
@@ -135,12 +136,12 @@ def _check_order(file: str, events: Sequence[Event]) -> tuple[str, ...]:
     return ()
 
 
-def _first_decrease(events: Sequence[Event], key: str) -> Event | None:
+def _first_decrease(events: Sequence[HistoryEvent], key: str) -> HistoryEvent | None:
     numbered = [event for event in events if isinstance(event.fields.get(key), int | float)]
     return next((b for a, b in pairwise(numbered) if b.fields[key] < a.fields[key]), None)
 
 
-def _find_reversal(events: Sequence[Event]) -> tuple[int, int] | None:
+def _find_reversal(events: Sequence[HistoryEvent]) -> tuple[int, int] | None:
     """Return the lines of two successful operations that follow each other in the file, and in reverse by time.
 
     Threads that race to log their events cannot cause this. Indices, if present, take precedence over times.
@@ -149,8 +150,8 @@ def _find_reversal(events: Sequence[Event]) -> tuple[int, int] | None:
         "index" in event.fields or not isinstance(event.fields.get("time"), int | float) for event in events
     ):
         return None
-    latest: Event | None = None  # the last invocation by time, among the operations completed so far
-    pending: dict[str, tuple[Event, Event | None]] = {}
+    latest: HistoryEvent | None = None  # the last invocation by time, among the operations completed so far
+    pending: dict[str, tuple[HistoryEvent, HistoryEvent | None]] = {}
     for event in events:
         if event.type == "invoke":
             pending[event.process] = event, latest
@@ -164,7 +165,7 @@ def _find_reversal(events: Sequence[Event]) -> tuple[int, int] | None:
 
 
 def _ignored_lock_values(
-    name: str, events: Sequence[Event], operations: Sequence[Operation]
+    name: str, events: Sequence[HistoryEvent], operations: Sequence[Operation]
 ) -> tuple[str, ...]:
     """Return a notice if the values may be the names of several locks. They may also be tokens or client ids."""
     if name not in ("lock", "mutex") or any(one.call.key is not None for one in operations):
@@ -181,7 +182,9 @@ def _is_pair(value: Any) -> TypeGuard[tuple[Any, Any]]:
 class _Translator:
     """Translates events to calls and results."""
 
-    def __init__(self, file: str, object_name: str, events: Sequence[Event], has_keys: bool | None) -> None:
+    def __init__(
+        self, file: str, object_name: str, events: Sequence[HistoryEvent], has_keys: bool | None
+    ) -> None:
         self._file = file
         self._names = OBJECTS[object_name]
         for event in events:
@@ -203,7 +206,7 @@ class _Translator:
             for key in self._keys_read_as_lists(events) & self._strings.keys():
                 self._strings[key] = False
 
-    def _keys_read_as_lists(self, events: Sequence[Event]) -> set[Any]:
+    def _keys_read_as_lists(self, events: Sequence[HistoryEvent]) -> set[Any]:
         """Return the keys for which some read returns a list and none returns a string."""
         lists, strings = set(), set()
         for start, end in _pair_events(self._file, events):
@@ -215,7 +218,7 @@ class _Translator:
                     strings.add(call.key)
         return lists - strings
 
-    def _values_have_keys(self, events: Sequence[Event]) -> bool:
+    def _values_have_keys(self, events: Sequence[HistoryEvent]) -> bool:
         """Detect ``jepsen.independent``: a read with ``[key nil]``, or every cas with ``[key [old new]]``."""
         calls = [
             (self._names[one.function], one.fields.get("value")) for one in events if one.type == "invoke"
@@ -232,10 +235,10 @@ class _Translator:
         # If reads name no key, a cas may instead replace a scalar by a list, so a write must confirm a key.
         return len(values) == len(calls) or any(name != "cas" and key in swaps for name, key, _ in pairs)
 
-    def _error(self, event: Event, problem: str) -> HistoryError:
+    def _error(self, event: HistoryEvent, problem: str) -> HistoryError:
         return HistoryError(self._file, event.line, problem)
 
-    def _key_and_value(self, event: Event) -> tuple[Any, Any]:
+    def _key_and_value(self, event: HistoryEvent) -> tuple[Any, Any]:
         key, value = event.fields.get("key"), event.fields.get("value")
         if self._has_pairs and _is_pair(value):
             key, value = value
@@ -251,7 +254,7 @@ class _Translator:
             )
         return key, value
 
-    def translate(self, invocation: Event, success: Event | None) -> tuple[Call, Any]:
+    def translate(self, invocation: HistoryEvent, success: HistoryEvent | None) -> tuple[Call, Any]:
         """Return the call of an invocation, and the result if it succeeded."""
         name = self._names[invocation.function]
         if self._has_pairs and name in READS and invocation.fields.get("value") is None:
@@ -281,7 +284,7 @@ class _Translator:
             raise self._error(success, f"{problem}. Repeat the invocation's value, or use the type fail.")
         return call, True if name in ("cas", "try") else None
 
-    def _argument(self, event: Event, name: str, key: Any, value: Any) -> Any:
+    def _argument(self, event: HistoryEvent, name: str, key: Any, value: Any) -> Any:
         if name not in TAKE_A_VALUE:
             return None
         if "value" not in event.fields:

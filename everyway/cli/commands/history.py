@@ -7,11 +7,13 @@ from typing import Annotated, Any
 
 import typer
 from attrs import evolve
+from rich.console import Console
 
 from everyway.api.histories.check import HistoryReport, check_history
 from everyway.api.histories.edn import read_value
 from everyway.api.histories.operations import read_history
 from everyway.api.histories.specifications import OBJECTS
+from everyway.api.logs.memory import refusing_large_input
 from everyway.api.logs.sources import read_sources
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions, ThemeOption
@@ -63,6 +65,9 @@ def history(
             "--keys/--no-keys", help="Whether values are pairs of key and value. Detected by default."
         ),
     ] = None,
+    nil_matches_any: Annotated[
+        bool, typer.Option("--nil-matches-any", help="Let a read of nil match any value, as Knossos does.")
+    ] = False,
     max_seconds: Annotated[
         float, typer.Option(help="Time limit of the search, e.g. 90 or 5min.")
     ] = DEFAULT_MAX_SECONDS,
@@ -82,8 +87,14 @@ def history(
     if diagram is not None and diagram.suffix.lower() not in (".svg", ".png"):
         raise UsageError(f"cannot draw {diagram.name}: a timeline is saved as .svg or .png.")
     initial_value = _parse_initial(initial)
-    recorded = read_history(*_read_file(file), object_name, keys)
-    report = check_history(recorded, sequential=sequential, initial=initial_value, max_seconds=max_seconds)
+    with refusing_large_input("the history", "Check each key separately, or only the start of the history."):
+        report = check_history(
+            read_history(*_read_file(file), object_name, keys),
+            sequential=sequential,
+            initial=initial_value,
+            nil_matches_any=nil_matches_any,
+            max_seconds=max_seconds,
+        )
     if not output.json:
         _print(report, ascii_only=output.ascii)
     if diagram is not None:
@@ -124,8 +135,14 @@ def _print(report: HistoryReport, *, ascii_only: bool) -> None:
         say(out, f"notice: {notice}", "yellow", ascii_only=ascii_only)
     out.print()
     say(out, f"{mark} {headline(report)}", STYLES[report.outcome], ascii_only=ascii_only)
-    if report.outcome is not Outcome.VIOLATED:
-        return
+    if report.outcome is Outcome.VIOLATED:
+        _print_violation(report, out, ascii_only=ascii_only)
+    for notice in report.notices:
+        out.print()
+        say(out, f"notice: {notice}", "yellow", ascii_only=ascii_only)
+
+
+def _print_violation(report: HistoryReport, out: Console, *, ascii_only: bool) -> None:
     sentence = reason(report) or ""
     say(out, _to_ascii(sentence) if ascii_only else sentence)
     out.print()

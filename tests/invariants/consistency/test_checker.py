@@ -260,3 +260,13 @@ def test_a_history_is_sequentially_consistent_exactly_if_some_order_explains_it(
     kind = KINDS[name][0]
     drawn = data.draw(histories(name))
     assert sequentially_consistent(drawn, kind).ok is brute_force(drawn, kind, in_time=False)
+
+
+@pytest.mark.parametrize("check", [linearizable, sequentially_consistent])
+@pytest.mark.parametrize(("last_read", "is_only_cause"), [(1, True), (2, False)])
+def test_a_read_of_none_may_match_any_value(check, last_read, is_only_cause):
+    steps = [(Call("A", "write", 1), None), (Call("A", "read"), None), (Call("A", "read"), last_read)]
+    history = History([Operation(call, result, 2 * k, 2 * k + 1) for k, (call, result) in enumerate(steps)])
+    strict = check(history, Register())
+    assert (strict.ok, "Knossos" in strict.explanation) == (False, is_only_cause)
+    assert check(history, Register(), nil_matches_any=True).ok == is_only_cause
