@@ -74,6 +74,16 @@ class ConnectionLog:
         self.update()
         return {inode: Inherited(route, one.requests()) for inode, (route, one) in self._histories.items()}
 
+    def postgres_connections(self) -> list[tuple[int, PostgresHistory]]:
+        """Return the descriptor and the history of each connection to PostgreSQL."""
+        self.update()
+        descriptors = {inode: descriptor for descriptor, inode in open_sockets().items()}
+        return [
+            (descriptors[inode], history)
+            for inode, (_, history) in self._histories.items()
+            if isinstance(history, PostgresHistory) and inode in descriptors
+        ]
+
     def close(self) -> None:
         """Close the file."""
         self._file.close()

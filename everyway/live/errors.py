@@ -21,3 +21,7 @@ class OutOfTimeError(Exception):
 
 class EndlessError(Exception):
     """A schedule exceeded the limit on steps."""
+
+
+class NeedsCopyError(Exception):
+    """A schedule may change PostgreSQL's schema, so it must be run again on a copy of the test's server."""

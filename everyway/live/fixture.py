@@ -66,7 +66,7 @@ class Live:
                     session.log.scripts.clear()
                     session.log.scripts.update(scripts)
                 if session.postgres is not None:
-                    tables.restore(session.postgres)
+                    tables.restore(session.postgres, session.log.postgres_connections())
             finally:
                 session.page.now = 0
 

@@ -7,7 +7,9 @@ import select
 import shutil
 import tempfile
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from copy import copy
 from pathlib import Path
 from types import TracebackType
 
@@ -16,8 +18,9 @@ from .actors.cache import CachedProcess, ReactionCache
 from .actors.files import FileLedger
 from .actors.process import Launcher
 from .actors.zygote import Zygote
-from .errors import DivergedError, UnsupportedError
+from .errors import DivergedError, NeedsCopyError, UnsupportedError
 from .execution import Execution
+from .postgres.libraries import outside_test_transactions
 from .scenario import Scenario
 from .scheduler import Result, Scheduler
 from .search.schedule import TICK, Branch, FollowBranch, FollowLoosely, Policy
@@ -45,8 +48,8 @@ class Runner:
         session = self._session
         with ExitStack() as stack:
             stack.enter_context(session.exploring())
+            start = StartingData.take(session, stack.enter_context(outside_test_transactions()))
             self._inherited = session.log.inherited()
-            start = StartingData.take(session)
             folder = Path(tempfile.mkdtemp(prefix="search-", dir=session.folder))
             folder.chmod(0o711)
             stack.callback(_remove_folder, folder)
@@ -102,8 +105,32 @@ class Runner:
                 finds_sources=is_fresh and is_recording,
             )
 
+        forks = self._cache.forks
+        try:
+            result = self._execute(
+                copy(policy), fork, give_up, is_recording=is_recording, merges_steps=merges_steps
+            )
+        except NeedsCopyError:
+            self.stores.switch_to_postgres_copy()
+            result = self._execute(
+                policy, fork, give_up, is_recording=is_recording, merges_steps=merges_steps
+            )
+        self._files.verify()
+        result.work = len(result.steps) + STEPS_PER_FORK * (self._cache.forks - forks)
+        result.has_effects, result.used_cache = self._cache.saw_effects, self._cache.was_used
+        return result
+
+    def _execute(
+        self,
+        policy: Policy,
+        fork: Callable[[Actor], CachedProcess],
+        give_up: float,
+        *,
+        is_recording: bool,
+        merges_steps: bool,
+    ) -> Result:
         execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
-        execution.merges_steps, forks = merges_steps, self._cache.forks
+        execution.merges_steps = merges_steps
         try:
             result = Scheduler(execution, is_recording=is_recording).run(policy)
         except BaseException:
@@ -114,9 +141,6 @@ class Runner:
             raise
         execution.close()
         self.stores.reset()
-        self._files.verify()
-        result.work = len(result.steps) + STEPS_PER_FORK * (self._cache.forks - forks)
-        result.has_effects, result.used_cache = self._cache.saw_effects, self._cache.was_used
         return result
 
     def run_branch(self, branch: Branch, give_up: float) -> Result:

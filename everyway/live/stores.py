@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 
@@ -9,8 +10,8 @@ from attrs import frozen
 
 from .errors import UnsupportedError
 from .postgres.server import PostgresServer
-from .postgres.snapshot import Snapshot as PostgresSnapshot
-from .postgres.store import PostgresStore, take_snapshots
+from .postgres.starting_data import Database, read_databases
+from .postgres.store import PostgresStore
 from .redis.server import RedisServer
 from .redis.store import RedisStore
 from .redis.store import Snapshot as RedisSnapshot
@@ -23,15 +24,16 @@ class StartingData:
     """The content of the servers when ``verify`` was called, and the time at which each schedule begins."""
 
     now: int
-    postgres: dict[str, PostgresSnapshot] | None
+    postgres: dict[str, Database] | None
     redis: RedisSnapshot
 
     @classmethod
-    def take(cls, session: Session) -> StartingData:
-        """Read the session's servers."""
+    def take(cls, session: Session, test_transactions: Collection[int]) -> StartingData:
+        """Read the session's servers; ``test_transactions`` is as for ``read_databases``."""
+        connections = session.log.postgres_connections()
         return cls(
             session.page.now + MILLISECOND,  # what the test has written lies in the past
-            take_snapshots(session.postgres) if session.postgres else None,
+            read_databases(session.postgres, connections, test_transactions) if session.postgres else None,
             RedisSnapshot.take(session.redis, session.log.scripts) if session.redis else RedisSnapshot(),
         )
 
@@ -46,17 +48,39 @@ class Stores:
         self.page.now = start.now
         self._postgres: PostgresStore | None = None
         self._redis: RedisStore | None = None
+        self._has_checkpoint = False
+        databases = (start.postgres or {}).values()
+        self._copies_postgres = folder is not None or not all(one.is_committed for one in databases)
 
     @property
     def postgres(self) -> PostgresStore:
         """The PostgreSQL server."""
         if self._postgres is None:
-            if self._folder is None:
-                server = self._session.start_postgres()
-            else:
-                server = PostgresServer(self._folder / "postgres", self._page_path, self._session.postgres)
-            self._postgres = PostgresStore(server, self.start.postgres or take_snapshots(server))
+            server = self._copy_postgres() if self._copies_postgres else self._session.start_postgres()
+            try:
+                databases = self.start.postgres or read_databases(server)
+                self._postgres = PostgresStore(server, databases, is_copy=self._copies_postgres)
+            except BaseException:
+                if self._copies_postgres:
+                    server.stop()
+                raise
         return self._postgres
+
+    def _copy_postgres(self) -> PostgresServer:
+        if self._folder is None and not self._has_checkpoint:
+            self.prepare_for_copies()
+        folder = self._folder / "postgres" if self._folder else self._session.folder / "postgres-copy"
+        return PostgresServer(folder, self._page_path, self._session.postgres)
+
+    def switch_to_postgres_copy(self) -> None:
+        """Run all further schedules on copies of PostgreSQL, in which they may change the schema."""
+        self._copies_postgres = True
+        self._close_postgres()
+
+    def _close_postgres(self) -> None:
+        store, self._postgres = self._postgres, None
+        if store is not None:
+            store.close()
 
     @property
     def redis(self) -> RedisStore:
@@ -72,22 +96,21 @@ class Stores:
     def reset(self) -> None:
         """Restore the clock and the starting data."""
         self.page.now = self.start.now
-        for store in (self._postgres, self._redis):
-            if store is not None:
-                store.reset()
+        if self._postgres is not None and not self._postgres.reset():
+            self._close_postgres()
+        if self._redis is not None:
+            self._redis.reset()
 
     def prepare_for_copies(self) -> None:
         """Write PostgreSQL's buffers to its files."""
         if self._session.postgres is not None:
             self._session.postgres.admin().query("CHECKPOINT")
+            self._has_checkpoint = True
 
     def close(self) -> None:
         """Leave the starting data in the servers, as far as that is possible."""
-        if self._postgres is not None:
-            self._postgres.possible_ddl.clear()
-        with suppress(UnsupportedError):  # an actor has dropped a table, which has been reported
+        with suppress(UnsupportedError):  # it has been reported
             self.reset()
-        if self._postgres is not None:
-            self._postgres.close()
-        elif self._session.postgres is not None:
+        self._close_postgres()
+        if self._session.postgres is not None:
             self._session.postgres.close_sessions()

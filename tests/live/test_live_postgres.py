@@ -218,8 +218,6 @@ def test_rows_sequences_and_random_values_are_the_same_in_every_schedule(live):
 @pytest.mark.parametrize(
     ("statement", "complaint"),
     [
-        ("CREATE TABLE new (id int)", "changed the schema"),
-        ("ALTER TABLE account ADD note text", "changed the schema"),
         ("SELECT pg_sleep(1)", "pg_sleep"),
         ("COPY account FROM STDIN", "COPY FROM STDIN"),
     ],

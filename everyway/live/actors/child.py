@@ -18,6 +18,7 @@ from typing import Any, NoReturn
 from everyway.language import UsageError
 
 from .. import routes
+from ..postgres.libraries import find_open_pools, restart_pool
 from ..scenario import CHECK, Scenario
 from ..shim import LIBRARY_PATH, Callback, Page, Role, attach, load_shim, map_page, preload_environment
 from . import checker, messages, source_lines
@@ -66,6 +67,7 @@ class Child:
         null: int,
     ) -> None:
         self._scenario, self._adopted, self._guard, self._null = scenario, adopted, guard, null
+        self._pools = find_open_pools()
         self._on_send = Callback(self._note_request)
         self._foreign, self._sources, self._has_ended = foreign, -1, False
 
@@ -80,6 +82,8 @@ class Child:
             is_actor = self._launch.name != CHECK
             self._isolate()
             self._watch_background_errors()
+            for pool in self._pools:
+                restart_pool(pool)
             self._end(self._act() if is_actor else checker.serve(self._scenario, receive, self._send))
             receive()
         os._exit(0)

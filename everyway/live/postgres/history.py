@@ -4,14 +4,25 @@ from __future__ import annotations
 
 import re
 
-from .sql import mask
+from .catalog import may_change_settings
+from .sql import mask, split
 from .statements import Statements
-from .wire import SYNC, message, simple_query, split_messages
+from .wire import SYNC, Backend, database_of, message, simple_query, split_messages
 
-_SETTING = re.compile(
-    r"(?i)(SET(?! (LOCAL|TRANSACTION|CONSTRAINTS))|RESET|PREPARE(?! TRANSACTION))\b|SELECT set_config\("
+UNREADABLE = [b""]
+"""The requests of a connection whose state is not known."""
+_CUSTOM_NAME = re.compile(
+    r"""(?i)(?:\bSET\s+(?:SESSION\s+|LOCAL\s+)?|set_config"?\s*\(\s*')(["\w]+(?:\.["\w]+)+)"""
 )
+_SESSION_WORD = re.compile(r"(?i)SET|PREPARE|DEALLOCATE|DISCARD")
+_PREPARE = re.compile(r'(?i)PREPARE (?!TRANSACTION\b)"?([^" (]+)')
 _DEALLOCATE = re.compile(r'(?i)DEALLOCATE (?:PREPARE )?"?([^"]+)"?$')
+# Custom settings are not listed anywhere. The role comes last, because it may lack the right to set the others.
+_SETTINGS = """
+SELECT format('SELECT pg_catalog.set_config(%L, %L, false)', name, current_setting(name, true)) FROM (
+  SELECT 0, name FROM pg_catalog.pg_settings WHERE source = 'session' AND name !~ '^transaction_'
+  UNION SELECT 0, unnest('{{{custom}}}'::text[]) UNION VALUES (1, 'session_authorization'), (2, 'role')
+) AS settings (rank, name) WHERE current_setting(name, true) IS NOT NULL ORDER BY rank, name"""
 
 
 class PostgresHistory:
@@ -20,8 +31,17 @@ class PostgresHistory:
     def __init__(self) -> None:
         self._input = self._startup = b""
         self._statements = Statements()
-        self._settings: dict[str, None] = {}
         self._prepared: dict[bytes, bytes] = {}
+        self._custom_names: set[str] = set()
+        self._settings: list[bytes] | None = []
+        self._begin: list[bytes] = []
+        self.may_have_state = False
+        """Whether the session may differ from a new one in its settings, or by an open transaction."""
+
+    @property
+    def database(self) -> str:
+        """The name of the connection's database."""
+        return database_of(self._startup)
 
     def add(self, data: bytes) -> None:
         """Follow bytes that the client sent."""
@@ -41,28 +61,41 @@ class PostgresHistory:
         elif kind == b"C" and name[:1] == b"S":
             self._prepared.pop(name[1:], None)
         elif kind in b"QE" and portal is not None:
-            text = portal.statement.sql.lstrip()
-            if (
-                text[:7].upper().startswith(("SET", "RESET", "PREPARE", "DEALLOC", "DISCARD"))
-                or "set_config" in text
-            ):
-                self._follow_setting(mask(text), portal.describe() if portal.parameters else text)
+            text = portal.statement.sql
+            if _SESSION_WORD.search(text):
+                for statement in split(portal.describe() if portal.parameters else text):
+                    self._follow_statement(statement)
 
-    def _follow_setting(self, masked: str, text: str) -> None:
+    def _follow_statement(self, text: str) -> None:
+        masked = mask(text)
         if masked.upper() in ("DISCARD ALL", "DEALLOCATE ALL"):
             self._prepared.clear()
-            if masked.upper() == "DISCARD ALL":
-                self._settings.clear()
         elif dropped := _DEALLOCATE.match(masked):
             self._prepared.pop(dropped[1].encode(), None)
-        elif _SETTING.match(masked) and ";" not in masked:
-            self._settings.pop(text, None)
-            self._settings[text] = None
+        elif prepared := _PREPARE.match(masked):
+            self._prepared.setdefault(prepared[1].encode(), simple_query(text))
+        elif may_change_settings(text):
+            self.may_have_state = True
+            self._custom_names.update(_CUSTOM_NAME.findall(text))
+
+    def read_settings(self, session: Backend | None, functions: str) -> None:
+        """Ask the connection itself for its settings, since only the server knows which were rolled back.
+
+        Args:
+            session: the connection, or None if it cannot be asked.
+            functions: the source of the database's functions that change settings.
+        """
+        self._settings = None
+        if session is not None:
+            names = ",".join({*self._custom_names, *_CUSTOM_NAME.findall(functions)}).replace('"', "")
+            rows = session.query_aside(_SETTINGS.format(custom=names))
+            self._settings = [simple_query(statement) for [statement] in rows]
+            self._begin = [simple_query("BEGIN")] if session.status == b"T" else []
 
     def requests(self) -> list[bytes]:
         """Return the startup message, and the requests that bring a new session into the same state."""
+        if self._settings is None:
+            return UNREADABLE
         return (
-            [self._startup, *map(simple_query, self._settings), *self._prepared.values()]
-            if self._startup
-            else []
+            [self._startup, *self._settings, *self._prepared.values(), *self._begin] if self._startup else []
         )

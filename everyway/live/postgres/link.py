@@ -1,8 +1,8 @@
 """The proxy for one connection to PostgreSQL.
 
 The client's stream is cut into units that end with Query, Execute, Flush or Sync. A unit that runs a statement is a
-step. The commit of a statement outside a transaction block is held back, so that its locks can be read; if the
-statement wrote, that commit is a second step.
+step, and so is each statement of a Query that has several. The commit of statements outside a transaction block is held
+back, so that their locks can be read; if they wrote, that commit is a further step.
 """
 
 from __future__ import annotations
@@ -10,25 +10,41 @@ from __future__ import annotations
 import re
 import signal
 import zlib
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Sequence
 
 from ..errors import UnsupportedError
 from ..link import Client, Context, Job, Link, Step
 from ..search.footprint import Access
 from ..shim import MILLISECOND
 from . import sql, waiting
+from .catalog import leaves_lasting_state
+from .history import UNREADABLE
 from .locks import ALL_TABLES, LISTEN, NOTIFY, READ_ADVISORY, READ_ALL_TABLES, LockTracker
 from .sql import Category
 from .statements import Portal, Statements
-from .wire import FLUSH, SYNC, Backend, database_of, error_text, message, simple_query, split_messages
+from .wire import (
+    FLUSH,
+    SYNC,
+    Backend,
+    as_extended_query,
+    database_of,
+    error_text,
+    message,
+    simple_query,
+    split_messages,
+)
 
 _CANCEL_REQUEST, _ENCRYPTION_REQUESTS = 80877102, (80877103, 80877104)
 _ANSWERED = b"PBCDE"
 """The client messages of the extended protocol that get exactly one of the answers in ``_FINAL``."""
 _FINAL = b"123TnCsI"
+_EXTENDED_ONLY = b"12n"
+"""The answers that a client does not expect to a Query."""
+_ALREADY_IN_TRANSACTION = b"\0C25001\0"
 _UNITS = {"ms": 1, "s": 1000, "min": 60_000, "h": 3_600_000, "d": 86_400_000, "": 1}
 _GRANTED, _VICTIM = "gets the lock", "checks for a deadlock"
 _TIMED_OUT, _CANCELLED = "stops waiting for the lock", "is cancelled"
+_NO_STEP = (Category.LOCAL, Category.BEGIN)
 
 Answers = Generator[Step, None, list[bytes]]
 
@@ -58,6 +74,7 @@ class PostgresLink(Link):
         """Whether the transaction has run a statement, which fixes its isolation level."""
         self._prepared_in_step = -1
         self._may_have_timeouts = False
+        self._is_reusable = True
         self._timeouts: dict[str, int] = {}
         self._last_active = execution.now
 
@@ -107,13 +124,22 @@ class PostgresLink(Link):
         store, database = self.execution.stores.postgres, database_of(startup)
         self._backend = store.acquire(startup)
         self._is_connected = True
-        if database not in store.snapshots:
-            raise UnsupportedError(f"an actor connected to the template database {database}.")
         self._locks = LockTracker(store, database, self._backend.pid)
-        self._may_have_timeouts = b"_timeout" in startup or store.snapshots[database].has_timeouts
-        self._backend.query(f"SET seed = {self._key / (1 << 30)}; SET deadlock_timeout = 1")
+        if start := store.databases.get(database):
+            self._is_reusable = not start.catalog.has_lasting_state
+        elif not store.has_changed_schema:
+            raise UnsupportedError(f"an actor connected to the template database {database}.")
+        self._may_have_timeouts = (
+            b"_timeout" in startup or store.has_changed_schema or bool(start and start.catalog.has_timeouts)
+        )
+        self._backend.query(f"SET seed = {self._key / (1 << 30)}")
 
     def _adopt(self) -> None:
+        if self._history == UNREADABLE:
+            raise UnsupportedError(
+                f"{self.actor.name} uses a connection of the test that was busy or broken when verify() was called, so "
+                f"its settings are not known. Open the connection in the actor."
+            )
         startup, *settings = self._history
         self._connect(startup)
         for request in settings:
@@ -121,7 +147,8 @@ class PostgresLink(Link):
             answers = self._backend.exchange(request)
             if portal is not None:
                 portal.note_types(answers)
-            self._may_have_timeouts |= b"_timeout" in request
+                self._note_settings(portal)
+        self._in_block = self._backend.status != b"I"
 
     # Steps.
 
@@ -129,30 +156,64 @@ class PostgresLink(Link):
         last = unit[-1][:1]
         if self._skips_until_sync and last != b"S":  # as the server does after an error
             return
-        portal = None if self._skips_until_sync else self._statements.note(unit)
-        category = sql.classify(portal.statement.sql) if portal else Category.LOCAL
-        if portal is not None and category not in (Category.LOCAL, Category.BEGIN):
-            yield from self._await_turn(portal, b"".join(unit), is_executed=last in b"QE")
-            self._before_statement(category, is_last=ends_batch or last in b"QS")
-        if portal is not None and "_timeout" in portal.statement.sql.lower():
-            self._may_have_timeouts = True
         if last == b"Q":
-            assert portal is not None
-            yield from self._simple_query(unit, portal, category)
+            if len(unit) > 1:
+                yield from self._handle([*unit[:-1], FLUSH], ends_batch=False)
+            if not self._skips_until_sync:
+                yield from self._simple_query(unit[-1])
             return
+        portal = None if self._skips_until_sync else self._statements.note(unit)
+        category = self._classify(portal) if portal else Category.LOCAL
+        if portal is not None and category not in _NO_STEP:
+            yield from self._await_turn(portal, b"".join(unit), is_executed=last == b"E")
+            self._before_statement(category, is_last=ends_batch or last == b"S")
+        if portal is not None:
+            self._note_settings(portal)
         if (body := [one for one in unit if one[:1] in _ANSWERED]) and not self._skips_until_sync:
-            yield from self._extended_query(body, portal, category)
+            self.reply(b"".join((yield from self._extended_query(body, portal, category))))
         if last == b"S":
-            yield from self._sync()
+            self._answer((yield from self._sync()))
 
-    def _await_turn(self, portal: Portal, content: bytes, *, is_executed: bool) -> Job:
-        """Yield the step of a statement. Parsing takes locks too, so a separate Parse begins the step."""
+    def _classify(self, portal: Portal) -> Category:
+        text = portal.statement.sql
+        if not self._is_listening and sql.mask(text).upper().startswith(
+            "UNLISTEN"
+        ):  # asyncpg's pool sends it
+            return Category.LOCAL
+        return sql.classify(text)
+
+    def _note_settings(self, portal: Portal) -> None:
+        text = portal.statement.sql
+        text = portal.describe() if portal.parameters and "set_config" in text.lower() else text
+        self._may_have_timeouts |= "_timeout" in text.lower()
+        self._is_reusable &= not leaves_lasting_state(text)
+
+    def _await_turn(self, portal: Portal, content: bytes | None, *, is_executed: bool = True) -> Job:
+        """Yield the step of a statement. Parsing takes locks too, so a separate Parse begins the step.
+
+        ``content`` is the request, or None if the server has received it in an earlier step.
+        """
+        text = portal.statement.sql
         if self._prepared_in_step != self.execution.step_number:
-            text = portal.statement.sql
-            yield Step(sql.label(text), sql.summarize(text), portal.describe, content, is_request=True)
+            yield Step(
+                sql.label(text),
+                sql.summarize(text),
+                portal.describe,
+                content or b"",
+                is_request=content is not None,
+                is_server_side=content is None,
+            )
         else:
             self.execution.note(request=portal.describe)
         self._prepared_in_step = -1 if is_executed else self.execution.step_number
+        category = sql.classify(text)
+        if category is Category.UNKNOWN or (
+            category is not Category.END and self._locks.may_run_unknown_code(text)
+        ):
+            self._locks.note_unknown()
+        elif category is Category.OPAQUE:
+            self._locks.note_opaque()
+        self.execution.touch(self._locks.held & {ALL_TABLES})
 
     def _before_statement(self, category: Category, *, is_last: bool) -> None:
         backend = self._backend
@@ -161,9 +222,6 @@ class PostgresLink(Link):
         can_ask = backend.status != b"E" and (self._in_block or not self._awaits_sync)
         if self._may_have_timeouts and can_ask:
             self._read_timeouts()
-        if category is Category.OPAQUE:
-            self._locks.note_opaque()
-            self.execution.touch([ALL_TABLES])
         if category is Category.END or self._has_snapshot:
             return
         self._has_snapshot = True
@@ -176,7 +234,7 @@ class PostgresLink(Link):
             self.execution.touch([READ_ALL_TABLES])
 
     def _read_timeouts(self) -> None:
-        for name in ("lock", "statement", "idle_in_transaction_session"):
+        for name in ("lock", "statement", "deadlock", "idle_in_transaction_session"):
             [[setting]] = self._backend.query_aside(f"SHOW {name}_timeout")
             number, unit = re.findall(r"(\d+)(\w*)", setting)[0]
             self._timeouts[name] = int(number) * _UNITS[unit] * MILLISECOND
@@ -184,23 +242,71 @@ class PostgresLink(Link):
         if self._in_block and 0 < self._timeouts["idle_in_transaction_session"] <= idle:
             raise UnsupportedError("idle_in_transaction_session_timeout expired, which is not supported.")
 
-    def _simple_query(self, unit: list[bytes], portal: Portal, category: Category) -> Job:
-        holds_commit = category is Category.ORDINARY and not self._in_block
-        if holds_commit:
-            self._backend.query("BEGIN")
-        answers = yield from self._exchange(b"".join(unit))
+    def _simple_query(self, query: bytes) -> Job:
+        portal = self._statements.note([query])
+        assert portal is not None
+        statements = sql.split(query[5:-1].decode(errors="surrogateescape"))
+        if len(statements) > 1 and self.execution.stores.postgres.is_script(portal.statement.sql):
+            self._answer((yield from self._script(statements, query)))
+            return
+        if (category := self._classify(portal)) not in _NO_STEP:
+            yield from self._await_turn(portal, query)
+            self._before_statement(category, is_last=True)
+        self._note_settings(portal)
+        if self._in_block or category not in (Category.ORDINARY, Category.UNKNOWN):
+            answers = yield from self._query(query, portal, category)
+        else:  # only the extended protocol can hold the commit back
+            answers = yield from self._extended_query(as_extended_query(query), portal, category)
+            answers = [one for one in answers if one[:1] not in _EXTENDED_ONLY] + (yield from self._sync())
+        self._answer(answers)
+
+    def _query(self, query: bytes, portal: Portal, category: Category) -> Answers:
+        answers = yield from self._exchange(query)
         self._awaits_sync = False
         self._after_statement(portal, category, answers)
-        if holds_commit:
+        self._after_ready()
+        return answers
+
+    def _script(self, statements: Sequence[str], request: bytes | None) -> Answers:
+        """Run the statements of one Query one by one, in the implicit transaction that the server would use."""
+        answers: list[bytes] = []
+        is_implicit = False
+        for text in statements:
+            query = message(b"Q", text.encode(errors="surrogateescape") + b"\0")
+            portal = self._statements.note([query])
+            assert portal is not None
+            if (category := self._classify(portal)) not in _NO_STEP:
+                yield from self._await_turn(portal, request)
+                request = None
+            if is_implicit and sql.needs_block(text):
+                self._backend.query("ROLLBACK")  # so that the statement fails
+            elif (
+                not self._in_block
+                and category not in (Category.BEGIN, Category.END)
+                and not sql.needs_block(text)
+            ):
+                self._backend.query("BEGIN")
+                self._in_block = is_implicit = True
+            if category not in _NO_STEP:
+                self._before_statement(category, is_last=True)
+            self._note_settings(portal)
+            found = yield from self._query(query, portal, category)
+            if is_implicit and category is Category.BEGIN:  # it takes over the implicit transaction
+                found = [one for one in found if one[:1] != b"N" or _ALREADY_IN_TRANSACTION not in one]
+            is_implicit &= self._in_block and (category is not Category.BEGIN or bool(error_text(found)))
+            answers[-1:] = found  # only the last ReadyForQuery is kept
+            if error_text(found):
+                break
+        if is_implicit:
             if not error_text(answers):
                 yield from self._await_commit()
             ending = yield from self._exchange(simple_query("COMMIT"))
             self._note_error(ending)
-            answers = answers[:-1] + [one for one in ending if one[:1] != b"C"]
-        self._after_ready()
-        self._answer(answers)
+            self._after_ready()
+            answers[-1:] = [one for one in ending if one[:1] != b"C"]
+        return answers
 
-    def _extended_query(self, body: list[bytes], portal: Portal | None, category: Category) -> Job:
+    def _extended_query(self, body: list[bytes], portal: Portal | None, category: Category) -> Answers:
         answers = yield from self._exchange(b"".join(body) + FLUSH, count=len(body))
         self._awaits_sync = True
         if error_text(answers):
@@ -212,9 +318,9 @@ class PostgresLink(Link):
             self._in_block = category is Category.BEGIN
             if category is Category.END:
                 self._end_transaction()
-        self.reply(b"".join(answers))
+        return answers
 
-    def _sync(self) -> Job:
+    def _sync(self) -> Answers:
         has_executed = self._has_snapshot and self._prepared_in_step < 0
         if has_executed and not self._in_block and not self._skips_until_sync:
             yield from self._await_commit()
@@ -222,7 +328,7 @@ class PostgresLink(Link):
         self._note_error(answers)
         self._awaits_sync = self._skips_until_sync = False
         self._after_ready()
-        self._answer(answers)
+        return answers
 
     def _await_commit(self) -> Job:
         if self._locks.affects_others:
@@ -231,17 +337,20 @@ class PostgresLink(Link):
     def _after_statement(self, portal: Portal, category: Category, answers: list[bytes]) -> None:
         portal.note_types(answers)
         self._last_active = self.execution.now
-        if not self._note_error(answers) and category in (Category.ORDINARY, Category.OPAQUE):
+        self._note_error(answers)
+        if category not in (
+            *_NO_STEP,
+            Category.END,
+        ):  # after an error too: the session's advisory locks remain
             self.execution.touch(self._locks.after_statement())
-        if category not in (Category.LOCAL, Category.BEGIN):
+        if category not in _NO_STEP:
             self.execution.note(answer=lambda: portal.describe_answer(answers))
         self._is_listening |= message(b"C", b"LISTEN\0") in answers
 
-    def _note_error(self, answers: list[bytes]) -> bool:
+    def _note_error(self, answers: list[bytes]) -> None:
         if error := error_text(answers):
             self.execution.touch(self._locks.after_error())
             self.execution.note(answer=lambda: f"ERROR: {error}")
-        return bool(error)
 
     def _after_ready(self) -> None:
         self._in_block = self._backend.status != b"I"
@@ -290,6 +399,8 @@ class PostgresLink(Link):
     def _wait(self, began: int) -> Generator[Step, None, None]:
         execution, store, pid = self.execution, self.execution.stores.postgres, self._backend.pid
         execution.stores.page.now = execution.now
+        if store.awaits_snapshot(pid):
+            self._locks.held.add(ALL_TABLES)
         execution.touch(self._locks.after_statement())
         execution.note(answer=lambda: "waits for a lock")
         starts = {"lock": execution.now, "statement": began}
@@ -312,7 +423,7 @@ class PostgresLink(Link):
         execution.stores.page.entropy = entropy + (1 << 15)
         if reason() == _VICTIM:  # the server's own detector runs once deadlock_timeout has passed
             execution.touch([ALL_TABLES])
-            execution.stores.page.now = execution.now + MILLISECOND
+            execution.stores.page.now = execution.now + self._timeouts.get("deadlock", MILLISECOND)
         waiting.resume(self._backend, *([signal.SIGINT] if self._is_cancelled else []))
         self._is_cancelled = False
 
@@ -375,6 +486,8 @@ class PostgresLink(Link):
         self._is_connected = False
         if self._is_busy or self.execution.is_broken:
             self._locks.after_error()
+            waiting.terminate(self._backend)
+        elif not self._is_reusable:
             waiting.terminate(self._backend)
         else:
             if self._skips_until_sync:

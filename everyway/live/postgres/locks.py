@@ -1,7 +1,7 @@
 """Derives the footprints of a session's steps from the locks that its backend holds.
 
-Locks cover views, triggers and functions without any parsing. Where they show too little, a step is taken to conflict
-with more; ``docs/live.md`` lists these cases.
+Locks cover views, triggers and functions, as long as these are harmless (see ``functions.py``). Where locks show too
+little, a step is taken to conflict with more.
 """
 
 from __future__ import annotations
@@ -18,7 +18,6 @@ _CHANGE_ADVISORY = Access("postgres", "(advisory locks)", Mode.EXCLUSIVE)
 READ_ADVISORY = _CHANGE_ADVISORY._replace(mode=Mode.READ)
 _MODES = {"AccessShareLock": Mode.READ, "RowShareLock": Mode.WRITE, "RowExclusiveLock": Mode.WRITE}
 _FIRST_SYSTEM_VIEW_OID = 12000
-_LARGE_OBJECT_CATALOGS = (2613, 2995)
 
 
 class LockTracker:
@@ -26,7 +25,9 @@ class LockTracker:
 
     def __init__(self, store: PostgresStore, database: str, pid: int) -> None:
         self._store, self._database, self._pid = store, database, pid
-        self._snapshot = store.snapshots[database]
+        self._start = store.databases.get(database)
+        """None if an actor has created the database."""
+        self._may_have_changed_schema = False
         self.held: set[Access] = set()
         self._advisory: set[tuple[str, str]] = set()
 
@@ -34,6 +35,12 @@ class LockTracker:
     def affects_others(self) -> bool:
         """Whether the end of the transaction can change what another session sees or waits for."""
         return bool(self._advisory) or any(access.mode is not Mode.READ for access in self.held)
+
+    def may_run_unknown_code(self, sql: str) -> bool:
+        """Return whether a statement may call something that is not known to be harmless."""
+        if self._start is None or self._store.has_changed_schema:
+            return True
+        return self._start.catalog.is_all_unknown or self._start.catalog.unknown_functions.occur_in(sql)
 
     def after_statement(self) -> set[Access]:
         """Return the footprint of the latest statement, which is all that its transaction has locked so far."""
@@ -46,26 +53,31 @@ class LockTracker:
             ):  # serializable transactions can abort each other without sharing a table
                 self.held.add(ALL_TABLES)
             elif kind == "relation":
-                self._note_relation(int(relation), _MODES.get(mode, Mode.EXCLUSIVE))
+                self._note_relation(int(relation), mode)
             elif kind == "object" and mode == "AccessExclusiveLock":
-                self.note_opaque()
+                self.note_unknown()
         # A try-lock that fails leaves no trace, so every statement counts as reading the advisory locks.
         footprint = {*self.held, READ_ADVISORY if advisory == self._advisory else _CHANGE_ADVISORY}
         self._advisory = advisory
-        return footprint | self.after_error() if self._snapshot.hides_locks else footprint
+        return footprint
 
-    def _note_relation(self, oid: int, mode: Mode) -> None:
-        relation = self._snapshot.relations.get(oid)
-        if relation is None:
-            if oid >= FIRST_USER_OID or oid in _LARGE_OBJECT_CATALOGS:
-                self.note_opaque()
+    def _note_relation(self, oid: int, lock: str) -> None:
+        mode = _MODES.get(lock, Mode.EXCLUSIVE)
+        if self._start is None or (relation := self._start.snapshot.relations.get(oid)) is None:
+            if oid >= FIRST_USER_OID or mode is not Mode.READ:
+                self.note_unknown()
             elif oid >= _FIRST_SYSTEM_VIEW_OID:  # such as pg_locks, which shows other sessions
                 self.held.add(ALL_TABLES)
         elif relation.kind in "rpSvmf":
-            if mode is not Mode.READ:
+            catalog, may_write = self._start.catalog, lock not in ("AccessShareLock", "RowShareLock")
+            if (
+                relation.kind == "f"
+                or oid in catalog.unknown_reads
+                or (may_write and oid in catalog.unknown_writes)
+            ):
+                self.note_unknown()
+            if may_write:
                 self._store.written[self._database].add(oid)
-            if mode is Mode.EXCLUSIVE:
-                self._store.possible_ddl.add(self._database)
             ignores_transactions = relation.kind == "S" and mode is not Mode.READ
             self.held.add(Access("postgres", relation.name, Mode.EXCLUSIVE if ignores_transactions else mode))
 
@@ -75,9 +87,14 @@ class LockTracker:
         return {ALL_TABLES}
 
     def note_opaque(self) -> None:
-        """Note that the transaction may have done anything."""
+        """Note that the transaction may access any table."""
         self.held |= self.after_error()
-        self._store.possible_ddl.add(self._database)
+
+    def note_unknown(self) -> None:
+        """Note that the transaction may do anything. Raises ``NeedsCopyError`` on the test's own server."""
+        self.note_opaque()
+        self._may_have_changed_schema = True
+        self._store.allow_ddl(self._database)
 
     def after_transaction(self) -> set[Access]:
         """Return the footprint of a commit or rollback, and forget the transaction."""
@@ -86,11 +103,17 @@ class LockTracker:
             footprint.add(access._replace(mode=Mode.RELEASE if access.mode is Mode.READ else Mode.COMMIT))
             if access == ALL_TABLES:
                 footprint.add(ALL_TABLES)
-            elif access.mode is not Mode.READ and access.name in self._snapshot.deferred:
-                footprint |= self.after_error()
             elif access.mode is Mode.EXCLUSIVE:  # LOCK TABLE blocks even the end of a reader's wait
                 footprint.add(access)
+            if access.mode is not Mode.READ and self._start is not None:
+                for table in self._start.catalog.locked_at_commit.get(access.name, ()):
+                    footprint |= (
+                        self.after_error() if table == ANY else {Access("postgres", table, Mode.WRITE)}
+                    )
         self.held = set()
+        if self._may_have_changed_schema:
+            self._may_have_changed_schema = False
+            self._store.compare_schema(self._database)
         if self._advisory:
             footprint |= self.after_statement()
             self.held = set()

@@ -25,6 +25,7 @@ _SETTINGS = {
     "fsync": "off",
     "full_page_writes": "off",
     "log_min_messages": "fatal",
+    "deadlock_timeout": "1",  # in milliseconds; the scheduler moves the clock that far to get a victim
     # Background work and parallel plans would make schedules differ.
     "autovacuum": "off",
     "jit": "off",
@@ -82,7 +83,7 @@ class PostgresServer:
     def admin(self, database: str = DEFAULT_DATABASE) -> Backend:
         """Return the scheduler's own session with a database."""
         if database not in self._sessions:
-            self._sessions[database] = Backend(self.socket_path, startup_message(database))
+            self._sessions[database] = Backend.open(self.socket_path, startup_message(database))
         return self._sessions[database]
 
     def close_sessions(self) -> None:
@@ -94,6 +95,7 @@ class PostgresServer:
         """Stop the server and remove its data."""
         self.close_sessions()
         self._process.stop()
+        shutil.rmtree(self.folder, ignore_errors=True)  # the server's user may only empty it
 
 
 def _identity() -> dict[str, Any]:

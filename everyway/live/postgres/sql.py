@@ -1,4 +1,4 @@
-"""Classifies SQL by its first words. What a statement accesses is taken from its locks, never from its text."""
+"""Classifies SQL by its first words. The tables that a statement accesses are taken from its locks, never its text."""
 
 from __future__ import annotations
 
@@ -6,12 +6,10 @@ import re
 from enum import Enum, auto
 from functools import lru_cache
 
+from everyway.postgres import lexer
+
 MAX_LABEL_CHARACTERS = 100
-_COMMENT_OR_LITERAL = re.compile(
-    r"""(?P<name>"[^"]*")|(?P<comment>--[^\n]*|/\*.*?\*/)|\b[eE]'(?:[^'\\]|\\.|'')*'|'(?:[^']|'')*'"""
-    r"|\$(?P<tag>[A-Za-z_]*)\$.*?\$(?P=tag)\$|(?<![\w$])\d+(?:\.\d+)?",
-    re.S,
-)
+_NAME_OR_NUMBER = re.compile(r'(?P<name>"[^"]*")|(?<![\w$])\d+(?:\.\d+)?')
 
 
 class Category(Enum):
@@ -24,36 +22,55 @@ class Category(Enum):
     ORDINARY = auto()
     """Its locks show what it accessed."""
     OPAQUE = auto()
-    """It may have done anything, such as commit."""
+    """Its locks do not show what it accessed, but it leaves the schema alone."""
+    UNKNOWN = auto()
+    """It may do anything, such as change the schema."""
 
 
 _PATTERNS = {
     Category.BEGIN: r"BEGIN\b|START\b",
     Category.END: r"(COMMIT|END|ROLLBACK|ABORT)( WORK| TRANSACTION)?$",
     Category.LOCAL: r"$|(SET(?! CONSTRAINTS)|RESET|SHOW|SAVEPOINT|RELEASE|DEALLOCATE|CLOSE)\b",
-    Category.ORDINARY: r"\(|(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|VALUES|TABLE|EXECUTE|NOTIFY)\b",
+    Category.ORDINARY: r"\(|(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|VALUES|TABLE|NOTIFY|TRUNCATE)\b",
+    Category.OPAQUE: r"(COMMIT|END|ROLLBACK|ABORT|SET|LOCK|LISTEN|UNLISTEN|DISCARD|DECLARE|FETCH|MOVE)\b",
 }
+_SELECT_INTO = re.compile(r"(?i)(?<!INSERT )(?<!MERGE )\bINTO\b")
+_NEEDS_BLOCK = re.compile(r"(?i)(SAVEPOINT|RELEASE|ROLLBACK( \w+)? TO|\w+( \w+)? AND CHAIN)\b")
 
 
 @lru_cache(maxsize=1024)
 def mask(sql: str) -> str:
     """Return a statement on one line, without comments and with ``?`` for each literal."""
-    masked = _COMMENT_OR_LITERAL.sub(lambda found: found["name"] or (" " if found["comment"] else "?"), sql)
-    return " ".join(masked.split()).strip("; ")
+    parts, position = [], 0
+    for kind, start, end in lexer.tokens(sql):
+        parts += [" " * (start > position), "?" if kind in ("string", "body") else sql[start:end]]
+        position = end
+    return _NAME_OR_NUMBER.sub(lambda found: found["name"] or "?", "".join(parts)).strip("; ")
+
+
+@lru_cache(maxsize=1024)
+def split(sql: str) -> tuple[str, ...]:
+    """Return the statements of a query string, or the string itself if it has fewer than two."""
+    statements = tuple(one.text for one in lexer.split(sql)) if ";" in sql else ()
+    return statements if len(statements) > 1 else (sql,)
 
 
 @lru_cache(maxsize=1024)
 def classify(sql: str) -> Category:
-    """Return the category of a query, which may have several statements."""
-    found = [
-        next(
-            (one for one, start in _PATTERNS.items() if re.match(start, part.strip(), re.I)), Category.OPAQUE
-        )
-        for part in mask(sql).split(";")
-    ]
-    if len(set(found)) == 1 and (len(found) == 1 or found[0] in (Category.LOCAL, Category.ORDINARY)):
-        return found[0]
-    return Category.BEGIN if set(found) == {Category.BEGIN, Category.LOCAL} else Category.OPAQUE
+    """Return the category of one statement, as far as it does not depend on the functions that it calls."""
+    masked = mask(sql)
+    found = next((one for one, start in _PATTERNS.items() if re.match(start, masked, re.I)), Category.UNKNOWN)
+    return Category.UNKNOWN if found is Category.ORDINARY and selects_into(sql) else found
+
+
+def selects_into(sql: str) -> bool:
+    """Return whether SQL has a ``SELECT ... INTO``, which outside of PL/pgSQL creates a table."""
+    return bool(_SELECT_INTO.search(mask(sql)))
+
+
+def needs_block(sql: str) -> bool:
+    """Return whether a statement is an error unless BEGIN has opened the transaction."""
+    return bool(_NEEDS_BLOCK.match(mask(sql)))
 
 
 def label(sql: str) -> str:

@@ -4,56 +4,56 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from everyway.language import UsageError
-
-from ..errors import UnsupportedError
+from ..errors import NeedsCopyError
+from .catalog import schema_digest
 from .server import PostgresServer
-from .snapshot import Snapshot, schema_digest
-from .wire import Backend
+from .starting_data import Database
+from .wire import SYNC, Backend, error_text, message
 
 _LOCKS = """
 SELECT locktype, relation, mode, (classid, objid, objsubid, granted)::text FROM pg_lock_status()
 WHERE pid = $1 AND locktype IN ('relation', 'advisory', 'object', 'page', 'tuple')"""
-_OPEN_TRANSACTIONS = """
-SELECT query FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()
-AND (xact_start IS NOT NULL OR pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory'))"""
-
-
-def take_snapshots(server: PostgresServer) -> dict[str, Snapshot]:
-    """Return the starting data of every database.
-
-    Raises ``UsageError`` if the test has left a transaction open, which the actors could neither see nor wait for.
-    """
-    admin = server.admin()
-    for _ in range(100):  # a connection that was just closed needs a moment to end
-        if not (open_transactions := admin.query(_OPEN_TRANSACTIONS)):
-            names = admin.query("SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate")
-            return {name: Snapshot.take(server.admin(name)) for [name] in names}
-    raise UsageError(
-        f"a connection of the test is still in a transaction or holds an advisory lock, after "
-        f"'{' '.join(open_transactions[0][0].split())[:100]}'. Commit or close it before verify()."
-    )
+_BLOCKERS = "SELECT unnest(pg_blocking_pids($1) || pg_safe_snapshot_blocking_pids($1))"
+_WRITE_COUNTS = """
+SELECT o, (pg_relation_filenode(o), pg_stat_get_tuples_inserted(o), pg_stat_get_tuples_updated(o),
+           pg_stat_get_tuples_deleted(o))::text FROM unnest($1::oid[]) o"""
+_FIRST_VERSION_WITH_FLUSH = 150000
 
 
 class PostgresStore:
-    """One server, and what must be undone in it before the next schedule."""
+    """One server, and what must be undone in it before the next schedule.
 
-    def __init__(self, server: PostgresServer, snapshots: dict[str, Snapshot]) -> None:
-        self.server, self.snapshots = server, snapshots
-        self.written: defaultdict[str, set[int]] = defaultdict(set)
+    Args:
+        server: it must have the schema of the starting data.
+        databases: the starting data.
+        is_copy: whether the server can be thrown away, which is how a change of the schema is undone.
+    """
+
+    def __init__(self, server: PostgresServer, databases: dict[str, Database], *, is_copy: bool) -> None:
+        self.server, self.databases, self.is_copy = server, databases, is_copy
+        # Restoring everything gives the first schedule the same layout of rows, and the same plans, as the others.
+        self.written = defaultdict(
+            set, {name: set(one.snapshot.relations) for name, one in databases.items()}
+        )
         """For each database, the relations that steps have written."""
         self.unknown_writes: set[str] = set()
         """The databases in which a step may have written anything."""
-        self.possible_ddl: set[str] = set()
+        self.has_changed_schema = False
+        """Whether a transaction has left the schema changed, so that the catalogs of the starting data are outdated."""
+        self._possible_ddl: set[str] = set()
         self._idle: defaultdict[bytes, list[Backend]] = defaultdict(list)
-        for name, snapshot in snapshots.items():  # the first schedule must find the same layout as the others
-            self.written[name].update(snapshot.possibly_changed(server.admin(name)))
-        self.reset()
+        self._syntax: dict[str, bool] = {}
+        self._can_flush = (
+            int(server.admin().query("SHOW server_version_num")[0][0]) >= _FIRST_VERSION_WITH_FLUSH
+        )
+        self._restore_written()
+        self._write_counts = {name: self._read_write_counts(name) for name in databases}
 
     def acquire(self, startup: bytes) -> Backend:
         """Return a session. They are reused, because a new one costs more than a whole schedule."""
         idle = self._idle[startup]
-        return idle.pop() if idle else Backend(self.server.socket_path, startup)
+        is_current = not self.has_changed_schema  # a role may have got other defaults
+        return idle.pop() if idle and is_current else Backend.open(self.server.socket_path, startup)
 
     def release(self, backend: Backend) -> None:
         """Take back a session that is not in the middle of a statement."""
@@ -67,8 +67,14 @@ class PostgresStore:
 
     def blockers(self, pid: int) -> set[int]:
         """Return the backends that a backend waits for."""
-        rows = self.server.admin().query_prepared("SELECT unnest(pg_blocking_pids($1))", pid)
+        rows = self.server.admin().query_prepared(_BLOCKERS, pid)
         return {int(blocker) for [blocker] in rows}
+
+    def awaits_snapshot(self, pid: int) -> bool:
+        """Return whether a deferrable transaction waits for serializable ones to end."""
+        return bool(
+            self.server.admin().query_prepared("SELECT unnest(pg_safe_snapshot_blocking_pids($1))", pid)
+        )
 
     def is_deadlocked(self, pid: int) -> bool:
         """Return whether a backend is on a cycle of waiting backends."""
@@ -84,25 +90,75 @@ class PostgresStore:
         sql = "SELECT FROM pg_stat_get_activity($1) WHERE wait_event = 'PgSleep'"
         return bool(self.server.admin().query_prepared(sql, pid))
 
-    def reset(self) -> None:
-        """Restore the starting data. Raises ``UnsupportedError`` if an actor has changed the schema."""
-        while self.possible_ddl:
-            name = self.possible_ddl.pop()
-            if schema_digest(self.server.admin(name)) != self.snapshots[name].schema_digest:
-                raise UnsupportedError(
-                    "an actor changed the schema, a materialized view or a large object, which cannot be undone "
-                    "between schedules. Run migrations before verify()."
-                )
-        while self.unknown_writes:
-            name = self.unknown_writes.pop()
-            self.written[name].update(self.snapshots[name].possibly_changed(self.server.admin(name)))
+    def is_script(self, sql: str) -> bool:
+        """Return whether a string consists of several statements, all of which have a valid syntax."""
+        if sql not in self._syntax:
+            answers = self.server.admin().exchange(message(b"P", b"\0" + sql.encode() + bytes(3)) + SYNC)
+            self._syntax[sql] = error_text(answers).startswith("cannot insert multiple commands")
+        return self._syntax[sql]
+
+    # Changes of the schema.
+
+    def allow_ddl(self, database: str) -> None:
+        """Prepare for a transaction that may change the schema. Raises ``NeedsCopyError`` on the test's server."""
+        if not self.is_copy:
+            raise NeedsCopyError
+        self._possible_ddl.add(database)
+
+    def compare_schema(self, database: str) -> None:
+        """Update ``has_changed_schema`` after such a transaction."""
+        self.has_changed_schema = self.has_changed_schema or self._differs(database)
+
+    def _differs(self, name: str) -> bool:
+        if (start := self.databases.get(name)) is None:
+            return True
+        is_refreshed = any(start.snapshot.relations[oid].kind == "m" for oid in self.written[name])
+        return is_refreshed or schema_digest(self.server.admin(name)) != start.catalog.digest
+
+    # Between schedules.
+
+    def reset(self) -> bool:
+        """Restore the starting data. Returns False instead if the schema has changed, so that the server is spent."""
+        for name in self.unknown_writes & self.databases.keys():
+            self.written[name].update(self._find_writes(name))
+        # Temporary tables have changed the catalogs only until their sessions ended.
+        if any(map(self._differs, sorted(self._possible_ddl, key=self.databases.__contains__))):
+            return False
+        self._possible_ddl.clear()
+        self.unknown_writes.clear()
+        self.has_changed_schema = False
+        self._restore_written()
+        return True
+
+    def _restore_written(self) -> None:
         while self.written:
             name, oids = self.written.popitem()
-            self.snapshots[name].restore(self.server.admin(name), oids)
+            self.databases[name].snapshot.restore(self.server.admin(name), oids)
+
+    def _find_writes(self, name: str) -> list[int]:
+        """Return all sequences, and the tables that were written since the last call, with or without a commit."""
+        relations = self.databases[name].snapshot.relations
+        if not self._can_flush:
+            return [oid for oid, one in relations.items() if one.kind in "rS"]
+        for backends in self._idle.values():
+            for backend in backends:
+                backend.query("SELECT pg_catalog.pg_stat_force_next_flush()")
+        before, now = self._write_counts[name], self._read_write_counts(name)
+        self._write_counts[name] = now
+        return [oid for oid, one in relations.items() if one.kind == "S" or before.get(oid) != now.get(oid)]
+
+    def _read_write_counts(self, name: str) -> dict[int, str]:
+        relations = self.databases[name].snapshot.relations
+        oids = ",".join(str(oid) for oid, one in relations.items() if one.kind in "rm")
+        rows = self.server.admin(name).query_prepared(_WRITE_COUNTS, f"{{{oids}}}")
+        return {int(oid): counts for oid, counts in rows}
 
     def close(self) -> None:
-        """End all sessions."""
+        """End all sessions, and remove the server if it is a copy."""
         while self._idle:
             for backend in self._idle.popitem()[1]:
                 backend.close()
-        self.server.close_sessions()
+        if self.is_copy:
+            self.server.stop()
+        else:
+            self.server.close_sessions()

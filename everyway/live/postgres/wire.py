@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import struct
 from collections.abc import Iterable
 from pathlib import Path
@@ -10,6 +11,17 @@ from ..errors import UnsupportedError
 from ..sockets import connect, receive
 
 Row = list[bytes | None]
+READING_SETTINGS = {
+    "client_encoding": "UTF8",
+    "search_path": "pg_catalog",
+    "DateStyle": "ISO",
+    "IntervalStyle": "postgres",
+    "extra_float_digits": "3",
+    "row_security": "off",
+    "statement_timeout": "0",
+    "lock_timeout": "0",
+}
+"""With these, any session writes names and rows in a form that the scheduler's sessions read back exactly."""
 
 
 def message(kind: bytes, body: bytes = b"") -> bytes:
@@ -23,6 +35,12 @@ SYNC, FLUSH = message(b"S"), message(b"H")
 def simple_query(sql: str) -> bytes:
     """Return a Query message."""
     return message(b"Q", sql.encode() + b"\0")
+
+
+def as_extended_query(query: bytes) -> list[bytes]:
+    """Return the Parse, Bind, Describe and Execute messages that do what a Query message with one statement does."""
+    parse = message(b"P", b"\0" + query[5:] + bytes(2))
+    return [parse, message(b"B", bytes(8)), message(b"D", b"P\0"), message(b"E", bytes(5))]
 
 
 def split_messages(data: bytes) -> tuple[list[bytes], bytes]:
@@ -63,13 +81,11 @@ def startup_message(database: str) -> bytes:
     settings = {
         "user": "postgres",
         "database": database,
-        "client_encoding": "UTF8",
-        "search_path": "pg_catalog",
+        **READING_SETTINGS,
         "session_replication_role": "replica",  # no triggers and no foreign keys while rows are restored
+        "track_counts": "off",  # the statistics count only what actors write
         "default_transaction_isolation": "read committed",
         "default_transaction_read_only": "off",
-        "statement_timeout": "0",
-        "lock_timeout": "0",
     }
     body = b"".join(f"{name}\0{value}\0".encode() for name, value in settings.items()) + b"\0"
     return struct.pack("!II", len(body) + 8, 3 << 16) + body
@@ -83,26 +99,33 @@ def database_of(startup: bytes) -> str:
 
 
 class Backend:
-    """One session with the server. Raises ``UnsupportedError`` if the server rejects it."""
+    """One session with the server."""
 
-    def __init__(self, path: Path, startup: bytes) -> None:
-        self.socket, self.startup = connect(path), startup
+    def __init__(self, connection: socket.socket) -> None:
+        self.socket, self.startup, self.pid = connection, b"", 0
+        self.greeting: list[bytes] = []
         self.status = b"I"
         """From the last ReadyForQuery: ``I`` idle, ``T`` in a transaction, ``E`` in a failed one."""
         self.notifications: list[bytes] = []
         self._rest = b""
         self._prepared: set[str] = set()
+
+    @classmethod
+    def open(cls, path: Path, startup: bytes) -> Backend:
+        """Start a session. Raises ``UnsupportedError`` if the server rejects it."""
+        backend = cls(connect(path))
         try:
-            self.greeting = self.exchange(startup, until=b"ZE")
-            if error := error_text(self.greeting):
+            backend.startup, backend.greeting = startup, backend.exchange(startup, until=b"ZE")
+            if error := error_text(backend.greeting):
                 raise UnsupportedError(
                     f"PostgreSQL rejected a connection: {error}. Connect as PGUSER to PGDATABASE, or create the role "
                     f"and the database before verify()."
                 )
         except BaseException:
-            self.socket.close()
+            backend.close()
             raise
-        self.pid = next(int.from_bytes(one[5:9]) for one in self.greeting if one[:1] == b"K")
+        backend.pid = next(int.from_bytes(one[5:9]) for one in backend.greeting if one[:1] == b"K")
+        return backend
 
     def read(self) -> list[bytes]:
         """Wait for more messages and return them. Notifications are set aside."""

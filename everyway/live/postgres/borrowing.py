@@ -1,0 +1,41 @@
+"""Runs queries on a connection of the test, behind the back of its driver."""
+
+from __future__ import annotations
+
+import os
+import select
+import socket
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+
+from ..sockets import ANSWER_SECONDS
+from .history import PostgresHistory
+from .wire import SYNC, Backend
+
+Connections = Sequence[tuple[int, PostgresHistory]]
+"""The test's open connections, each with its descriptor."""
+EMPTY_TRANSACTION = "ROLLBACK AND CHAIN /* by everyway.live */"
+"""Starts a transaction that has neither locks nor a snapshot. The comment identifies it in ``pg_stat_activity``."""
+
+
+@contextmanager
+def borrow(descriptor: int) -> Iterator[Backend | None]:
+    """Yield the session behind a descriptor with its current status, or None if it is busy or broken."""
+    poller = select.poll()
+    poller.register(descriptor, select.POLLIN)
+    if poller.poll(0):
+        yield None
+        return
+    with ExitStack() as stack:
+        was_blocking, is_inheritable = os.get_blocking(descriptor), os.get_inheritable(descriptor)
+        connection = stack.enter_context(socket.socket(fileno=os.dup(descriptor)))
+        # Meanwhile the descriptor is a silent socket, so that an event loop in another thread cannot take the answers.
+        silent, _ = map(stack.enter_context, socket.socketpair())
+        silent.setblocking(False)
+        stack.callback(os.set_blocking, descriptor, was_blocking)
+        stack.callback(os.dup2, connection.fileno(), descriptor, is_inheritable)
+        os.dup2(silent.fileno(), descriptor, is_inheritable)
+        connection.settimeout(ANSWER_SECONDS)
+        session = Backend(connection)
+        session.exchange(SYNC)
+        yield session
