@@ -28,6 +28,7 @@ from .http.apps import Request, Response
 from .http.link import HttpLink
 from .link import Link
 from .postgres.link import PostgresLink
+from .redis.expiry import Expiry, expire, list_expiries
 from .redis.link import RedisLink
 from .scenario import CHECK, Scenario
 from .search.footprint import Access
@@ -101,6 +102,10 @@ class Execution:
             self.event.request = request() if request else self.event.request
             self.event.answer = answer() if answer else self.event.answer
 
+    def may_merge_requests(self, actor: str) -> bool:
+        """Return whether several requests of an actor may be one step; not if each of their answers can be lost."""
+        return self.merges_steps and not self.scenario.may_strike(Move.LOSS, actor)
+
     def deliver(self, link: Link, data: bytes | None) -> None:
         """Send bytes to an actor, or with None close the connection."""
         actor = self.actors.get(link.actor.name, self._checker)
@@ -154,7 +159,27 @@ class Execution:
 
     def set_clock(self, now: int) -> None:
         """Move the clock of the servers. Each actor sees the new time with its next stimulus."""
+        expiries = self._announced_expiries()
         self.now = self.stores.page.now = max(now, self.now)
+        if expiries:
+            self.stores.redis.is_changed = True
+            expire(self.stores.redis.server.admin, expiries, self.now)
+            for link in self._subscribers():
+                link.collect_messages()
+
+    def next_timer(self) -> int | None:
+        """Return when the first of the actors' timers is due, or a key expires that a subscriber may hear of."""
+        deadlines = [one.deadline for one in self._announced_expiries()[:1]] if self._subscribers() else []
+        deadline = _next_deadline(self.actors.values())
+        return min(deadlines if deadline is None else [deadline, *deadlines], default=None)
+
+    def _announced_expiries(self) -> list[Expiry]:
+        if not self.stores.start.redis.announces_expiry:
+            return []
+        return list_expiries(self.stores.redis.server.admin, self.now)
+
+    def _subscribers(self) -> list[RedisLink]:
+        return [link for link in self.links if isinstance(link, RedisLink) and link.subscriptions()]
 
     def tick(self) -> None:
         """Move the clock so little that nothing expires."""
@@ -223,7 +248,7 @@ class Execution:
             if checker.ending is not None:
                 return checker.ending
             if not self._advance_checker():
-                if (deadline := next_deadline([checker])) is None:
+                if (deadline := _next_deadline([checker])) is None:
                     break
                 self.set_clock(deadline + OVERSLEEP)
                 if not self._advance_checker():
@@ -282,7 +307,7 @@ class Execution:
         self._stop([*self.actors.values(), self._checker])
 
 
-def next_deadline(actors: Iterable[Actor]) -> int | None:
+def _next_deadline(actors: Iterable[Actor]) -> int | None:
     """Return when the first timer or blocking request of some actors is due."""
     deadlines = [
         deadline

@@ -63,6 +63,7 @@ class Context(Protocol):
     links: list[Link]
     now: int
     step_number: int
+    footprint: set[Access]
     give_up: float
     is_broken: bool
 
@@ -73,6 +74,9 @@ class Context(Protocol):
         self, *, request: Callable[[], str] | None = None, answer: Callable[[], str] | None = None
     ) -> None:
         """Describe the current step."""
+
+    def may_merge_requests(self, actor: str) -> bool:
+        """Return whether several requests of an actor may be one step."""
 
     def deliver(self, link: Link, data: bytes | None) -> None:
         """Send bytes to the actor, or close the connection."""
@@ -95,6 +99,8 @@ class Link:
         """Orders the pending steps of one actor by age."""
         self.source = ""
         """The line of the user's code that sent the latest request."""
+        self.blocked_since: int | None = None
+        """Set if the server is known to hold the pending request, and will answer it before any other once it can."""
         self._jobs: deque[Job] = deque()
         self._output = bytearray()
 

@@ -14,8 +14,10 @@ from everyway.support.naming import counted, enumerated
 from .actors.messages import Exit
 from .errors import EndlessError, OutOfTimeError
 from .events import Event, Failure
-from .execution import OVERSLEEP, Execution, next_deadline
+from .execution import OVERSLEEP, Execution
+from .link import Link
 from .postgres.link import PostgresLink
+from .redis.store import ALL_KEYS
 from .run import pack
 from .search.footprint import EVERYTHING, Access, Footprint, Mode
 from .search.schedule import CLOCK, FAULTS, TICK, Move, Option, Options, Policy, Taken
@@ -123,10 +125,15 @@ class Scheduler:
     def _options(self) -> Options:
         options: list[Option] = []
         may_pause = may_delay = False
+        served = self._served_at_once()
         for name, actor in self._execution.actors.items():
             is_between_steps = False
+            if served:
+                steps = [(link, label) for link, label in served if link.actor is actor]
+            else:
+                steps = actor.enabled_steps(interleave=self._scenario.interleave)
             self._result.has_concurrency |= actor.is_concurrent
-            for link, label in actor.enabled_steps(interleave=self._scenario.interleave):
+            for link, label in steps:
                 assert link.step is not None
                 # A saved schedule must distinguish tasks that send the same request.
                 place = f" (connection {link.number})" if self._scenario.interleave else ""
@@ -139,19 +146,33 @@ class Scheduler:
                 may_delay |= self._may(Move.PREMATURE, name)
             if is_between_steps and self._may(Move.CRASH, name):
                 options.append(Option(name, Move.CRASH))
-            if actor.is_down and self._may(Move.RESTART, name):
+            if actor.is_down and not served and self._may(Move.RESTART, name):
                 options.append(Option(name, Move.RESTART))
             actor.has_requested |= any(link.step and link.step.is_request for link in actor.links)
+        if served:
+            return tuple(options)
         if may_pause:
             options.append(Option(CLOCK, Move.PAUSE))
         if (may_delay or not options) and self._has_timer():
             options.append(Option(CLOCK, Move.PREMATURE if options else Move.WAIT))
         return tuple(options)
 
+    def _served_at_once(self) -> list[tuple[Link, str]]:
+        """Return the blocked requests that the server answers before anything else: the oldest that it can."""
+        now, ready = self._execution.now, []
+        for link in self._execution.links:
+            step = link.step
+            if link.blocked_since is None or not link.is_open or step is None or step.enabled_as is None:
+                continue
+            if (step.deadline is None or now < step.deadline) and (label := step.enabled_as()):
+                ready.append((link.blocked_since, link, label))
+        oldest = min((since for since, _, _ in ready), default=None)
+        return [(link, label) for since, link, label in ready if since == oldest]
+
     def _has_timer(self) -> bool:
         """Return whether a timer is set that fires before the actors in ``forever`` are stopped."""
         execution = self._execution
-        if (deadline := next_deadline(execution.actors.values())) is None:
+        if (deadline := execution.next_timer()) is None:
             return False
         return bool(self._unfinished()) or deadline <= execution.calm_since + self._scenario.run_for * SECOND
 
@@ -208,6 +229,8 @@ class Scheduler:
             link.advance(delay_answer=self._scenario.interleave and actor.is_concurrent)
         execution.settle()
         execution.touch(actor.waits_for())
+        if self._served_at_once():  # no step can come between the two, so this one has the effects of both
+            execution.touch([ALL_KEYS])
 
     def _advance_clock(self, move: Move) -> None:
         execution, before = self._execution, self._execution.now
@@ -235,7 +258,7 @@ class Scheduler:
         if move is Move.PAUSE:
             execution.set_clock(execution.now + round(self._scenario.pause_for * SECOND))
         else:
-            execution.set_clock((next_deadline(execution.actors.values()) or execution.now) + OVERSLEEP)
+            execution.set_clock((execution.next_timer() or execution.now) + OVERSLEEP)
         for actor in execution.actors.values():
             is_due = actor.deadline is not None and actor.deadline <= execution.now
             # An actor whose answer is ready gets that first; its timeout would otherwise fire during every pause.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from contextlib import nullcontext
 from functools import cached_property
 from typing import Any
 
@@ -12,7 +13,9 @@ from ..link import Client, Context, Job, Link, Step
 from ..search.footprint import Access, Mode
 from ..text import format_bytes
 from .blocking import Blocking
+from .expiry import remove_expired_keys
 from .resp import Command, Connection, Frame, encode, format_reply, split_frames
+from .scripts import RUNS_SCRIPT, monitoring
 from .store import PUBLISH, SUBSCRIBED, key_access
 
 _WITH_SUBCOMMAND = frozenset(
@@ -41,6 +44,10 @@ def _name(command: Command) -> str:
     )
 
 
+def _is_about_scripts(name: str) -> bool:
+    return name.startswith("SCRIPT") or RUNS_SCRIPT.fullmatch(name) is not None
+
+
 def _describe(commands: Iterable[Command]) -> str:
     return "; ".join(" ".join(map(format_bytes, command)) for command in commands)
 
@@ -60,6 +67,7 @@ class RedisLink(Link):
         self._is_subscribed = False
         self._messages: list[Frame] = []
         """Published messages that the actor has not received yet."""
+        self._is_blocked = False
 
     @cached_property
     def _connection(self) -> Connection:
@@ -111,26 +119,42 @@ class RedisLink(Link):
         return _CLIENT_ID.sub(rb"\g<1>%d" % self.number, reply) if name == "HELLO" else reply
 
     def _run(self, name: str, command: Command) -> Job:
+        execution, store, actor = self.execution, self.execution.stores.redis, self.actor.name
         commands = [command]
         if name == "EXEC" and self._queued is not None:
             commands = [(b"MULTI",), *self._queued, command]
-        yield self._step(commands)
-        footprint = frozenset(access for one in commands for access in self._footprint(one))
+        if not store.scripts.continues_step(actor, execution.step_number, name, command, execution.footprint):
+            yield self._step(commands)
+        store.is_changed = True
+        names = list(map(_name, commands))
+        if "DBSIZE" in names or "INFO" in names:
+            remove_expired_keys(store.server.admin)
+        if name == "EXEC":
+            self._queued = None
+        # A script may use keys that it does not declare, so the server is asked what it did.
+        is_script = any(map(RUNS_SCRIPT.fullmatch, names))
+        with monitoring(store.server.socket_path) if is_script else nullcontext([]) as observed:
+            reply = self._call(command)
+        footprint = frozenset(access for one in (*commands, *observed) for access in self._footprint(one))
+        for one, full in zip(names, commands, strict=True):
+            if _is_about_scripts(one):
+                has_failed = reply.raw[:1] == b"-" or name == "EXEC"
+                footprint |= store.scripts.footprint(actor, one, full, has_failed=has_failed)
+        if reply.raw.startswith(b"-NOSCRIPT") and execution.may_merge_requests(actor):
+            store.scripts.note_miss(actor, execution.step_number, command)
         if name == "WATCH":
             self._watched |= footprint
         elif name == "EXEC":
-            footprint, self._queued, self._watched = footprint | self._watched, None, frozenset()
-        self._finish(self._call(command), footprint)
+            footprint, self._watched = footprint | self._watched, frozenset()
+        self._finish(reply, footprint)
 
     def _footprint(self, command: Command) -> frozenset[Access]:
-        name, store = _name(command), self.execution.stores.redis
-        if name == "EXEC" or _LOCAL.fullmatch(name):
+        name = _name(command)
+        if name == "EXEC" or _LOCAL.fullmatch(name) or _is_about_scripts(name):
             return frozenset()
         if name in ("PUBLISH", "SPUBLISH"):  # without subscribers, it matters only that there are none
             return frozenset({PUBLISH if self._subscribers() else SUBSCRIBED})
-        store.has_new_scripts |= name.startswith(("EVAL", "SCRIPT")) and not name.startswith("EVALSHA")
-        store.is_changed |= store.has_new_scripts
-        return store.footprint(command)
+        return self.execution.stores.redis.footprint(command)
 
     def _step(self, commands: list[Command], **waiting: Any) -> Step:
         first = commands[0]
@@ -154,7 +178,7 @@ class RedisLink(Link):
         self._answer(reply.raw)
         for link in self._subscribers():
             if link is not self:
-                link._collect_messages()
+                link.collect_messages()
 
     def _block(self, blocking: Blocking) -> Job:
         execution = self.execution
@@ -172,13 +196,20 @@ class RedisLink(Link):
             yield Step("starts to wait for a stream", "XREAD")
             execution.touch(waits_for)
             blocking = blocking.with_current_ids(call)
+        self._is_blocked = True
         yield self._step([blocking.command], enabled_as=label, deadline=deadline, waits_for=waits_for)
+        self._is_blocked, self.blocked_since = False, None
         if self.is_open:
             self._call((b"MULTI",))
             self._call(blocking.command)
             result = self._call((b"EXEC",))
             reply = Frame(result.value[0], result.raw[4:]) if result.raw.startswith(b"*1\r\n") else result
             self._finish(reply, self._footprint(blocking.command))
+
+    def note_arrival(self) -> None:
+        """See ``Link``."""
+        if self._is_blocked and self.blocked_since is None:
+            self.blocked_since = self.execution.now
 
     # Publish and subscribe.
 
@@ -198,8 +229,9 @@ class RedisLink(Link):
             frames.append(frame)
         return frames
 
-    def _collect_messages(self) -> None:
-        if messages := self._read_until_barrier():
+    def collect_messages(self) -> None:
+        """Find out whether something has been published to this connection."""
+        if self._is_subscribed and (messages := self._read_until_barrier()):
             self._messages += messages
             self.execution.touch([PUBLISH])
             self.add(self._deliver_messages())

@@ -43,8 +43,22 @@ class RedisServer:
         attached = shared.attached
         self._process = ServerProcess(command, folder, page, "KILL")
         self.admin = self._process.wait_for(lambda: Connection(self.socket_path), shared, attached)
-        # Keys then expire when they are accessed, instead of at some moment of real time.
+        # Keys then expire when they are accessed, as by expiry.py, instead of at some moment of real time.
         self.admin.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        self._defaults = self._settings()
+
+    def _settings(self) -> dict[bytes, bytes]:
+        words = self.admin.call("CONFIG", "GET", "*")
+        return dict(zip(words[::2], words[1::2], strict=True))
+
+    def changed_settings(self) -> dict[bytes, bytes]:
+        """Return the settings that differ from those at the start."""
+        return {name: value for name, value in self._settings().items() if value != self._defaults[name]}
+
+    def configure(self, changed: dict[bytes, bytes]) -> None:
+        """Make ``changed_settings`` return this."""
+        wanted = {name: self._defaults[name] for name in self.changed_settings()} | changed
+        self.admin.pipeline([("CONFIG", "SET", *setting) for setting in wanted.items()])
 
     def stop(self) -> None:
         """Stop the server."""

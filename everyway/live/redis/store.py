@@ -6,19 +6,25 @@ import re
 from collections.abc import Iterable
 from functools import lru_cache
 
-from attrs import frozen
+from attrs import field, frozen
 
 from ..errors import UnsupportedError
 from ..search.footprint import ANY, Access, Mode
 from .resp import Command, encode, format_reply
+from .scripts import ScriptCache
 from .server import RedisServer
 
 ALL_KEYS = Access("redis", ANY, Mode.EXCLUSIVE)
 PUBLISH = Access("redis", "(channels)", Mode.EXCLUSIVE)
 SUBSCRIBED = PUBLISH._replace(mode=Mode.READ)
-_MAY_USE_UNDECLARED_KEYS = frozenset(
-    {b"eval", b"evalsha", b"eval_ro", b"evalsha_ro", b"fcall", b"fcall_ro", b"sort", b"sort_ro"}
+_ONLY_READS = re.compile(
+    rb"m?get|get(range|bit)|substr|strlen|lcs|exists|type|p?ttl|p?expiretime|dump|bit(count|pos)|watch|keys|dbsize"
+    rb"|[hsz]?scan|h(m?get|getall|exists|keys|vals|len|strlen)|l(len|index|range|pos)"
+    rb"|s(card|members|m?ismember|diff|inter|intercard|union)|x(len|(rev)?range|read|pending|info)"
+    rb"|z(card|(lex)?count|m?score|(rev)?rank|(rev)?range(byscore|bylex)?|diff|inter|intercard|union)"
+    rb"|geo(dist|hash|pos|search)"
 )
+"""The server's flag ``readonly`` is not enough: PFCOUNT has it, and stores its result."""
 
 
 @frozen
@@ -27,8 +33,14 @@ class Snapshot:
 
     commands: tuple[Command, ...] = ()
     scripts: tuple[bytes, ...] = ()
-    keyspace_events: bytes = b""
-    """The setting ``notify-keyspace-events``, under which any command may publish."""
+    functions: bytes = b""
+    settings: dict[bytes, bytes] = field(factory=dict)
+    """Those that the test has changed."""
+
+    @property
+    def announces_expiry(self) -> bool:
+        """Whether the server publishes an event when a key expires."""
+        return not set(self.settings.get(b"notify-keyspace-events", b"")).isdisjoint(b"xA")
 
     @classmethod
     def take(cls, server: RedisServer, scripts: Iterable[bytes] = ()) -> Snapshot:
@@ -44,14 +56,23 @@ class Snapshot:
                 expiry = 0 if left < 0 else seconds * 1000 + microseconds // 1000 + left
                 if content is not None:
                     commands.append((b"RESTORE", key, b"%d" % expiry, content, b"ABSTTL"))
-        return cls(tuple(commands), tuple(scripts), admin.call("CONFIG", "GET", "notify-keyspace-events")[1])
+        [functions] = admin.pipeline([("FUNCTION", "DUMP")])  # an error before Redis 7
+        dump = functions.value if functions.raw[:1] == b"$" else b""
+        return cls(tuple(commands), tuple(scripts), dump, server.changed_settings())
 
-    def restore(self, server: RedisServer, *, with_scripts: bool = True) -> None:
-        """Replace the server's content."""
+    def restore(self, server: RedisServer) -> None:
+        """Replace the server's settings, functions, scripts and keys."""
+        server.configure(self.settings)
+        server.admin.pipeline(
+            [("FUNCTION", "FLUSH"), *[("FUNCTION", "RESTORE", self.functions)] * bool(self.functions)]
+        )
+        self.restore_data(server, with_scripts=True)
+
+    def restore_data(self, server: RedisServer, *, with_scripts: bool) -> None:
+        """Replace what actors can change."""
         commands: list[Command] = [(b"FLUSHALL",), *self.commands]
         if with_scripts:
             commands += [(b"SCRIPT", b"FLUSH"), *((b"SCRIPT", b"LOAD", script) for script in self.scripts)]
-            commands.append((b"CONFIG", b"SET", b"notify-keyspace-events", self.keyspace_events))
         for command, reply in zip(commands, server.admin.pipeline(commands), strict=True):
             if reply.raw[:1] == b"-" and command[0] == b"RESTORE":
                 raise UnsupportedError(
@@ -64,21 +85,23 @@ class RedisStore:
 
     def __init__(self, server: RedisServer, snapshot: Snapshot) -> None:
         self.server, self._snapshot = server, snapshot
-        self.is_changed = self.has_new_scripts = True
+        self.is_changed = False
+        self.scripts = ScriptCache(snapshot.scripts)
         self.frozen_replies: dict[bytes, bytes] = {}
         """The first replies to commands such as INFO, which would differ in every schedule."""
         self._commands = {entry[0]: entry for entry in server.admin.call("COMMAND")}
         self.footprint = lru_cache(maxsize=1024)(self._footprint)
-        self.reset()
+        snapshot.restore(server)
 
     def _footprint(self, command: Command) -> frozenset[Access]:
         """Return what a command accesses, from the server's own table of commands."""
         name = command[0].lower()
-        if name not in self._commands or self._snapshot.keyspace_events:
+        # Under other settings, any command may publish an event or evict a key.
+        if name not in self._commands or self._snapshot.settings:
             return frozenset({ALL_KEYS})
         _, _, flags, first, last, stride, *_ = self._commands[name]
-        mode = Mode.READ if b"readonly" in flags or name == b"watch" else Mode.EXCLUSIVE
-        if name in _MAY_USE_UNDECLARED_KEYS:
+        mode = Mode.READ if _ONLY_READS.fullmatch(name) else Mode.EXCLUSIVE
+        if name in (b"sort", b"sort_ro"):  # their patterns name further keys
             keys = []
         elif first > 0 and b"movablekeys" not in flags:
             keys = list(command[first : last + 1 or None : stride])
@@ -90,8 +113,9 @@ class RedisStore:
     def reset(self) -> None:
         """Restore the starting data."""
         if self.is_changed:
-            self._snapshot.restore(self.server, with_scripts=self.has_new_scripts)
-        self.is_changed = self.has_new_scripts = False
+            self._snapshot.restore_data(self.server, with_scripts=self.scripts.is_changed)
+            self.scripts = ScriptCache(self._snapshot.scripts)
+        self.is_changed = False
 
 
 def key_access(key: bytes, mode: Mode) -> Access:
