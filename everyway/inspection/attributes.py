@@ -10,11 +10,12 @@ import gc
 import pathlib
 import re
 import struct
+import threading
 import uuid
 import zoneinfo
 from collections.abc import Callable
 from enum import Enum
-from functools import lru_cache
+from functools import cache, lru_cache
 from types import CodeType, EllipsisType, MemberDescriptorType, NoneType, NotImplementedType
 from typing import Any, TypeVar
 
@@ -43,6 +44,7 @@ _POINTER_BYTES = struct.calcsize("P")
 _HEAP_TYPE = 1 << 9
 UNSET: Any = object()
 """Stands for the value of an unset variable or slot."""
+CachedFunction = type(cache(id))
 
 
 def per_class(function: Callable[[Any], T]) -> Callable[[Any], T]:
@@ -88,9 +90,10 @@ def read_slot(slot: MemberDescriptorType, value: Any) -> Any:
 
 
 def instance_dict(value: Any) -> dict[str, Any] | None:
-    """Return an object's ``__dict__``, if it has one."""
+    """Return an object's ``__dict__``, if it has one; of thread-local data, that of the current thread."""
+    base: Any = threading.local if issubclass(type(value), threading.local) else object
     try:
-        found = object.__getattribute__(value, "__dict__")
+        found = base.__getattribute__(value, "__dict__")
     except AttributeError:
         return None
     return found if isinstance(found, dict) else None
@@ -125,7 +128,6 @@ def is_immutable(value: Any) -> bool:
 
 def cache_entries(wrapper: Any) -> list[Any]:
     """Return the keys and results in a ``functools.lru_cache``, which only the garbage collector shows."""
-
     own = {id(wrapper.__wrapped__), id(vars(wrapper)), id(type(wrapper)), id(type(wrapper.cache_info()))}
     found = [one for one in gc.get_referents(wrapper) if id(one) not in own and not _is_link(one)]
     *entries, table = [one for one in found if type(one) is not object]

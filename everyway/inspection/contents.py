@@ -24,6 +24,8 @@ from typing import Any
 
 from everyway.support.errors import ModelError
 
+from .attributes import CachedFunction, attributes_of, slots_of
+
 ATOMS = frozenset({int, str, bool, type(None), bytes})
 """Immutable types that contain no other objects, and whose equal values are indistinguishable."""
 MAX_PARTS = 200_000
@@ -42,8 +44,6 @@ _RECORDS = frozenset(
     }
 )
 """Library classes, as (module, name), whose attributes hold user data and no caches."""
-_INTERNAL_ATTRIBUTES = frozenset({"__weakref__", "__dict__", "_attrs_cached_hash", "_watch"})
-CachedFunction = type(functools.cache(id))
 _CODE = (FunctionType, type, ModuleType, staticmethod, classmethod, property, CachedFunction)
 
 
@@ -65,7 +65,7 @@ def parts_of(value: Any, is_model_type: IsModelType) -> list[Any] | None:
         return None
     parts = _builtin_parts(value)
     if is_model_type(kind) or _is_library_container(kind):
-        return [*(parts or ()), *(part for pair in attributes_of(value) for part in pair)]
+        return [*(parts or ()), *(part for pair in data_attributes(value) for part in pair)]
     return parts
 
 
@@ -103,25 +103,21 @@ def _is_mutable_collection(kind: type) -> bool:
     return not bases.isdisjoint({"MutableMapping", "MutableSequence", "MutableSet"})
 
 
-def attributes_of(value: Any) -> Iterator[tuple[str, Any]]:
-    """Yield the names and values of an object's attributes, except for cached properties that are up to date."""
-    kind = type(value)
-    stored: dict[str, Any] = {}
-    with suppress(AttributeError):
-        stored = object.__getattribute__(value, "__dict__")
-    if any((base.__module__, base.__name__) == ("_thread", "_local") for base in kind.__mro__):
-        stored = vars(value)  # the attributes for the current thread
-    for name, part in list(stored.items()):
-        if name not in _INTERNAL_ATTRIBUTES and not _is_cached(value, name, part):
-            yield name, part
-    for base in kind.__mro__:
-        slots = vars(base).get("__slots__", ())
-        for name in (slots,) if isinstance(slots, str) else slots:
-            if name.startswith("__") and not name.endswith("__"):
-                name = f"_{base.__name__.lstrip('_')}{name}"
-            if name not in _INTERNAL_ATTRIBUTES:
-                with suppress(Exception):  # the slot may be unset, or a cached property of attrs may fail
-                    yield name, getattr(value, name)
+def data_attributes(value: Any) -> list[tuple[str, Any]]:
+    """Return an object's attributes, except for everyway's read tracking and cached properties that are up to date."""
+    _fill_cached_slots(value)
+    return [
+        (name, part)
+        for name, part in attributes_of(value)
+        if name != "_watch" and not _is_cached(value, name, part)
+    ]
+
+
+def _fill_cached_slots(value: Any) -> None:
+    """Compute the cached properties of a slotted attrs class, so that a later first use does not look like a change."""
+    for slot in slots_of(type(value)):
+        with suppress(Exception):  # the slot may be unset, or the property may fail
+            getattr(value, slot.__name__)
 
 
 def _is_cached(owner: Any, name: str, value: Any) -> bool:

@@ -1,4 +1,4 @@
-"""Finds the global variables and module attributes that a function refers to, by reading its bytecode."""
+"""Finds what a function refers to: names in its bytecode, globals, module attributes, its closure and its defaults."""
 
 from __future__ import annotations
 
@@ -10,8 +10,10 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
-from types import CodeType, FunctionType, ModuleType
+from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
+
+from .attributes import UNSET
 
 IsModelFile = Callable[[str, str], bool]
 """Returns whether a module belongs to the model, given its name and its file."""
@@ -37,11 +39,10 @@ def references_of(function: FunctionType, is_model_file: IsModelFile) -> Iterato
     """
     space = function.__globals__
     file = Path(function.__code__.co_filename).name
-    codes = list(nested_codes(function.__code__))
-    names = dict.fromkeys(name for code in codes for name in code.co_names)
+    names = names_in(function.__code__)
     if "globals" in names:
         yield from all_references(space)
-    for code in codes:
+    for code in nested_codes(function.__code__):
         instructions = [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
         owner: ModuleType | None = None
         for position, instruction in enumerate(instructions):
@@ -81,6 +82,45 @@ def nested_codes(code: CodeType) -> Iterator[CodeType]:
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield from nested_codes(constant)
+
+
+def names_in(code: CodeType, *, strings: bool = False) -> dict[str, None]:
+    """Return the global and attribute names that code mentions, also in nested functions, as an ordered set.
+
+    With ``strings``, string constants count too, since ``getattr`` can use them as names.
+    """
+    return dict.fromkeys(
+        name
+        for one in nested_codes(code)
+        for name in (*one.co_names, *(one.co_consts if strings else ()))
+        if type(name) is str
+    )
+
+
+def cells_of(function: FunctionType) -> dict[str, CellType]:
+    """Return the cells of a function's closure by the names of their variables."""
+    return dict(zip(function.__code__.co_freevars, function.__closure__ or (), strict=True))
+
+
+def read_cell(cell: CellType) -> Any:
+    """Return the content of a closure's cell; ``UNSET`` if its variable is not bound."""
+    try:
+        return cell.cell_contents
+    except ValueError:
+        return UNSET
+
+
+def closure_of(function: FunctionType) -> dict[str, Any]:
+    """Return the bound variables of a function's closure."""
+    values = {name: read_cell(cell) for name, cell in cells_of(function).items()}
+    return {name: value for name, value in values.items() if value is not UNSET}
+
+
+def defaults_of(function: FunctionType) -> dict[str, Any]:
+    """Return the default values of a function's arguments by name."""
+    names = function.__code__.co_varnames[: function.__code__.co_argcount]
+    positional = zip(reversed(names), reversed(function.__defaults__ or ()), strict=False)
+    return dict(reversed(list(positional))) | (function.__kwdefaults__ or {})
 
 
 def _attribute(space: dict[str, Any], name: str, is_written: bool = False) -> Reference:

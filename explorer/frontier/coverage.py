@@ -22,6 +22,9 @@ from everyway.explorer.vacuity import (
     notices,
     vacuity,
 )
+from everyway.inspection.references import (
+    names_in,
+)
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
@@ -134,12 +137,8 @@ def _sees_partitions(system: System, properties: Sequence[Property]) -> bool:
     predicates = [
         part for prop in properties_to_evaluate(properties) for part in (prop.predicate, prop.when) if part
     ]
-    codes = [one.__code__ for one in (*system.code.functions, *ModelCode(predicates).functions)]
-    for code in codes:
-        if not _PARTITION_NAMES.isdisjoint(code.co_names):
-            return True
-        codes += [one for one in code.co_consts if isinstance(one, type(code))]
-    return False
+    functions = (*system.code.functions, *ModelCode(predicates).functions)
+    return any(_PARTITION_NAMES & names_in(one.__code__).keys() for one in functions)
 
 
 def _node_findings(system: Any) -> list[Finding]:

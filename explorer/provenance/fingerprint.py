@@ -17,7 +17,6 @@ import string
 import uuid
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Set
-from contextlib import suppress
 from enum import Enum
 from numbers import Number
 from pathlib import PurePath
@@ -26,6 +25,12 @@ from typing import Any
 
 import attrs
 import numpy as np
+
+from everyway.inspection.attributes import attributes_of
+from everyway.inspection.references import (
+    closure_of,
+    names_in,
+)
 
 MAX_DEPTH = 60
 """Values nested more deeply are identified by their type alone, to stay below Python's recursion limit."""
@@ -142,7 +147,7 @@ class Constants(Fingerprints):
             or dataclasses.is_dataclass(kind)
             or (self._owns(kind) and not attrs.has(kind))
         ):
-            return [*super()._parts(value), dict(_attributes(value))]
+            return [*super()._parts(value), dict(attributes_of(value))]
         if kind.__module__ == "functools" and hasattr(value, "__wrapped__"):
             return [value.__wrapped__]
         return super()._parts(value)
@@ -164,10 +169,7 @@ class Constants(Fingerprints):
 
     def _of_function(self, function: FunctionType) -> Iterator[tuple[str, Any]]:
         code, title = function.__code__, function.__qualname__
-        closure = {}
-        for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
-            with suppress(ValueError):  # not assigned yet
-                closure[name] = cell.cell_contents
+        closure, mentioned = closure_of(function), names_in(code)
         if not self._is_users(str(function.__module__), code.co_filename):
             for value in closure.values():  # a decorator or a combinator around the user's functions
                 if isinstance(value, FunctionType) or type(value).__module__.startswith(
@@ -181,8 +183,8 @@ class Constants(Fingerprints):
         yield from ((f"{name} in {title}", value) for name, value in closure.items())
         if function.__defaults__ or function.__kwdefaults__:
             yield f"the defaults of {title}", (function.__defaults__, function.__kwdefaults__)
-        self.imports_by_name |= not _names(code).isdisjoint(("import_module", "__import__"))
-        names = sorted(name for name in _names(code) if not name.startswith("__"))
+        self.imports_by_name |= not mentioned.keys().isdisjoint(("import_module", "__import__"))
+        names = sorted(name for name in mentioned if not name.startswith("__"))
         scopes, seen = [function.__globals__, closure], set()
         for scope in scopes:
             for name in names:
@@ -196,20 +198,6 @@ class Constants(Fingerprints):
                     scopes.append(vars(value))
 
 
-def _names(code: CodeType) -> set[str]:
-    """Return the globals and attributes that some code mentions, also in nested functions."""
-    return set(code.co_names).union(*(_names(one) for one in code.co_consts if isinstance(one, CodeType)))
-
-
 def _bytecode(code: CodeType) -> tuple[Any, ...]:
     constants = [_bytecode(one) if isinstance(one, CodeType) else one for one in code.co_consts]
     return code.co_code, code.co_names, constants
-
-
-def _attributes(value: Any) -> Iterator[tuple[str, Any]]:
-    yield from getattr(value, "__dict__", {}).items()
-    for base in type(value).__mro__:
-        slots = vars(base).get("__slots__", ())
-        for name in [slots] if isinstance(slots, str) else slots:
-            if not name.startswith("__"):
-                yield name, getattr(value, name, None)

@@ -29,6 +29,9 @@ from typing import Any, NoReturn
 import attrs
 
 from everyway.inspection.factories import default_factories, omitted_factories
+from everyway.inspection.references import (
+    nested_codes,
+)
 from everyway.language.declaration import constructor_fields
 from everyway.support.errors import ModelError
 from everyway.support.naming import element_order_key
@@ -314,13 +317,7 @@ def _instrumented(file: str, source: str) -> dict[tuple[str, int, int], CodeType
 
 def codes_in(module: CodeType) -> dict[tuple[str, int, int], CodeType]:
     """Return the code objects of all functions in a module's code, keyed by ``position_of``."""
-    found: dict[tuple[str, int, int], CodeType] = {}
-    waiting = [module]
-    while waiting:
-        code = waiting.pop()
-        found[position_of(code)] = code
-        waiting += [constant for constant in code.co_consts if isinstance(constant, CodeType)]
-    return found
+    return {position_of(code): code for code in nested_codes(module)}
 
 
 def position_of(code: CodeType) -> tuple[str, int, int]:

@@ -22,11 +22,11 @@ from typing import Any
 import attrs
 from attrs import define, field
 
+from everyway.inspection.attributes import UNSET, CachedFunction
 from everyway.inspection.contents import (
     ATOMS,
     MAX_PARTS,
-    CachedFunction,
-    attributes_of,
+    data_attributes,
     is_code,
     parts_of,
     snapshot,
@@ -37,7 +37,15 @@ from everyway.inspection.ownership import (
     namespace_of,
     owner_of_file,
 )
-from everyway.inspection.references import Reference, all_references, references_of
+from everyway.inspection.references import (
+    Reference,
+    all_references,
+    cells_of,
+    closure_of,
+    defaults_of,
+    read_cell,
+    references_of,
+)
 from everyway.language.model import Model
 from everyway.language.node import Node
 from everyway.language.watchable import Watchable
@@ -47,8 +55,6 @@ from everyway.support.naming import enumerated, truncate
 from .determinism import SetOrder, instrumented_code, using_order
 from .dropped_steps import check_methods
 
-_EMPTY = object()
-"""The value of an unbound variable."""
 _HOLDERS = (
     "everyway.support.",
     "everyway.language.",
@@ -72,7 +78,7 @@ class Variable:
     """Its description, e.g. "the global variable 'holder' of locks.py"."""
     get: Callable[[], Any]
     put: Callable[[Any], None] | None = None
-    """Sets the variable, or deletes it if given ``_EMPTY``; None if the variable cannot be rebound."""
+    """Sets the variable, or deletes it if given ``UNSET``; None if the variable cannot be rebound."""
     used_by: dict[str, None] = field(factory=dict)
     first: Any = None
     """A snapshot of its value when the check began."""
@@ -272,7 +278,7 @@ class ModelCode:
             if (thing.__globals__.get("__name__") or "").startswith("everyway.code"):
                 return [vars(thing).get("__wrapped__")]
             # A library's wrapper holds the wrapped function in an attribute or in its closure.
-            return [*vars(thing).values(), *map(_content_of, thing.__closure__ or ())]
+            return [*vars(thing).values(), *closure_of(thing).values()]
         if issubclass(kind, type):
             if not self._is_model_namespace(namespace_of(thing)):
                 return [base for base in thing.__mro__ if self._is_model_namespace(namespace_of(base))]
@@ -298,7 +304,7 @@ class ModelCode:
         if issubclass(kind, Enum):
             return list(vars(thing).values()) if self.is_model_type(kind) else []
         if attrs.has(kind) and str(kind.__module__).startswith(_HOLDERS):
-            return [value for name, value in attributes_of(thing) if not name.startswith("_")]
+            return [value for name, value in data_attributes(thing) if not name.startswith("_")]
         return []
 
     def _is_model_function(self, function: FunctionType) -> bool:
@@ -316,15 +322,15 @@ class ModelCode:
         name = function.__qualname__.rpartition("<locals>.")[2]
         for reference in references_of(function, self._is_model_file):
             self._add_reference(reference, name)
-        for key, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
+        for key, cell in cells_of(function).items():
             if key not in ("__class__", "__classdict__"):
                 where = f"the variable '{key}' around {name}"
-                get = functools.partial(_content_of, cell)
+                get = functools.partial(read_cell, cell)
                 put = functools.partial(_put_attribute, cell, "cell_contents")
                 self._add_variable((id(cell), ""), name, where, get, put, may_be_rebound=True)
         attributes = functools.partial(_attributes_of, function)
         self._add_variable((id(function), ""), name, f"an attribute of the function {name}", attributes)
-        for key, value in _defaults(function):
+        for key, value in defaults_of(function).items():
             self._add_variable(
                 (id(function), key),
                 name,
@@ -415,32 +421,26 @@ def _added_attributes(kind: type, declared: frozenset[str]) -> tuple[tuple[str, 
     )
 
 
-def _defaults(function: FunctionType) -> Iterator[tuple[str, Any]]:
-    code, given = function.__code__, function.__defaults__ or ()
-    yield from zip(code.co_varnames[code.co_argcount - len(given) : code.co_argcount], given, strict=True)
-    yield from (function.__kwdefaults__ or {}).items()
-
-
 def _value_of(space: MutableMapping[str, Any], name: str) -> Any:
-    return space.get(name, _EMPTY)
+    return space.get(name, UNSET)
 
 
 def _put_into(space: MutableMapping[str, Any], name: str, value: Any) -> None:
-    if value is _EMPTY:
+    if value is UNSET:
         space.pop(name, None)
     else:
         space[name] = value
 
 
 def _put_attribute(owner: Any, name: str, value: Any) -> None:
-    if value is not _EMPTY:
+    if value is not UNSET:
         setattr(owner, name, value)
     elif hasattr(owner, name):
         delattr(owner, name)
 
 
 def _attribute_of(kind: type, name: str) -> Any:
-    return vars(kind).get(name, _EMPTY)
+    return vars(kind).get(name, UNSET)
 
 
 def _constant(value: Any) -> Any:
@@ -451,15 +451,8 @@ def _attributes_of(function: FunctionType) -> dict[str, Any]:
     return {name: value for name, value in vars(function).items() if not name.startswith("__")}
 
 
-def _content_of(cell: Any) -> Any:
-    try:
-        return cell.cell_contents
-    except ValueError:
-        return _EMPTY
-
-
 def _describe(value: Any) -> str:
-    if value is _EMPTY:
+    if value is UNSET:
         return "nothing"
     try:
         text = repr(value)

@@ -12,7 +12,6 @@ import threading
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Collection, Iterator
 from contextlib import suppress
-from functools import cache
 from itertools import chain
 from operator import is_
 from types import CellType, FunctionType, MemberDescriptorType
@@ -20,6 +19,7 @@ from typing import Any
 
 from everyway.inspection.attributes import (
     UNSET,
+    CachedFunction,
     cache_entries,
     instance_dict,
     is_immutable,
@@ -29,8 +29,6 @@ from everyway.inspection.attributes import (
 )
 
 from .snapshot import Snapshot, is_known_type
-
-CACHE = type(cache(len))
 
 
 class Location:
@@ -297,7 +295,7 @@ def locations_of(value: Any, *, is_users: bool) -> Iterator[Location]:
         yield Entries(value)
     elif base is CellType:
         yield Slots(value, _CELL)
-    elif base is CACHE:
+    elif base is CachedFunction:
         yield Cache(value, is_users=is_users)
     elif base is threading.local:
         yield Entries(vars(value))

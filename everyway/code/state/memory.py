@@ -29,6 +29,11 @@ from attrs import frozen
 
 from everyway.inspection.attributes import ATOMS, UNSET, is_immutable, native_base
 from everyway.inspection.ownership import Owner, owner_of, owner_of_class
+from everyway.inspection.references import (
+    cells_of,
+    names_in,
+    nested_codes,
+)
 from everyway.language import ModelError
 from everyway.language.finding import Finding
 from everyway.language.purity.determinism import _is_nondeterministic
@@ -101,8 +106,7 @@ class Memory:
         self._seen[id(code)] = code
         self.watched[id(code)] = is_watched = owner_of(variables) is not Owner.RUNTIME
         if is_watched:
-            # Strings count, too: getattr(settings, "CACHE").
-            names = {*code.co_names, *(one for one in code.co_consts if type(one) is str)}
+            names = names_in(code, strings=True).keys()
             new, self._names = names - self._names, self._names | names
             for namespace in list(self._modules.values()):
                 self._add_variables(namespace, new)
@@ -185,7 +189,7 @@ class Memory:
         locations = list(locations_of(value, is_users=path.is_users))
         fixed: list[Any] = [kind]
         if kind is FunctionType:
-            fixed += [value.__defaults__, value.__kwdefaults__, value.__closure__]
+            fixed += [value.__defaults__, value.__kwdefaults__, *cells_of(value).values()]
         elif kind is contextvars.ContextVar:
             fixed += [*gc.get_referents(value), value.get(None)]
         elif issubclass(kind, dict):
@@ -256,10 +260,8 @@ def refuse_open_connections(code: Any) -> None:
     memory = Memory()
     memory.add(code, f"a variable of {getattr(code, '__name__', code)}")
     for function in ModelCode([code]).functions:
-        waiting = [function.__code__]
-        for one in waiting:
+        for one in nested_codes(function.__code__):
             memory.watch(one, function.__globals__)
-            waiting += [inner for inner in one.co_consts if isinstance(inner, CodeType)]
 
 
 def _open_connection(value: Any) -> str:

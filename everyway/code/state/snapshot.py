@@ -36,6 +36,9 @@ from everyway.inspection.attributes import (
     native_base,
     per_class,
 )
+from everyway.inspection.references import (
+    read_cell,
+)
 from everyway.language import ModelError
 from everyway.language.purity.determinism import position_of
 
@@ -236,10 +239,8 @@ class Snapshot:
         return defined, self._all((function.__defaults__, function.__kwdefaults__, function.__closure__))
 
     def _cell(self, cell: types.CellType) -> Any:
-        try:
-            return (self._reference(cell.cell_contents),)
-        except ValueError:  # not bound yet
-            return ()
+        content = read_cell(cell)
+        return () if content is UNSET else (self._reference(content),)
 
     def _class(self, kind: type) -> Any:
         skipped = (types.MemberDescriptorType, types.GetSetDescriptorType)

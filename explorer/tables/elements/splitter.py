@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from types import CodeType, FunctionType
+from collections.abc import Sequence
+from types import FunctionType
 
 from everyway.explorer.tables.transitions import TransitionTables
+from everyway.inspection.references import (
+    names_in,
+)
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language.purity.model_code import ModelCode
@@ -77,14 +80,5 @@ def model_functions(system: Shared, properties: Sequence[Property]) -> list[Func
 
 def may_read_picks(system: Shared, functions: Sequence[FunctionType]) -> bool:
     """Return whether a property or the model's fairness could tell steps apart by ``Act.picks``."""
-    names = {name for function in functions for name in _names_in(function.__code__)}
+    names = {name for function in functions for name in names_in(function.__code__, strings=True)}
     return type(system).fair is not Shared.fair or not names.isdisjoint({"picks", "Act"})
-
-
-def _names_in(code: CodeType) -> Iterator[str]:
-    yield from code.co_names
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _names_in(constant)
-        elif isinstance(constant, str):
-            yield constant

@@ -8,12 +8,14 @@ import sqlite3
 from collections.abc import AsyncIterator, Callable, Hashable, Iterator, Sequence
 from contextlib import asynccontextmanager, closing, contextmanager, suppress
 from functools import cached_property, lru_cache, partial
-from types import CodeType
 from typing import Any, TypeVar, cast
 
 from everyway.code.databases.adapter import call_method, construct, require_one_transaction, resolve, wrapping
 from everyway.code.databases.engine import Content, DatabaseState, Engine, Observations
 from everyway.code.messages import Failure, Request, Result
+from everyway.inspection.references import (
+    names_in,
+)
 from everyway.language import ModelError, UsageError
 from everyway.language.purity.model_code import ModelCode
 
@@ -305,10 +307,6 @@ def _explain(error: Exception) -> str | None:
 def _counters_named(adapter: Callable[..., Any], schema: str) -> frozenset[str]:
     code = ModelCode([adapter])
     texts = [schema, *(value for one in code.variables.values() if isinstance(value := one.get(), str))]
-    waiting = [function.__code__ for function in code.functions]
-    while waiting:
-        one = waiting.pop()
-        texts += [*one.co_names, *(constant for constant in one.co_consts if isinstance(constant, str))]
-        waiting += [constant for constant in one.co_consts if isinstance(constant, CodeType)]
+    texts += [name for function in code.functions for name in names_in(function.__code__, strings=True)]
     everything = "\n".join(texts).lower().replace("lastrowid", "last_insert_rowid")
     return frozenset(name for name in COUNTER_FUNCTIONS if re.search(rf"\b{name}\b", everything))
