@@ -26,8 +26,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from everyway import UsageError
-from everyway.live.postgres.server import find_programs
 from everyway.live.redis.server import find_program
+from everyway.postgres.programs import find_programs
 
 LIMIT_SECONDS = 20
 SERVER_START_SECONDS = 60

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from everyway.language import UsageError
+from everyway.postgres.programs import find_programs
 
-from .postgres.server import find_programs
 from .redis.server import find_program
 from .shim import load_shim
 

@@ -12,6 +12,6 @@ def installed_postgres():
     try:
         own_server()
     except UsageError as error:
-        if "there is no PostgreSQL server" not in str(error):
+        if "PostgreSQL is not installed" not in str(error):
             raise
         pytest.skip(str(error))

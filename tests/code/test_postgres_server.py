@@ -37,7 +37,7 @@ def test_the_server_ends_even_when_its_program_is_killed():
 
 def test_without_postgresql_it_says_how_to_install_it(monkeypatch):
     monkeypatch.setattr("shutil.which", lambda *_, **__: None)
-    with pytest.raises(UsageError, match=r"there is no PostgreSQL server.* 'apt install postgresql'.*url="):
+    with pytest.raises(UsageError, match=r"PostgreSQL is not installed.* 'apt install postgresql'.*url="):
         own_server.__wrapped__()
 
 

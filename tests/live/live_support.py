@@ -8,9 +8,9 @@ import warnings
 import pytest
 
 from everyway import UsageError
-from everyway.live.postgres.server import find_programs
 from everyway.live.redis.server import find_program
 from everyway.live.shim import load_shim
+from everyway.postgres.programs import find_programs
 from everyway.testing import NoticeWarning
 
 psycopg = pytest.importorskip("psycopg")

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
 
 from everyway.language import UsageError
+from everyway.postgres.programs import find_programs, server_identity
 
 from ..server_process import ServerProcess, server_environment
 from ..shim import map_page
@@ -34,21 +34,6 @@ _SETTINGS = {
 }
 
 
-def find_programs() -> Path:
-    """Return the folder of PostgreSQL's programs. Raises ``UsageError`` if it is not installed."""
-    # Debian and Red Hat have a folder for each version, and none of them on PATH.
-    folders = [*Path("/usr/lib/postgresql").glob("*/bin"), *Path("/usr").glob("pgsql-*/bin")]
-    newest_first = sorted(folders, key=lambda one: (len(one.parent.name), one.parent.name), reverse=True)
-    candidates = ["initdb", *(str(folder / "initdb") for folder in newest_first)]
-    initdb = next(filter(None, map(shutil.which, candidates)), None)
-    if initdb is None:
-        raise UsageError(
-            "PostgreSQL is not installed: initdb is not on PATH. Install it with 'apt install postgresql' or "
-            "'micromamba install -c conda-forge postgresql'."
-        )
-    return Path(initdb).resolve().parent
-
-
 class PostgresServer:
     """A running server.
 
@@ -59,7 +44,7 @@ class PostgresServer:
     """
 
     def __init__(self, folder: Path, page: Path, original: PostgresServer | None = None) -> None:
-        programs, identity = find_programs(), _identity()
+        programs, identity = find_programs(), server_identity()
         self.folder, self.socket_path = folder, folder / SOCKET_NAME
         self._sessions: dict[str, Backend] = {}
         folder.mkdir(mode=0o700)
@@ -96,16 +81,6 @@ class PostgresServer:
         self.close_sessions()
         self._process.stop()
         shutil.rmtree(self.folder, ignore_errors=True)  # the server's user may only empty it
-
-
-def _identity() -> dict[str, Any]:
-    """Return the arguments of ``subprocess.Popen`` that avoid root, as which PostgreSQL refuses to run."""
-    if os.geteuid() != 0:
-        return {}
-    import pwd  # Windows has none
-
-    nobody = pwd.getpwnam("nobody")
-    return {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
 
 
 def _run(command: list[str], folder: Path, identity: dict[str, Any]) -> None:

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import atexit
 import os
-import shutil
 import subprocess
 import tempfile
 from functools import cache
-from pathlib import Path
-from typing import Any
 
 from everyway.language import UsageError
+from everyway.postgres.programs import find_programs, server_identity
 
 _SERVE = """
 programs=$1 folder=$2
@@ -48,16 +46,11 @@ def start_server() -> str:
             "everyway cannot start a PostgreSQL server on Windows. Start one yourself and pass url=, such as "
             "postgres(..., url='postgresql://postgres:password@localhost/postgres')."
         )
-    programs = _programs()
+    programs, identity = find_programs("Or use a running server: postgres(..., url=...)."), server_identity()
     # Ignore TMPDIR: a socket path is limited to 103 characters, and another user must be able to reach it.
     folder = tempfile.mkdtemp(prefix="everyway-", dir="/tmp")
-    identity: dict[str, Any] = {}
-    if os.geteuid() == 0:  # PostgreSQL refuses to run as root
-        import pwd  # not available on Windows
-
-        nobody = pwd.getpwnam("nobody")
-        os.chown(folder, nobody.pw_uid, nobody.pw_gid)
-        identity = {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
+    if identity:
+        os.chown(folder, identity["user"], identity["group"])
     server = subprocess.Popen(
         ["sh", "-c", _SERVE, "sh", programs, folder],
         cwd=folder,
@@ -76,18 +69,3 @@ def start_server() -> str:
         )
     # The empty hostaddr overrides PGHOSTADDR and service files, which would lead to another server.
     return f"postgresql://postgres@/postgres?host={folder}&port=5432&hostaddr="
-
-
-def _programs() -> Path:
-    """Return the folder of PostgreSQL's programs. Debian has one for each version, and none of them on PATH."""
-    versions = Path("/usr/lib/postgresql").glob("*/bin")
-    newest_first = sorted(versions, key=lambda folder: float(folder.parent.name), reverse=True)
-    places = [os.environ.get("PATH", os.defpath), *map(str, newest_first)]
-    initdb = shutil.which("initdb", path=os.pathsep.join(places))
-    if initdb is None:
-        raise UsageError(
-            "there is no PostgreSQL server, as initdb is not on PATH. Install one with 'apt install postgresql', "
-            "'brew install postgresql' or 'micromamba install -c conda-forge postgresql', or use a running one: "
-            "postgres(..., url=...)."
-        )
-    return Path(initdb).resolve().parent
