@@ -94,6 +94,8 @@ else:
             defined = vars(_importlib.import_module(f"{__name__}.{source}"))
             for public in defined.keys() & __all__:
                 globals().setdefault(public, defined[public])
+            if name in globals():  # a model needs only the language, not the searches
+                break
         return globals()[name]
 
     def __dir__():
@@ -102,7 +104,7 @@ else:
 
 _sys.meta_path.append(_MovedModuleFinder())
 
-__version__ = "0.1.0"
+__version__ = "0.4.0"
 
 __all__ = [
     "LATER",

@@ -176,12 +176,18 @@ def test_no_folder_but_the_library_has_more_than_thirty_modules() -> None:
 
 
 def test_importing_everyway_is_light() -> None:
-    script = "import sys, everyway; print(*sorted({name.partition('.')[0] for name in sys.modules}))"
+    script = "import sys; from everyway import *; print(*sorted({name.partition('.')[0] for name in sys.modules}))"
     # -P: in the root of the repository Python would otherwise take the folder everyway/ for the package.
     done = subprocess.run([sys.executable, "-P", "-c", script], capture_output=True, text=True, check=True)
     loaded = set(done.stdout.split())
     assert "everyway" in loaded
     assert not HEAVY & loaded
+
+
+def test_the_names_of_a_model_load_no_search() -> None:
+    script = "import sys; from everyway import Node, always; print('everyway.explorer' in sys.modules)"
+    done = subprocess.run([sys.executable, "-P", "-c", script], capture_output=True, text=True, check=True)
+    assert done.stdout == "False\n"
 
 
 @pytest.mark.parametrize("folder", TOP_FOLDERS)
