@@ -10,6 +10,19 @@ CREATE TABLE a (k int PRIMARY KEY, v int); CREATE TABLE b (LIKE a INCLUDING ALL)
 INSERT INTO a VALUES (1, 0); INSERT INTO b VALUES (1, 0); CREATE VIEW seen AS TABLE a;
 CREATE FUNCTION bump() RETURNS int LANGUAGE sql AS 'UPDATE b SET v = v + 1 WHERE k = 1 RETURNING v';
 """
+CODE = """
+CREATE TABLE log (x xid8 DEFAULT pg_current_xact_id()); CREATE TABLE audited (v int);
+CREATE TABLE child (k int REFERENCES a DEFERRABLE INITIALLY DEFERRED);
+CREATE VIEW settled AS SELECT count(*) FROM log WHERE x < pg_snapshot_xmin(pg_current_snapshot());
+CREATE FUNCTION copy_sum() RETURNS trigger LANGUAGE plpgsql AS
+  'BEGIN NEW.v := (SELECT sum(v) FROM a); PERFORM bump(); RETURN NEW; END';
+CREATE TRIGGER copies BEFORE INSERT ON audited FOR EACH ROW EXECUTE FUNCTION copy_sum();
+CREATE FUNCTION careful() RETURNS int LANGUAGE plpgsql AS
+  'BEGIN RETURN (SELECT 1 / sum(v) FROM b); EXCEPTION WHEN others THEN RETURN -1; END';
+CREATE FUNCTION running() RETURNS bool LANGUAGE sql AS
+  'SELECT pg_snapshot_xmin(s) < pg_snapshot_xmax(s) FROM pg_current_snapshot() s';
+CREATE RULE redirect AS ON DELETE TO seen DO INSTEAD UPDATE b SET v = 7;
+"""
 READ, WRITE = "SELECT sum(v) FROM a", "UPDATE a SET v = v * 2 + 1 RETURNING v"
 REPEATABLE, SERIALIZABLE = "BEGIN ISOLATION LEVEL REPEATABLE READ", "BEGIN ISOLATION LEVEL SERIALIZABLE"
 STATEMENTS = [
@@ -32,6 +45,24 @@ STATEMENTS = [
     "redis BLPOP q 1",
     "redis RPUSH q 1",
     "redis EVAL return(redis.call('incr','y')) 0",
+]
+CODE_STATEMENTS = [
+    *[READ, WRITE, "SELECT bump()", "SELECT sum(v) FROM b"],
+    "SELECT careful()",
+    "SELECT running()",
+    "TABLE settled",
+    "UPDATE seen SET v = v + 3",
+    "DELETE FROM seen",
+    "INSERT INTO log DEFAULT VALUES",
+    "INSERT INTO audited VALUES (0) RETURNING v",
+    "INSERT INTO child VALUES (1)",
+    "DELETE FROM a",
+    f"SAVEPOINT p; {WRITE}; ROLLBACK TO p",
+    "SAVEPOINT p; SELECT bump(); RELEASE p",
+    f"SET lock_timeout = 100; {WRITE}",
+    f"SET TRANSACTION READ ONLY; {WRITE}",
+    f"SET default_transaction_isolation = 'repeatable read'; COMMIT; SELECT 1; {READ}",
+    "SET CONSTRAINTS ALL IMMEDIATE",
 ]
 # Each has an outcome that the locks or keys alone would hide.
 TRAPS = {
@@ -65,6 +96,11 @@ TRAPS = {
         ["SELECT pg_advisory_xact_lock(1)"],
         ["SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'"],
     ),
+    "horizon in a view": (CODE, ["INSERT INTO log DEFAULT VALUES", "TABLE settled"], [WRITE]),
+    "horizon in a function": (CODE, [WRITE, "SELECT running()"], ["SELECT bump()"]),
+    "xmax": ("", ["SELECT xmax::text <> '0' FROM a"], ["BEGIN", WRITE, "ROLLBACK"]),
+    "deferred check of a deleted key": (CODE, ["INSERT INTO child VALUES (1)"], ["DELETE FROM a"]),
+    "deferred lock": (CODE, ["BEGIN", "INSERT INTO child VALUES (2)", "COMMIT"], ["UPDATE a SET k = 2"]),
     "watch": ("", ["redis WATCH x", "redis MULTI", "redis SET y 1", "redis EXEC"], ["redis INCR x"]),
     "undeclared key": ("", ["redis GET y"], [STATEMENTS[-1]]),
 }
@@ -80,8 +116,10 @@ def make_actor(lines, *, prepare):
                 if line.startswith("redis "):
                     answers.append(cache.execute_command(*line.split()[1:]))
                 else:
-                    cursor = db.execute(line, prepare=prepare)
-                    answers.append(cursor.fetchall() if cursor.description else cursor.statusmessage)
+                    cursor = db.execute(line, prepare=prepare and ";" not in line)
+                    answers += [
+                        one.fetchall() if one.description else one.statusmessage for one in cursor.results()
+                    ]
             except psycopg.Error as error:
                 answers.append(error.sqlstate)
         db.close()
@@ -110,11 +148,11 @@ def test_dependencies_that_locks_alone_miss(live, name):
     assert len(compare(live, programs)) > 1
 
 
-def random_programs(seed):
+def random_programs(seed, statements):
     rng, programs = random.Random(seed), []
     for size in rng.choice([(2, 2), (2, 1), (2, 2), (1, 1, 1)]):
         begin = rng.choice(["BEGIN", "BEGIN", REPEATABLE, SERIALIZABLE, None, None])
-        lines = rng.choices(STATEMENTS, k=size)
+        lines = rng.choices(statements, k=size)
         programs.append([begin, *lines, rng.choice(["COMMIT"] * 3 + ["ROLLBACK"])] if begin else lines)
     return programs
 
@@ -123,4 +161,20 @@ def random_programs(seed):
 @pytest.mark.parametrize("seed", range(12))
 def test_random_programs(live, seed):
     sql(SCHEMA)
-    compare(live, random_programs(seed), prepare=seed % 2 == 1)
+    compare(live, random_programs(seed, STATEMENTS), prepare=seed % 2 == 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(10))
+def test_random_programs_with_functions_views_triggers_savepoints_and_settings(live, seed):
+    sql(SCHEMA + CODE)
+    compare(live, random_programs(seed, CODE_STATEMENTS), prepare=seed % 2 == 1)
+
+
+@pytest.mark.filterwarnings("ignore::everyway.testing.NoticeWarning")
+def test_deferred_foreign_keys_conflict_only_through_their_own_tables(live):
+    for name in "ab":
+        sql(f"""CREATE TABLE parent_{name} (id int PRIMARY KEY); INSERT INTO parent_{name} VALUES (1);
+            CREATE TABLE child_{name} (parent int REFERENCES parent_{name} DEFERRABLE INITIALLY DEFERRED)""")
+    actors = {name: lambda name=name: sql(f"INSERT INTO child_{name} VALUES (1)") for name in "ab"}
+    assert live.verify(actors, on=1).schedules == 2
