@@ -22,6 +22,7 @@ from everyway import conforms
 from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
+from everyway.explorer.audit import ENGINE_FAULT
 from everyway.explorer.check import Properties
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.control.stop_reason import StopReason
@@ -411,7 +412,12 @@ def _report_findings(system: Any, findings: Sequence[Finding], *, strict: bool) 
 
 
 def _describe(report: Report, verdict: Verdict) -> str:
-    """Return the failure in one line."""
+    """Return the failure in one line, and in a second one the fault of the engine if the audit found one."""
+    faults = [one.text for one in report.notices if one.code == ENGINE_FAULT]
+    return "\n".join([_describe_verdict(report, verdict), *faults])
+
+
+def _describe_verdict(report: Report, verdict: Verdict) -> str:
     name = verdict.property.name
     if verdict.outcome is Outcome.UNKNOWN:
         return f"{name} is unknown: {verdict.why}: {report.system}; {report.check.conditions}"

@@ -8,12 +8,12 @@ diagram engine (``diagrams/``) runs on request, and when the table engine stops 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
-from everyway.invariants.property import PropertyKind
+from everyway.invariants.property import Property, PropertyKind
 from everyway.language.shared import Shared
 from everyway.language.system import System
 from everyway.support.errors import UsageError
@@ -23,6 +23,7 @@ from .control.memory import reduced_gc
 from .control.stop_reason import StopReason
 from .growth import Growth
 from .reference import Exploration
+from .searching import Recalled
 from .statistics import Statistics
 from .time_limit import ProgressCallback, TimeLimit
 from .verdict import Verdict
@@ -52,6 +53,13 @@ class Explored(Protocol):
 
     def verdicts(self) -> tuple[Verdict, ...]:
         """Return the verdict on each property."""
+        ...
+
+    def recall(self, states: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
+        """Return whether the search has covered each of some states, for the audit.
+
+        An engine that caches the truth of goals and atoms also returns that, with None where it has no value.
+        """
         ...
 
     def growth(self) -> Growth | None:

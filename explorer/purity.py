@@ -1,48 +1,36 @@
 """Purity: checks that predicates, observers and plain systems depend on nothing but their arguments.
 
 Every handler call is repeated (``language/behaviour.py``). Predicates are evaluated on many more states, and repeating
-them all would double the time of a check. So they are repeated on a sample: the first states, plus random walks in
-larger state spaces. Dependence on set order or on a clock is missed if it shows only outside this sample. Changes to
-variables outside the state are always detected.
+them all would double the time of a check. So they are repeated on a sample (``sample.py``). Dependence on set order or
+on a clock is missed if it shows only outside this sample. Changes to variables outside the state are always detected.
 """
 
 from __future__ import annotations
 
-import math
-import random
-from collections import Counter, deque
+import gc
+import itertools
+from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.boundary import boundary_of
 from everyway.language.purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
 from everyway.language.purity.model_code import ModelCode
+from everyway.language.shared import State
 from everyway.language.system import System
+from everyway.language.watchable import Watchable
+from everyway.language.world import World
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
-from .control.limits import Limits
 from .implicit import is_implicit
+from .sample import Step
 from .slips import find_slips
 from .vacuity import Finding
 
-MAX_STATES = 300
-"""Number of states in the sample, in breadth-first order."""
-WALKS = 10
-"""Number of random walks in larger state spaces."""
-MAX_WALK_STEPS = 30
 MAX_LISTED = 3
-UNCONFIRMED = Finding(
-    "not-asked-again",
-    "there was no time to check that the model is pure, so its results may depend on more than the state",
-    is_assumption=True,
-)
-"""Reported if time ran out before purity was checked."""
-
-Step = tuple[Any, Any]
-"""An action and the next state."""
+MAX_INSPECTED_KEYS = 20
 
 
 class Purity:
@@ -55,7 +43,6 @@ class Purity:
 
     def __init__(self, system: Any, properties: Sequence[Property]) -> None:
         self._system = system
-        self._boundary = boundary_of(system)
         self._promises = [prop for prop in properties if not is_implicit(prop)]
         self._properties = properties_to_evaluate(self._promises)
         self._slips: tuple[Finding, ...] = ()
@@ -78,20 +65,33 @@ class Purity:
     def _has_step_properties(self) -> bool:
         return any(prop.kind is PropertyKind.EVERY_STEP for prop in self._properties)
 
-    def confirm(self, limits: Limits, states: int) -> None:
-        """Repeat evaluations with instrumented code.
+    @property
+    def has_user_code(self) -> bool:
+        """Whether the model or its properties contain any code of the user's."""
+        return bool(self._code.functions or self._system_code.functions)
 
-        Args:
-            limits: the limits of the search, which the sample respects too.
-            states: the number of states that the search found.
+    @property
+    def needs_sample(self) -> bool:
+        """Whether there is code of the user's besides handlers."""
+        return bool(self._code.functions or (self._confirms_steps and self._system_code.functions))
 
-        Raises:
-            ModelError: if a result depends on anything but the arguments.
+    def clear_cached_states(self) -> None:
+        """Empty the model's ``functools`` caches whose keys hold states, as an engine's stand-ins may have filled them.
+
+        Other caches stay, because they may hold classes or resources that must not be created twice.
+        """
+        for cached in (*self._code.cached_functions(), *self._system_code.cached_functions()):
+            if _is_keyed_by_states(cached):
+                cached.cache_clear()
+
+    def confirm(self, sample: list[tuple[Any, list[Step]]]) -> None:
+        """Repeat all handler calls, and the other evaluations on some states with their steps, with instrumented code.
+
+        Raises ``ModelError`` if a result depends on anything but the arguments.
         """
         if isinstance(self._system, System):
             self._system.confirm()
-        if self._code.functions or (self._confirms_steps and self._system_code.functions):
-            sample = self._sample(limits, states)
+        if self.needs_sample:
             answers = [self._evaluate(before, steps) for before, steps in sample]
             for order in SetOrder:
                 self._evaluate_again(sample, answers, order)
@@ -119,31 +119,6 @@ class Purity:
                 is_assumption=True,
             ),
         )
-
-    def _sample(self, limits: Limits, states: int) -> list[tuple[Any, list[Step]]]:
-        """Return a sample of reachable states, each with its steps."""
-        max_depth = math.inf if limits.max_depth is None else limits.max_depth
-        found: dict[Any, list[Step]] = {}
-        waiting = deque((state, 0) for state in self._system.initial())
-        while waiting and len(found) < min(states, MAX_STATES):
-            state, depth = waiting.popleft()
-            if state not in found:
-                found[state] = steps = self._steps(state) if depth < max_depth else []
-                waiting += [(after, depth + 1) for _, after in steps]
-        starts = list(found)[:1] if states > MAX_STATES else []
-        for state in starts * WALKS:
-            rng = random.Random(len(found))
-            for _ in range(int(min(max_depth, MAX_WALK_STEPS))):
-                if state not in found:
-                    found[state] = self._steps(state)
-                if not found[state]:
-                    break
-                state = rng.choice(found[state])[1]
-        return list(found.items())
-
-    def _steps(self, state: Any) -> list[Step]:
-        """Return the steps that the search takes from a state: none outside the model's boundary."""
-        return list(self._system.steps(state)) if self._boundary is None or self._boundary(state) else []
 
     def _evaluate(self, state: Any, steps: Sequence[Step]) -> list[bool]:
         """Evaluate all properties on a state and its steps."""
@@ -199,6 +174,15 @@ class Purity:
             f"property '{name}' returned something else when evaluated again, in the state: {state}\n{PURITY_RULE}",
             code="impure",
         )
+
+
+def _is_keyed_by_states(cached: Any) -> bool:
+    """Return whether the first keys of a ``functools`` cache contain a state or a part of one."""
+    for held in gc.get_referents(cached):  # the dict of an unbounded cache, or the keys of a bounded one
+        for key in itertools.islice(held, MAX_INSPECTED_KEYS) if type(held) is dict else (held,):
+            if type(key) is tuple and any(issubclass(type(one), (State, World, Watchable)) for one in key):
+                return True
+    return False
 
 
 def _are_same_steps(steps: Sequence[Step], others: Sequence[Step]) -> bool:

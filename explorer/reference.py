@@ -24,7 +24,7 @@ from .control.limits import Limits
 from .control.stop_reason import StopReason
 from .growth import Growth, fastest_growing
 from .recoverability import Edge, trapped_states
-from .searching import BoundedSearch, add_schedule_to_error
+from .searching import BoundedSearch, Recalled, add_schedule_to_error
 from .statistics import judge_unreached
 from .time_limit import UNDECIDED, ProgressCallback, SearchAborted, TimeLimit
 from .verdict import Outcome, Path, Verdict, Visit
@@ -428,6 +428,10 @@ class Exploration(BoundedSearch):
     def numbers_of(self, states: Iterable[Any]) -> list[int]:
         """Return the numbers of some states; -1 for those that were not found."""
         return [self._number.get(state, -1) for state in states]
+
+    def recall(self, states: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
+        """Return whether each of some states was visited."""
+        return [state in self._number for state in states], {}
 
     def expanded_numbers(self) -> list[int]:
         """Return the numbers of the states whose steps are known."""

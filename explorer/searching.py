@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Self
 
 from everyway.invariants.property import Property, PropertyKind
@@ -28,6 +28,9 @@ RESUMABLE_REASONS = (
 """Stop reasons after which a search could continue with more time or memory."""
 MEMORY_CHECK_SECONDS = 0.2
 """Interval between measurements of the process's memory."""
+
+Recalled = tuple[Sequence[bool], Mapping[Property, Sequence[bool | None]]]
+"""The result of ``Explored.recall``."""
 
 
 def add_schedule_to_error(error: ModelError, system: Any, path: Path) -> bool:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack
 
@@ -21,14 +20,14 @@ from everyway.explorer import (
     explore,
     vacuity,
 )
+from everyway.explorer.audit import Audit, audit
 from everyway.explorer.check import Properties, SystemOptions, as_system
 from everyway.explorer.control.memory import peak
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.implicit import is_implicit, reported
-from everyway.explorer.purity import UNCONFIRMED, Purity
+from everyway.explorer.purity import Purity
 from everyway.explorer.searching import RESUMABLE_REASONS
-from everyway.explorer.time_limit import TimeLimit
 from everyway.inspection.places import forbid_exit
 from everyway.support.quantity import Count, parse_count
 
@@ -114,26 +113,27 @@ def run(
     if statistics.engine == "diagrams":
         # Decision diagrams ignore the state limit, so the report must not list it as a bound.
         check = evolve(check, limits=evolve(check.limits, max_states=None))
-    found = findings(
-        check,
-        statistics,
-        purity,
-        exploration.time_limit,
-        statistics.states,
-        is_complete=exploration.is_complete,
+    audited = audit(
+        check.system, exploration, verdicts, purity, max_depth=check.limits.max_depth, timing=check.timing
     )
-    return Report(
+    found = findings(check, statistics, audited, is_complete=exploration.is_complete)
+    report = Report(
         check,
-        reported(verdicts),
+        reported(audited.verdicts),
         statistics,
         exploration.is_complete,
         exploration.limit_description,
         exploration.stopped_by or (StopReason.MAX_DEPTH if statistics.cut else ""),
-        (*found, *_undecided_implicit_promises(verdicts)),
+        (*found, *_undecided_implicit_promises(audited.verdicts)),
         growth,
         exploration,
         began=began,
     )
+    if audited.difference:  # explanations must not rely on the search either
+        return evolve(
+            report, is_complete=False, stopped=audited.difference, stopped_by=StopReason.AUDIT, search=None
+        )
+    return report
 
 
 def _undecided_implicit_promises(verdicts: Sequence[Verdict]) -> Iterator[Finding]:
@@ -147,20 +147,10 @@ def _undecided_implicit_promises(verdicts: Sequence[Verdict]) -> Iterator[Findin
 
 
 def findings(
-    check: Check,
-    statistics: Statistics,
-    purity: Purity,
-    time_limit: TimeLimit,
-    states: int,
-    *,
-    is_complete: bool = True,
+    check: Check, statistics: Statistics, audited: Audit, *, is_complete: bool
 ) -> tuple[Finding, ...]:
-    """Return the findings of a search that found ``states`` states, and confirm that the model is pure."""
-    # Confirm first: it may record assumptions on the nodes, which vacuity() collects.
-    is_confirmed = time_limit.completes(partial(purity.confirm, check.limits, states))
-    found = vacuity(check.system, statistics, check.properties, is_complete=is_complete) + purity.findings()
-    if not is_confirmed:
-        found += (UNCONFIRMED,)
+    """Return the findings of a search. The audit comes first, as it may record assumptions on the nodes."""
+    found = vacuity(check.system, statistics, check.properties, is_complete=is_complete) + audited.findings
     statistics.peak = peak()
     return found
 

@@ -8,6 +8,7 @@ from attrs import field, frozen
 
 from everyway.deprecated import accept_old_report_arguments
 from everyway.explorer import Check, CheckOptions, Limits, Outcome, ProgressCallback
+from everyway.explorer.audit import audit
 from everyway.explorer.check import Properties
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.deprecated import progress_callback
@@ -129,21 +130,16 @@ def simulate(
             max_seconds=max_seconds,
             on_progress=stop_on_signal(on_progress),
         )
+    verdicts = shrink_verdicts(check, walked.verdicts(), walked.time_limit)
+    audited = audit(check.system, walked, verdicts, purity, max_depth=steps)
     return Simulation(
         check,
-        reported(shrink_verdicts(check, walked.verdicts(), walked.time_limit)),
+        reported(verdicts),
         walked.statistics,
         is_complete=False,
         stopped=walked.limit_description,
         stopped_by=walked.stopped_by or StopReason.WALKS,
-        findings=findings(
-            check,
-            walked.statistics,
-            purity,
-            walked.time_limit,
-            walked.distinct or walked.taken,
-            is_complete=False,
-        ),
+        findings=findings(check, walked.statistics, audited, is_complete=False),
         walks=walked.done,
         unfinished=walked.begun - walked.done,
         seed=walked.seed,

@@ -153,6 +153,8 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
 def _why_undecided(frontier: Frontier, standing: Standing) -> str:
     if frontier.ended_by is None:
         return "no violation so far; not all states searched yet" if frontier.checks else "checking"
+    if frontier.ended_by is Ending.AUDIT:
+        return "not decided: the audit found a difference from the reference semantics"
     if frontier.stuck_call:
         return f"not decided: {frontier.stuck_call}"
     if not frontier.checks:

@@ -17,6 +17,8 @@ class StopReason(StrEnum):
     """Every property had its verdict, so the remaining states did not matter."""
     LARGE_ROUND = "large_round"
     """A livelock was too large to analyse, so the late timeouts in it are unknown."""
+    AUDIT = "audit"
+    """The search ended, but the audit found that it differs from the reference semantics."""
     WALKS = "walks"
     """A simulation took all its walks."""
 

@@ -14,7 +14,7 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth import Growth
-from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
+from everyway.explorer.searching import BoundedSearch, Recalled, add_schedule_to_error
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Verdict
@@ -275,6 +275,12 @@ class DiagramSearch(BoundedSearch):
         if not self.is_complete or self._decider is None:
             return None
         return self._decider.distances(prop, worlds)
+
+    def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
+        """Return whether each of some worlds was reached."""
+        space = self.space
+        assert space is not None
+        return [bool(space.singleton(world) & space.reached) for world in worlds], {}
 
     def growth(self) -> Growth | None:
         """Return None: a part that keeps growing makes the check fall back to the table engine, which reports it."""

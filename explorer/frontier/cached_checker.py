@@ -7,13 +7,14 @@ enabled, serves all budgets: each check just starts from a state with another bu
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from attrs import evolve, field, frozen
 
+from everyway.explorer.audit import Audit, audit
 from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import reduced_gc
@@ -29,7 +30,7 @@ from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.verdicts import decide_temporal, trapped
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
-from everyway.explorer.verdict import Outcome, Path, Visit
+from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
 from everyway.language.faults import FAULTS, NO_FAULTS
@@ -39,6 +40,8 @@ from .work import Effort
 
 UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
+MIN_AUDIT_WORK = 60
+"""The least work of the audit of one check. The final claims get a larger one; see ``final_audit.py``."""
 
 
 @frozen
@@ -92,6 +95,15 @@ class Result:
     cpu_seconds: float = field(default=0.0, eq=False)
     is_reduced: bool = field(default=False, eq=False)
     """Whether the search was a ``ReducedSearch``, which counts fewer states."""
+    difference: str = ""
+    """How the search differs from the reference semantics, if the audit found that it does."""
+
+    def revised(self, audited: Audit) -> Result:
+        """Return the result with what an audit has refuted, and without any claim if that found a difference."""
+        if not audited.difference:
+            return self
+        broken = violations_in(audited.verdicts)
+        return evolve(self, is_complete=False, broken=broken, held=frozenset(), difference=audited.difference)
 
     @classmethod
     def aborted(cls, stopped_by: str) -> Result:
@@ -200,16 +212,26 @@ class CachedChecker:
                     broken[prop.name] = found
                 elif found is Outcome.HOLDS:
                     held.add(prop.name)
-        is_pure = purity is None or search.time_limit.completes(
-            lambda: self._confirm_purity(purity, search, samples_predicates=samples_predicates)
-        )
+        audited = Audit(())
+        if purity is not None:
+            is_sampled = samples_predicates and not self._is_sampled
+            audited = audit(
+                system,
+                search,
+                verdicts_of(properties, broken, held),
+                purity,
+                starts=search._initial(),
+                min_work=None if is_sampled and purity.has_user_code else MIN_AUDIT_WORK,
+            )
+            self._is_sampled |= is_sampled and audited.is_finished
+        is_pure = audited.is_finished
         stopped_by = search.stopped_by
         needed = {prop.name for prop in properties if prop.kind is not PropertyKind.POSSIBLE}
         if not is_pure or (search.is_complete and not needed <= {*held, *broken}):
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
         discarded = search.discarded if isinstance(search, ReducedSearch) else Statistics()
-        return Result(
+        result = Result(
             search.statistics.states,
             search.is_complete and not stopped_by,
             bool(search.statistics.cut) or stopped_by.startswith("max_"),
@@ -217,7 +239,7 @@ class CachedChecker:
             broken,
             frozenset(held if is_pure else ()),
             measure_coverage(
-                system, properties, search.statistics, actions, purity.findings() if purity else ()
+                system, properties, search.statistics, actions, audited.findings if is_pure else ()
             ),
             stuck_call=search.time_limit.stuck_call,
             effort=Effort(
@@ -230,6 +252,7 @@ class CachedChecker:
             ),
             is_reduced=is_reduced,
         )
+        return result.revised(audited)
 
     @reduced_gc()
     def run_attempt(
@@ -266,12 +289,27 @@ class CachedChecker:
         ):
             self._system, self._worker = _with_every_fault(self._system, faults), None
 
-    def _confirm_purity(self, purity: Purity, search: _Search, *, samples_predicates: bool) -> None:
-        """Raise ``ModelError`` if the model's responses depend on anything but the state."""
-        # Without a sample it still repeats the handler calls and detects changed globals.
-        is_due = samples_predicates and not self._is_sampled
-        purity.confirm(search.limits, search.statistics.states if is_due else 0)
-        self._is_sampled |= is_due
+
+def verdicts_of(
+    properties: Iterable[Property], broken: Mapping[str, Violation], held: Container[str]
+) -> Iterator[Verdict]:
+    """Yield the verdicts on the properties that are broken or held."""
+    for prop in properties:
+        if (violation := broken.get(prop.name)) is not None:
+            yield Verdict(
+                prop, Outcome.VIOLATED, violation.path, is_shortest=violation.is_shortest, loop=violation.loop
+            )
+        elif prop.name in held:
+            yield Verdict(prop, Outcome.HOLDS)
+
+
+def violations_in(verdicts: Iterable[Verdict]) -> dict[str, Violation]:
+    """Return the violations among some verdicts, by the name of the promise."""
+    return {
+        one.property.name: Violation(one.path, one.loop, one.is_shortest)
+        for one in verdicts
+        if one.outcome is Outcome.VIOLATED
+    }
 
 
 def budget_of(faults: Faults) -> tuple[int, ...]:

@@ -33,6 +33,7 @@ from .cached_checker import Result
 from .configurations import Configuration
 from .diagram_checks import DIAGRAM_WIDTH, DiagramPolicy
 from .evidence import Evidence
+from .final_audit import audit_final_claims
 from .journal import Journal
 from .novelty_tasks import NoveltyTasks
 from .shrunk_violations import shrink_violations
@@ -80,6 +81,8 @@ class Ending(StrEnum):
     SLOW_MODEL = "slow_model"
     """A safety limit ended it before the work budget was used, so the result depends on the machine."""
     INTERRUPT = "interrupt"
+    AUDIT = "audit"
+    """An audit found a difference from the reference semantics."""
 
 
 class _Planned(NamedTuple):
@@ -200,6 +203,8 @@ class Climb(Evidence):
                 self._novelty.take_ready_results(self._deadline)
             self.ended_by = self._ending()
             self._cancel_running()
+            audit_final_claims(self, self.budget.used, self._deadline)
+            self.ended_by = Ending.AUDIT if self.difference else self.ended_by
             shrink_violations(self, self._deadline)
         except KeyboardInterrupt:
             self.ended_by = Ending.INTERRUPT
@@ -264,7 +269,7 @@ class Climb(Evidence):
 
     def _submit_checks(self) -> bool:
         """Fill the queue of running checks; return whether there is a result to wait for."""
-        if self._is_too_slow:
+        if self._is_too_slow or self.difference:
             return False
         while len(self._running) < QUEUE_DEPTH and time.monotonic() < self._deadline:
             if not self._heap and (self._running or not self._enqueue_goals()):
@@ -286,6 +291,7 @@ class Climb(Evidence):
         """Start attempts of the novelty search; return whether there is a result to wait for."""
         if (
             self._is_too_slow
+            or self.difference
             or time.monotonic() >= self._deadline
             or not (self._running or self._has_skipped_checks)
         ):

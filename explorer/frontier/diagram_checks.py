@@ -10,6 +10,7 @@ from contextlib import suppress
 
 from attrs import define, field
 
+from everyway.explorer.audit import Audit, audit
 from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
@@ -17,7 +18,7 @@ from everyway.explorer.purity import Purity
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome
 
-from .cached_checker import Result, Violation
+from .cached_checker import MIN_AUDIT_WORK, Result, violations_in
 from .configurations import Configuration
 from .coverage import measure_coverage
 from .work import Effort
@@ -89,22 +90,19 @@ def check_with_diagrams(
     with suppress(UnsupportedError):
         verdicts = search.run().verdicts()
     effort = Effort(diagram_work=search.work / WORK_PER_SECOND)
-    broken = {
-        one.property.name: Violation(one.path, is_shortest=one.is_shortest)
-        for one in verdicts or ()
-        if one.outcome is Outcome.VIOLATED
-    }
-    # The beam search before this one has tested a sample of states; this repeats the new handler calls.
-    is_pure = purity is None or search.time_limit.completes(lambda: purity.confirm(limits, 0))
-    if verdicts is None or not search.is_complete or not is_pure:
+    broken, audited = violations_in(verdicts or ()), Audit(())
+    if purity is not None:  # the beam search before this one has tested the predicates for purity
+        audited = audit(check.system, search, verdicts or (), purity, min_work=MIN_AUDIT_WORK)
+    if verdicts is None or not search.is_complete or not audited.is_finished:
         # Running out of memory is the diagrams' failure only; a beam search may still fit.
         stopped_by = search.time_limit.reason or StopReason.MAX_STATES
         stuck_call = search.time_limit.stuck_call
         return Result(0, False, True, stopped_by, broken, frozenset(), stuck_call=stuck_call, effort=effort)
     held = frozenset(one.property.name for one in verdicts if one.outcome is Outcome.HOLDS)
-    findings = purity.findings() if purity else ()
     assert search.space is not None
     # Saturation learns an event only in a state that enables it.
     actions = {event.action for _, events in search.space.groups() for event in events}
-    coverage = measure_coverage(check.system, properties, search.statistics, actions, findings)
-    return Result(search.statistics.states, True, False, "", broken, held, coverage, effort=effort)
+    coverage = measure_coverage(check.system, properties, search.statistics, actions, audited.findings)
+    return Result(search.statistics.states, True, False, "", broken, held, coverage, effort=effort).revised(
+        audited
+    )

@@ -59,6 +59,8 @@ class Evidence:
         """The number of states of each checked configuration; an estimate if it is in ``cut``."""
         self.cut: set[Configuration] = set()
         """The configurations of which only a sample was searched."""
+        self.difference = ""
+        """How a check differed from the reference semantics, if an audit found that. Nothing holds after that."""
         self._add_properties(self.check.properties)
 
     def check_at(self, config: Configuration) -> Check:
@@ -85,7 +87,19 @@ class Evidence:
             self.cut.discard(config)
         if result.is_complete:
             self.complete[config] = result.coverage
+        self.add_difference(result.difference)
         return any(added)
+
+    def add_difference(self, difference: str) -> None:
+        """Record what an audit has found, if anything. After a difference, withdraw all results without a run."""
+        self.difference = self.difference or difference
+        if self.difference:
+            self.complete.clear()
+            for name, prop in self.properties.items():
+                if prop.kind is PropertyKind.POSSIBLE:
+                    self.violations[name].clear()
+                else:
+                    self.held[name].clear()
 
     def add_violation(self, name: str, config: Configuration, violation: Violation) -> bool:
         """Record a violation unless earlier results imply it; return whether it was recorded."""

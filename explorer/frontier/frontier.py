@@ -8,6 +8,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
+from everyway.explorer.audit import engine_fault
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
@@ -242,6 +243,7 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
             impossible.pop(kind, None)
     extent = Extent(climb, impossible)
     findings = (
+        *([engine_fault(climb.difference)] if climb.difference else []),
         *_untried(climb),
         *_unused(climb, impossible, required),
         *climb.coverage.findings(climb.check, climb.properties.values()),

@@ -257,7 +257,7 @@ class Journal:
         self.record_inputs(result.inputs)
         if (
             self._results.get(key) is not result
-            and not result.broken
+            and not (result.broken or result.difference)
             and result.stopped_by not in NOT_REPRODUCIBLE
         ):
             self._results[key] = result
@@ -299,7 +299,7 @@ def _facts(result: Result) -> tuple[int, bool, frozenset[str]]:
 
 
 def _stored(result: Result) -> dict[str, Any]:
-    transient = ("inputs", "stuck_call", "cpu_seconds")
+    transient = ("inputs", "stuck_call", "cpu_seconds", "difference")
     return {name: value for name, value in asdict(result).items() if name not in transient}
 
 

@@ -6,7 +6,6 @@ that can make a stored result wrong must also be listed here, under a new ``REVI
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -118,25 +117,21 @@ def _may_answer_heartbeats(subject: Subject) -> bool:
     )
 
 
-def _functions_on_shared_state(subject: Subject) -> list[Any]:
-    """Return the user's functions in a ``Shared`` model and its properties; none for any other model."""
+def _code_on_shared_state(subject: Subject) -> ModelCode:
+    """Return the user's code in a ``Shared`` model and its properties; none for any other model."""
     if not isinstance(subject.system, Shared):
-        return []
+        return ModelCode([])
     properties = properties_to_evaluate(subject.properties)
     predicates = [one for prop in properties for one in (prop.predicate, prop.when)]
-    return list(ModelCode([type(subject.system), subject.system, *predicates]).functions)
+    return ModelCode([type(subject.system), subject.system, *predicates])
 
 
 def _may_cache_shared_states(subject: Subject) -> bool:
-    return any(
-        value is functools or value is functools.cache or value is functools.lru_cache
-        for function in _functions_on_shared_state(subject)
-        for value in function.__globals__.values()
-    )
+    return bool(_code_on_shared_state(subject).cached_functions())
 
 
 def _reads_entries(subject: Subject) -> bool:
-    codes = [function.__code__ for function in _functions_on_shared_state(subject)]
+    codes = [function.__code__ for function in _code_on_shared_state(subject).functions]
     for code in codes:
         codes += [one for one in code.co_consts if isinstance(one, type(code))]
     return any("entries" in code.co_names for code in codes)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+import itertools
+from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -10,6 +11,7 @@ import numpy as np
 from attrs import evolve
 
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.searching import Recalled
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.kernel import Mask, Numbers, Rows
@@ -20,7 +22,7 @@ from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
-from everyway.language.faults import Faults
+from everyway.language.faults import FAULT_KINDS, FAULTS, Faults
 from everyway.language.network import Mailbox, Network
 from everyway.language.system import System
 from everyway.language.world import World
@@ -186,6 +188,27 @@ class ReducedSearch(TableSearch):
             for kind, budget in ((Kind.LOSS, faults.losses), (Kind.DUPLICATION, faults.duplicates)):
                 if budget and self.system._concerns(budget, envelope):
                     self.statistics.count(Action(kind, envelope=envelope))
+
+    def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
+        """Like ``TableSearch.recall``. A world may have spent faults on dead messages, which the search did not."""
+        is_stored, truths = super().recall(worlds, atoms)
+        others = [
+            (at, other)
+            for at, world in enumerate(worlds)
+            if not is_stored[at]
+            for other in self._with_more_message_faults(world)
+        ]
+        numbers = self.numbers_of([other for _, other in others]) if others else []
+        found = {at for (at, _), number in zip(others, numbers, strict=True) if number >= 0}
+        return [is_known or at in found for at, is_known in enumerate(is_stored)], truths
+
+    def _with_more_message_faults(self, world: World) -> Iterator[World]:
+        """Yield a world with every remaining budget of message faults that a run to it has passed through."""
+        ranges = [
+            range(left, (first if FAULTS[kind].target == "message" else left) + 1)
+            for kind, left, first in zip(FAULT_KINDS, world.left, self.starts[0].left, strict=True)
+        ]
+        return (evolve(world, left=left) for left in itertools.product(*ranges))
 
     # Paths.
 

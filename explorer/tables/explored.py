@@ -11,13 +11,13 @@ import numpy as np
 
 from everyway.explorer.control.memory import MemoryBudget
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
+from everyway.explorer.searching import BoundedSearch, Recalled, add_schedule_to_error
 from everyway.explorer.verdict import Path, Verdict, Visit
 from everyway.invariants.property import Property
 from everyway.language.system import System
 from everyway.support.errors import EverywayError, ModelError
 
-from .arrays import equal, slices
+from .arrays import NONE, equal, slices
 from .expansion import Expander
 from .kernel import Mask, Numbers, Rows
 from .layout import LayoutChange, RowOverflowError
@@ -132,6 +132,16 @@ class ExploredStates(BoundedSearch):
             self._retry_with_wider_rows(partial(self._rows_of, worlds))
         ).tolist()
         return found
+
+    def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
+        """Return whether each of some worlds is represented by a stored state, and the cached truth of atoms there."""
+        rows = self._retry_with_wider_rows(partial(self._rows_of, worlds))
+        is_stored, truths = self.store.find(rows) != NONE, {}
+        for atom in atoms:
+            values = np.full(len(rows), None)
+            values[is_stored] = self.worker.property_tables.of_states(atom, rows[is_stored]) & FOUND > 0
+            truths[atom] = values.tolist()
+        return is_stored.tolist(), truths
 
     def path_to(self, number: int, prop: Property | None = None) -> Path:
         """Return the path on which a state was first reached. With ``prop``, append a step that violates it."""

@@ -23,7 +23,7 @@ from everyway.language.time.timing import Rule, Timing
 from everyway.language.world import is_progress
 
 from ..growth import Growth, fastest_growing
-from ..searching import BoundedSearch
+from ..searching import BoundedSearch, Recalled
 from ..statistics import judge_unreached
 from ..time_limit import ProgressCallback
 from ..verdict import Outcome, Path, Verdict, Visit
@@ -322,6 +322,10 @@ class TimedSearch(BoundedSearch):
     def first_stay(self, location: Location) -> Any:
         """Return the invariant of an initial location."""
         return self.graph.stay(location)
+
+    def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
+        """Return whether each of some worlds was visited."""
+        return [world in self.worlds for world in worlds], {}
 
     def growth(self) -> Growth | None:
         """Return the part of the state that kept growing."""

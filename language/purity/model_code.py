@@ -142,6 +142,10 @@ class ModelCode:
                     code="impure",
                 )
 
+    def cached_functions(self) -> list[Any]:
+        """Return the model's functions that are wrapped by ``functools.cache`` or ``lru_cache``."""
+        return [one for one in self._seen.values() if type(one) is CachedFunction]
+
     def functions_without_source(self) -> list[str]:
         """Return the names of functions that cannot be instrumented."""
         return [function.__qualname__ for function in self.functions if instrumented_code(function) is None]

@@ -12,6 +12,7 @@ from everyway import (
     Protocol,
     check,
     choice,
+    climb,
     durable,
     eventually,
     never,
@@ -113,3 +114,17 @@ def test_on_a_set_network_the_trace_says_that_repeated_messages_do_not_count():
     report = check(Office(), "keeps its office", network="set")
     step = report.trace(report.verdicts[0]).steps[-1]
     assert step.note == "timeout: repeating beat from leader does not reset it"
+
+
+@engines
+@pytest.mark.parametrize("promise", ["keeps its office", "is replaced"])
+def test_the_report_says_why_it_fires_whatever_the_verdict(engine, promise):
+    assert [finding.text for finding in check(Office("send"), promise, engine=engine).assumptions] == [
+        "follower: timeout take_over fires although beat from leader keeps arriving: a mere reply is no sign of life; "
+        "begin the step with self.stay(), as in self.stay().send(...), if it should reset the timeout"
+    ]
+
+
+def test_the_automatic_search_says_it_too():
+    frontier = climb(Office("send"), "is replaced", workers=1, max_work=0.2)
+    assert "timeout-despite-messages" in [finding.code for finding in frontier.findings]

@@ -1,0 +1,60 @@
+"""Audits the final claims of an automatic search: the largest configurations in which each promise holds.
+
+Each check has had a small audit of its own. This one is larger, and uses a new system with the configuration's own
+fault budgets, so it shares no cache with the checks.
+"""
+
+from __future__ import annotations
+
+from everyway.explorer.audit import compare
+from everyway.explorer.control.deadline import try_until
+from everyway.explorer.sample import Sample
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.property import PropertyKind
+
+from .cached_checker import violations_in
+from .configurations import Configuration, is_below
+from .evidence import Evidence
+
+MIN_TOTAL_WORK, WORK_PER_SEARCH_WORK = 1_500, 150
+"""The work for all claims, in the units of ``Sample``: a minimum, plus about 2.5 % of the work of the search."""
+MIN_CLAIM_WORK = 150
+"""Each configuration gets at least this much. If there are too many, those with the most states are audited."""
+OVERTIME_SECONDS = 0.15
+"""The audit may exceed the time limit of the search by this much."""
+
+
+def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) -> None:
+    """Record the violations that samples of the final claims contain. Raises ``ModelError`` if the model fails."""
+    claims = _final_claims(evidence)
+    total = MIN_TOTAL_WORK + WORK_PER_SEARCH_WORK * search_work
+    largest = sorted(claims, key=lambda config: (-evidence.sizes[config], config))[
+        : int(total / MIN_CLAIM_WORK)
+    ]
+
+    def audit_each() -> None:
+        for config in largest:
+            check = evidence.check_at(config)
+            properties = [prop for prop in check.properties if prop.name in claims[config]]
+            sample = Sample(check.system, properties).draw(total / len(largest))
+            audited = compare(sample, [Verdict(prop, Outcome.HOLDS) for prop in properties])
+            evidence.add_difference(audited.difference)
+            for name, violation in violations_in(audited.verdicts).items():
+                evidence.add_violation(name, config, violation)
+
+    try_until(deadline + OVERTIME_SECONDS, audit_each)
+
+
+def _final_claims(evidence: Evidence) -> dict[Configuration, set[str]]:
+    """Return the maximal configurations in which promises hold, each with the names of all that hold there."""
+    held = {
+        name: configs
+        for name, configs in evidence.held.items()
+        if evidence.properties[name].kind is not PropertyKind.POSSIBLE
+    }
+    return {
+        config: {name for name in held if config in held[name]}
+        for configs in {frozenset(configs) for configs in held.values()}
+        for config in configs
+        if not any(other != config and is_below(config, other) for other in configs)
+    }

@@ -1,0 +1,153 @@
+"""A sample of the reachable states, explored by the reference semantics: the first states, and seeded random walks.
+
+The purity check and the audit both use it. Its size is counted in work, never in time, so it is reproducible. One unit
+of work is one step that the reference semantics builds, which takes about 0.15 ms.
+"""
+
+from __future__ import annotations
+
+import itertools
+import math
+import random
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from typing import Any, Self
+
+from attrs import evolve
+
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.livelocks import LookaheadLimitError
+from everyway.language.system import System
+
+from .control.limits import Limits
+from .control.stop_reason import StopReason
+from .reference import Exploration, starts_of
+from .time_limit import TimeLimit
+from .verdict import Outcome, Verdict
+
+MAX_FIRST_STATES = 300
+"""Number of states that are expanded in breadth-first order."""
+MAX_WALKS, MAX_WALK_STEPS, MAX_WALK_STATES = 20, 200, 400
+"""Limits on the number of random walks, on the length of each, and on the new states that all of them expand."""
+FAULT_RATE = 0.15
+"""How often a walk may choose a fault. With equal chances, most walks would spend their budget in the first steps."""
+WORK_PER_LOOKAHEAD = 3
+"""The work of expanding one state in the look-ahead of late timeouts."""
+
+Step = tuple[Any, Any]
+"""An action and the next state."""
+
+
+class Sample(Exploration):
+    """A partial search by the reference explorer. Call ``draw`` once.
+
+    Args:
+        system: the transition system.
+        properties: the properties to evaluate on the sample.
+        max_depth: the depth limit of the search, which the sample respects too.
+        time_limit: the time limit that the caller enforces, if any.
+    """
+
+    def __init__(
+        self,
+        system: Any,
+        properties: Sequence[Property] = (),
+        max_depth: int | None = None,
+        time_limit: TimeLimit | None = None,
+    ) -> None:
+        own = system.with_own_lookahead() if isinstance(system, System) else system
+        super().__init__(own, properties, limits=Limits(max_depth=max_depth, max_states=None))
+        self.time_limit = time_limit or self.time_limit
+        self.work = 0
+        """The work done so far."""
+        self._max_work = math.inf
+        self._steps_of: dict[Any, list[Step]] = {}
+        self._chosen: dict[Any, None] = {}
+        """The states that were chosen for expansion, including those at the depth limit."""
+
+    def draw(self, work: float, states: float = math.inf, starts: Iterable[Any] | None = None) -> Self:
+        """Explore the sample.
+
+        Args:
+            work: the limit on work. The first states get up to half of it.
+            states: the size of the search, if the sample should not be much larger.
+            starts: the initial states, if they are not those of the system.
+        """
+        starts = starts_of(self.system, self.time_limit) if starts is None else starts
+        for state in itertools.islice(starts, int(min(states, MAX_FIRST_STATES)) + 1):
+            if (number := self._visit(state, -1, None, 0)) is not None:
+                self._judge_start(number)
+        first = range(len(self.states))
+        self._within(work / 2, lambda: self._expand_first(first, min(states, MAX_FIRST_STATES)))
+        if states > MAX_FIRST_STATES and not all(self._expanded):
+            self._within(work, lambda: self._walk(first))
+        self.stopped_by = StopReason.MAX_STATES  # so that it decides only what a partial search can
+        return self
+
+    def with_steps(self) -> list[tuple[Any, list[Step]]]:
+        """Return the states that were chosen, each with the steps that a search takes from it."""
+        return [(state, self._steps_of.get(state, [])) for state in self._chosen]
+
+    def worlds(self) -> list[Any]:
+        """Return all states that were reached, as the engines know them."""
+        return self.states
+
+    def refutation(self, prop: Property) -> Verdict | None:
+        """Return a counterexample to a property, or a witness if it is a ``possible``; None if there is none."""
+        verdict = self._verdict(self.properties.index(prop), prop)
+        if verdict.outcome is not (Outcome.HOLDS if prop.kind is PropertyKind.POSSIBLE else Outcome.VIOLATED):
+            return None
+        return evolve(verdict, is_shortest=False, why="")
+
+    def _within(self, work: float, explore: Callable[[], None]) -> None:
+        self._max_work = work
+        with suppress(LookaheadLimitError):
+            explore()
+
+    def _expand_first(self, first: Iterable[int], count: float) -> None:
+        waiting = deque(first)
+        while waiting and len(self._chosen) < count and self.work < self._max_work:
+            waiting += self._choose(waiting.popleft())
+
+    def _walk(self, first: Sequence[int]) -> None:
+        rng, most = random.Random(0), len(self._chosen) + MAX_WALK_STATES
+        for _ in range(MAX_WALKS):
+            state = self.states[rng.choice(first)]
+            for _ in range(MAX_WALK_STEPS):
+                if len(self._chosen) >= most or self.work >= self._max_work:
+                    return
+                self._choose(self._number[state])
+                steps = [step for step in self._steps_of.get(state, ()) if step[1] != state]
+                if rng.random() >= FAULT_RATE:
+                    steps = [step for step in steps if not getattr(step[0], "is_fault", False)] or steps
+                if not steps:
+                    break
+                state = rng.choice(steps)[1]
+
+    def _choose(self, number: int) -> list[int]:
+        """Expand a state, unless it is at the depth limit; return the numbers of its new successors."""
+        is_last = self.limits.max_depth is not None and self._depths[number] >= self.limits.max_depth
+        reached = [] if is_last or self._expanded[number] else self._expand(number)
+        self._chosen[self.states[number]] = None
+        return reached
+
+    def _steps(self, state: Any) -> list[Step]:
+        if state not in self._steps_of:
+            self._steps_of[state] = steps = self._steps_with_lookahead(state)
+            self.work += 1 + len(steps)
+        return self._steps_of[state]
+
+    def _steps_with_lookahead(self, state: Any) -> list[Step]:
+        if not isinstance(self.system, System):
+            return super()._steps(state)
+        lookahead = self.system.bottom_components
+        lookahead.expansions_left = allowed = (self._max_work - self.work) // WORK_PER_LOOKAHEAD
+        try:
+            return super()._steps(state)
+        finally:
+            self.work += WORK_PER_LOOKAHEAD * int(allowed - lookahead.expansions_left)
+            lookahead.expansions_left = math.inf
+
+    def _count(self, steps: Sequence[Step]) -> None:
+        """Count nothing: the statistics of a sample are not reported."""
