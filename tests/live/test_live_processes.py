@@ -11,10 +11,12 @@ import sys
 import threading
 import time
 import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
 
 import psutil
 import pytest
-from live_support import connect_redis, outcomes
+from live_support import ACCOUNTS, balance, connect_redis, deposit, outcomes, sql
 
 from everyway.live import UnsupportedError
 
@@ -129,3 +131,60 @@ def test_the_test_can_poll_for_a_thread(live):
     for _ in range(200):
         time.sleep(0.1 if timer.is_alive() else 0)
     assert not timer.is_alive()
+
+
+@pytest.fixture
+def client(live):
+    """An entered test client whose lifespan has created a pool, and that has served each route once."""
+    asyncpg, _ = pytest.importorskip("asyncpg"), pytest.importorskip("starlette")
+    from starlette.applications import Starlette
+    from starlette.responses import Response
+    from starlette.routing import Route
+    from starlette.testclient import TestClient
+
+    @asynccontextmanager
+    async def lifespan(app):
+        async with asyncpg.create_pool(live.database_url, min_size=1, max_size=1) as pool:
+            yield {"pool": pool}
+
+    async def pooled(request):
+        cents = await request.state.pool.fetchval("SELECT cents FROM account WHERE id = 1")
+        await request.state.pool.execute("UPDATE account SET cents = $1 WHERE id = 1", cents + 1)
+        return Response()
+
+    routes = [Route("/pooled", pooled), Route("/threaded", lambda request: Response(deposit()))]
+    sql(ACCOUNTS)
+    with TestClient(Starlette(routes=routes, lifespan=lifespan)) as entered:
+        for route in routes:
+            entered.get(route.path)
+        yield entered
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", ["/pooled", "/threaded"])
+def test_actors_can_use_an_entered_test_client(live, client, path):
+    def visit():
+        return client.get(path).status_code
+
+    def visit_in_a_thread():
+        with ThreadPoolExecutor() as pool:
+            return pool.submit(visit).result()
+
+    assert outcomes(live, {"a": visit, "b": visit_in_a_thread}, lambda: balance()) == [3, 4]
+    assert (visit(), balance()) == (200, 3)
+
+
+@pytest.mark.slow
+def test_celerys_default_worker_runs_a_task_once(live):
+    celery = pytest.importorskip("celery")
+    app = celery.Celery(broker=live.redis_url, set_as_current=False)
+
+    @app.task(name="mail", shared=False)
+    def mail():
+        live.record("mail")
+
+    actors = {
+        "worker": lambda: app.worker_main(["-q", "worker", "--concurrency=1"]),
+        "client": lambda: mail.delay().id,
+    }
+    assert outcomes(live, actors, lambda run: run.records, forever=["worker"], run_for="6s") == [["mail"]]

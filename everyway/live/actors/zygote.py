@@ -17,6 +17,7 @@ from ..connection_log import Inherited, open_sockets
 from ..scenario import Scenario
 from ..shim import load_shim
 from .child import Child
+from .event_loops import find_background_loops
 from .identifiers import replace_libuuid
 from .shared_memory import SharedMemoryGuard
 
@@ -34,9 +35,12 @@ class Zygote:
             listener.listen(128)
             sys.stdout.flush()
             sys.stderr.flush()
+            loops = find_background_loops()
             self._pid = os.fork()
             if not self._pid:
                 try:
+                    for loop in loops:
+                        loop.resume_on_demand()
                     _serve(listener, scenario, inherited, acceptors)
                 except BaseException:
                     traceback.print_exc()
