@@ -100,6 +100,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     if tests and not session.config.option.collectonly:
         from .language import UsageError
         from .live.guard import GuardPlugin
+        from .live.start_date import StartDatePlugin
 
         try:
             servers = _session(session.config)
@@ -108,6 +109,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
                 test.stash[_UNAVAILABLE] = str(error)
             return
         session.config.pluginmanager.register(GuardPlugin(servers, tests))
+        session.config.pluginmanager.register(StartDatePlugin(servers, session.items, tests))
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:

@@ -1,12 +1,13 @@
 """Redis's own semantics, as actors see them through the proxy."""
 
+import itertools
 import os
 import time
 
 import pytest
 from live_support import connect_redis, outcomes, redis
 
-from everyway.live import UnsupportedError
+from everyway.live import Live, UnsupportedError
 
 
 def counter():
@@ -114,3 +115,101 @@ def test_the_starting_data_includes_expiry_other_databases_and_scripts(live):
 def test_commands_that_cannot_be_scheduled_are_refused(live, command):
     with pytest.raises(UnsupportedError, match=f"the Redis command {command.split()[0]}"):
         live.verify({"a": lambda: connect_redis().execute_command(*command.split())})
+
+
+def test_an_expiry_is_announced_in_order_and_only_to_a_present_subscriber(live):
+    cache = connect_redis()
+    cache.config_set("notify-keyspace-events", "Ex")
+    for key, seconds in [("missed", 1), ("second", 4), ("first", 3)]:
+        cache.set(key, 1, ex=seconds)
+
+    def listen():
+        time.sleep(2)
+        events = connect_redis(socket_timeout=None).pubsub(ignore_subscribe_messages=True)
+        events.subscribe("__keyevent@0__:expired")
+        return [(event["data"], round(time.time() % 60)) for event in itertools.islice(events.listen(), 2)]
+
+    assert outcomes(live, {"a": listen}, lambda run: run.results["a"]) == [[(b"first", 3), (b"second", 4)]]
+
+
+def test_an_expired_key_is_not_counted(live):
+    def count():
+        connect_redis().set("key", 1, ex=1)
+        time.sleep(2)
+        return connect_redis().dbsize()
+
+    assert outcomes(live, {"a": count}, lambda run: run.results["a"]) == [0]
+
+
+@pytest.mark.parametrize(("delay", "expected"), [(1, [("a", 0)]), (0, [("a", 0), ("b", 0)])])
+def test_the_client_that_has_waited_longest_is_served_before_the_next_command(live, delay, expected):
+    def pop(after):
+        time.sleep(after)
+        return connect_redis().blpop(["jobs"], 3)
+
+    def push():
+        time.sleep(2)
+        connect_redis().rpush("jobs", 1)
+        return connect_redis().llen("jobs")
+
+    actors = {"a": lambda: pop(0), "b": lambda: pop(delay), "push": push}
+    assert (
+        outcomes(live, actors, lambda run: ("a" if run.results["a"] else "b", run.results["push"]))
+        == expected
+    )
+
+
+def test_pfcount_aborts_a_transaction_that_watches_its_key(live):
+    connect_redis().pfadd("visitors", "a")
+
+    def transaction():
+        with connect_redis().pipeline() as pipe:
+            pipe.watch("visitors")
+            pipe.multi()
+            pipe.set("other", 1).execute()
+
+    actors = {"a": transaction, "b": lambda: connect_redis().pfcount("visitors")}
+    assert outcomes(live, actors, lambda run: list(run.errors), raises=redis.WatchError) == [["a"], []]
+
+
+def test_scripts_on_different_keys_cost_no_more_than_commands(live):
+    cache = connect_redis()
+    script = cache.register_script("return redis.call('LLEN', KEYS[1])")
+
+    def count_schedules(length):
+        def poll(queue):
+            for _ in range(5):
+                length(queue)
+                time.sleep(1)
+
+        return live.explore({"a": lambda: poll("a"), "b": lambda: poll("b")}, on=1).schedules
+
+    assert (count_schedules(lambda queue: script([queue])), count_schedules(cache.llen)) == (6, 6)
+
+
+def test_a_call_without_a_fallback_can_miss_a_script_that_another_actor_loads(live):
+    script = connect_redis().register_script("return 1")
+    actors = {"loader": script, "caller": lambda: connect_redis().evalsha(script.sha, 0)}
+    found = outcomes(live, actors, lambda run: list(run.errors), raises=redis.exceptions.NoScriptError)
+    assert found == [["caller"], []]
+
+
+def test_the_answer_to_a_script_can_be_lost_after_its_loading(live):
+    script = connect_redis(retry=redis.retry.Retry(redis.backoff.NoBackoff(), 1)).register_script(
+        "return redis.call('incr', 'n')"
+    )
+    assert outcomes(live, {"a": script}, counter, losses=1) == [1, 2]
+
+
+def test_a_schedule_that_lists_the_loading_of_a_script_is_replayed(live):
+    saved = ["a: EVALSHA", "a: SCRIPT LOAD", "a: EVALSHA"]
+    assert live.replay(saved, {"a": increment_with_lua}, counter).stopped_by == "replayed"
+
+
+def test_a_tests_functions_and_settings_are_undone(live):
+    cache = connect_redis()
+    before = cache.config_get("*"), cache.function_list()
+    with Live.for_test(live._session):
+        cache.function_load("#!lua name=library\nredis.register_function('one', function() return 1 end)")
+        cache.config_set("maxmemory-policy", "allkeys-lru")
+    assert (cache.config_get("*"), cache.function_list()) == before

@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve
 
-from everyway.inspection.references import nested_codes
+from everyway.inspection.references import closure_of, defaults_of, names_in
 from everyway.language import UsageError
 
 from ..http.apps import Response, call_fake
@@ -130,6 +130,6 @@ def _describe_answer(answer: Any) -> Ending:
 def _is_empty(check: Check) -> bool:
     """Return whether a check refers to nothing at all, like ``lambda: None``."""
     function = getattr(check, "__func__", check)
-    if not inspect.isfunction(function) or function.__defaults__:
-        return False
-    return not any(code.co_names or code.co_freevars for code in nested_codes(function.__code__))
+    return inspect.isfunction(function) and not (
+        names_in(function.__code__) or closure_of(function) or defaults_of(function)
+    )

@@ -162,11 +162,11 @@ class Child:
             self._end(misuse)
 
     def _shared_memory_misuse(self) -> Ending | None:
-        if (name := self._guard.changed()) is None:
+        if (memory := self._guard.changed()) is None:
             return None
         return Ending(
             Exit.MISUSED,
-            f"{self._launch.name} changes '{name}', which the check reads. Each actor is a process of its own, so the "
+            f"{self._launch.name} changes {memory}. Each actor is a process of its own, so the "
             f"check cannot see that. Return the value or pass it to live.record(), and read it in check(run).",
         )
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import fcntl
 import functools
+import itertools
 import json
 import os
 import stat
@@ -29,7 +30,7 @@ from . import source_lines
 LOG_NAME = "files"
 _LOGGERS = frozenset({"logging", "loguru"})
 _HARMLESS_PACKAGES = frozenset({"importlib", "zipimport", "pkgutil", "linecache", "py_compile", "tempfile"})
-_HARMLESS_FUNCTIONS = frozenset({"makedirs", "mkdir", "realpath", "resolve", "_samefile"})
+_HARMLESS_FUNCTIONS = frozenset({"makedirs", "mkdir", "realpath", "resolve"})
 """Functions of the standard library whose effect does not depend on what an earlier schedule has left."""
 _stat = os.stat
 
@@ -134,7 +135,10 @@ class FileObserver:
     def _wrap(self, function: Callable[..., Any]) -> Callable[..., Any]:
         @functools.wraps(function)
         def wrapper(path: Any, *arguments: Any, **options: Any) -> Any:
-            self._observe(_absolute(path), self._stat_aspect)
+            if (
+                not _is_called_by_shutil()
+            ):  # it inspects the target of a copy; what it opens is still observed
+                self._observe(_absolute(path), self._stat_aspect)
             return function(path, *arguments, **options)
 
         return wrapper
@@ -193,6 +197,11 @@ def _database_path(database: Any) -> str:
     name = os.fsdecode(database) if isinstance(database, (str, bytes, os.PathLike)) else ""
     name = unquote(urlsplit(name).path) if name.startswith("file:") else name
     return "" if name in ("", ":memory:") else _absolute(name)
+
+
+def _is_called_by_shutil() -> bool:
+    callers = itertools.islice(traceback.walk_stack(sys._getframe(2)), 2)  # also through os.path
+    return any(frame.f_globals.get("__name__") == "shutil" for frame, _ in callers)
 
 
 def _is_harmless() -> bool:
