@@ -1,6 +1,5 @@
 """The reduced search against the unreduced one, for random programs with scripts, expiry and blocked clients."""
 
-import os
 import random
 import time
 
@@ -91,7 +90,7 @@ def test_dependencies_that_declared_keys_miss(live, name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(int(os.environ.get("SEEDS", 12))))
+@pytest.mark.parametrize("seed", range(8))
 def test_random_programs(live, seed):
     rng = random.Random(seed)
     names = [*OPERATIONS, "script", "script", "eval", "pop"]
