@@ -249,8 +249,11 @@ def explain_logs(
             reader.unreadable += _describe_uninterpreted(search.uninterpreted())
     obstacle = search.obstacle()
     if obstacle is not None and outcome is Outcome.VIOLATED and not (reader.doubts or reader.unreadable):
-        if any(search_all(_lenient(other))[1] is not Outcome.VIOLATED for other in reader.other_orders):
-            reader.doubts.append("the times allow another order of the lines, which may be a correct run")
+        others = [search_all(_lenient(other)) for other in reader.other_orders]
+        if any(other is not Outcome.VIOLATED for _, other in others):
+            reader.doubts.append(
+                "the lines may be a correct run in another order, such as newest first; log precise ISO 8601 times"
+            )
         elif CUT_OFF in reader.left_out and obstacle.is_waiting:
             lost, seconds = reader.left_out[CUT_OFF], deadline - time.monotonic()
             retry = LogSearch(
@@ -258,6 +261,9 @@ def explain_logs(
             ).run()
             if retry.is_explained or retry.gave_up:
                 reader.doubts.append("the cut-off last line may be the step that sent the missing message")
+        if not reader.doubts:  # the order that explains most lines is likely the real one
+            search = max([search, *(other for other, _ in others)], key=lambda one: one.done)
+            obstacle = search.obstacle()
     if reader.unreadable or (reader.doubts and outcome is Outcome.VIOLATED):
         outcome = Outcome.UNKNOWN  # the missing lines, or another order, could change the verdict
 

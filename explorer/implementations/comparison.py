@@ -214,7 +214,7 @@ class Comparison:
         return _all([*map(_any, table), *map(_any, zip(*table, strict=True))])
 
     def _compare_object(self, data: Any, value: Any) -> Agreement:
-        kind = type(value)
+        kind: type = type(value)
         names = [one.name for one in attrs.fields(kind)]
         if isinstance(data, str):
             text = member_name(unquote(data))

@@ -68,8 +68,10 @@ class Line:
     """The node that is suspected, or whose answer did not come."""
     sends: tuple[tuple[NodeId | None, Any], ...] = ()
     """Messages that were sent in this step, each with its receiver."""
-    state: Mapping[str, Any] | str = field(factory=dict)
-    """Fields of the node after the step, as JSON data; or its label in diagrams."""
+    state: Mapping[str, Any] = field(factory=dict)
+    """Fields of the node after the step, as JSON data."""
+    label: str = ""
+    """The node's label in diagrams after the step."""
     when: float = 0.0
     """The timestamp. Clocks differ between nodes, so it only determines the search order."""
     place: str = ""
@@ -146,11 +148,10 @@ class Line:
         return all(assign(i, set()) for i in range(len(self.sends)))
 
     def _state_mismatch(self, after: Node) -> str:
-        if isinstance(self.state, str):
-            agrees = self._decide(
-                self.comparison.compare_label(self.state, after), "state", self.state, after
-            )
-            return "" if agrees else f"its state becomes {after}, not {self.state}"
+        if self.label:
+            agreement = self.comparison.compare_label(self.label, after)
+            if not self._decide(agreement, "state", self.label, after):
+                return f"its state becomes {after}, not {self.label}"
         for name, logged in self.state.items():
             value = getattr(after, name)
             if not self._agrees(name, logged, value):
@@ -555,7 +556,9 @@ class LogSearch:
         if line.is_crash:
             steps: Iterator[tuple[Action, Node]] = (
                 (move.steps[-1][0], move.steps[-1][1][self.names[i]])
-                for move in self._crash_moves(world, i, evolve(line, state={}, sends=(), handlers=None))
+                for move in self._crash_moves(
+                    world, i, evolve(line, state={}, label="", sends=(), handlers=None)
+                )
                 if move.steps
             )
         else:

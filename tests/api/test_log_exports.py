@@ -122,6 +122,9 @@ LAYOUTS = {
         {"events": cloudwatch_events(steps, json.dumps, 4)}
     ),
     "filter-log-events of logfmt": lambda steps: json.dumps({"events": cloudwatch_events(steps, logfmt)}),
+    "an entry without text": lambda steps: json.dumps(
+        {"events": [{"timestamp": 1, "message": None}, *cloudwatch_events(steps)]}
+    ),
     "overlapping pages": lambda steps: json_lines(
         {"events": cloudwatch_events(steps)[part]} for part in (slice(3, None), slice(5))
     ),
@@ -195,6 +198,16 @@ LAYOUTS = {
             for i, s in enumerate(steps)
         ]
     ),
+    "Google labels": lambda steps: json_lines(
+        {"textPayload": "step", "labels": flat(step)} for step in steps
+    ),
+    "Splunk": lambda steps: json_lines({"result": {"_raw": json.dumps(step)}} for step in steps),
+    "Splunk's collector": lambda steps: json_lines(
+        {"time": i, "event": step} for i, step in enumerate(steps)
+    ),
+    "a line number": lambda steps: json_lines(
+        without(step, "event") | {"msg": step["event"], "line": "12", "timestamp": stamp(0)} for step in steps
+    ),
     "Elasticsearch": lambda steps: json.dumps(
         {"hits": {"hits": [{"_source": s} for s in timed(steps)[::-1]]}}
     ),
@@ -253,6 +266,11 @@ LAYOUTS = {
     "pattern with the event as text": pattern(
         lambda step: f" INFO 81 --- [  main] c.s.Node   : {step['event']} {logfmt(without(step, 'event'))}"
     ),
+    "Python's default pattern": lambda steps: "".join(f"INFO:root:{logfmt(step)}\n" for step in steps),
+    "zap's console": pattern(
+        lambda step: f"INFO\tshop/a.go:1\t{step['event']}\t{json.dumps(without(step, 'event'))}"
+    ),
+    "a step as a Go struct": pattern(lambda step: "{" + logfmt(step).title().replace("=", ":") + "}"),
     "pattern with MDC and JSON": pattern(
         lambda step: f"INFO [node={step['node']}] c.s.Node - {json.dumps(without(step, 'node'))}"
     ),
@@ -346,8 +364,15 @@ def test_an_entry_of_an_export_is_named_by_its_position(tmp_path):
         json.dumps({"events": [{"timestamp": 1, "message": "listening"}, {"body": json.dumps(FAULTY[-1])}]}),
         json.dumps({"events": [{"timestamp": 1, "message": json.dumps(FAULTY[-1])[:-9]}]}),
         json.dumps({"batch": [logfmt(FAULTY[-1])]}),
+        json.dumps({"jsonPayload": without(FAULTY[-1], "state"), "labels": FAULTY[-1]["state"]}),
     ],
-    ids=["cut-off export", "entry in another form", "cut-off entry", "unknown layout"],
+    ids=[
+        "cut-off export",
+        "entry in another form",
+        "cut-off entry",
+        "unknown layout",
+        "state in the envelope",
+    ],
 )
 def test_steps_that_cannot_be_taken_out_are_not_ignored(rest, tmp_path):
     assert outcome_of(json_lines(CORRECT[:-2]) + rest, tmp_path) is Outcome.UNKNOWN

@@ -444,12 +444,16 @@ def test_details_that_the_model_lacks_are_no_violation(change, tmp_path):
     [
         json_lines(timed(CORRECT, per_second=10)[::-1]),
         json_lines(sorted(timed(CORRECT, per_second=4), key=lambda step: step["time"], reverse=True)),
+        json_lines(CORRECT[::-1]),
+        json_lines(step | {"time": "1 March 2025"} for step in (CORRECT[3], *CORRECT[:2])),
         json_lines([*CORRECT[:4], *CORRECT[5:], CORRECT[4]])[:-20],
         {"a.log": json_lines(timed(CORRECT)[3:]), "a.log.1": json_lines(timed(CORRECT)[:4])},
     ],
     ids=[
         "newest first, all tied",
         "newest first, ties oldest first",
+        "newest first, without times",
+        "newest first, with unreadable times",
         "the sender's line is cut off",
         "files overlap",
     ],

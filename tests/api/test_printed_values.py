@@ -126,6 +126,12 @@ def test_a_value_that_cannot_be_interpreted_makes_the_outcome_unknown(change, tm
     }
 
 
+def test_fields_beside_a_label_are_checked(tmp_path):
+    for vote, expected in (("yes", Outcome.HOLDS), ("no", Outcome.VIOLATED)):
+        log = json_lines([CORRECT[0], CORRECT[1] | {"state": "prepared", "vote": vote}])
+        assert outcome_of(log, tmp_path) is expected
+
+
 def test_the_report_names_the_value(tmp_path):
     log = json_lines([CORRECT[0] | {"state": {"phase": 1}}])
     (reason,) = explain_logs(TwoPhaseCommit(), [save(log, tmp_path)]).reader.unreadable

@@ -25,6 +25,8 @@ def apply_fields(records: Iterable[Record], fields: Mapping[str, str]) -> Iterat
     """
     for key in sorted(fields.keys() - set(FIELD_KEYS)):
         raise UsageError(f"--field: unknown key '{key}'. The keys are {', '.join(FIELD_KEYS)}.")
+    for key in (key for key, path in fields.items() if not parse_path(path)):
+        raise UsageError(f"--field {key} needs a path, as in {key}=data.{key}.")
     paths = {key: parse_path(path) for key, path in fields.items() if key != "record"}
     unused = dict(fields)
     for whole in records:
@@ -107,6 +109,7 @@ def _move(record: Record, paths: Mapping[str, Sequence[str]]) -> Iterable[str]:
         record.assign(record.values)
     if "time" in found:
         record.time = parse_time(found["time"])
+        record.has_unread_time = record.time is None
     merge(record.values, found)
     return found.keys()
 

@@ -34,7 +34,7 @@ class Layout:
 _LOKI_NAMES = ("node", "pod", "container", "instance", "service_name", "app", "job")
 _STREAM = tuple(f"stream.{name}" for name in _LOKI_NAMES)
 _LABELS = tuple(f"labels.{name}" for name in _LOKI_NAMES)
-_GOOGLE = tuple(f"resource.labels.{name}_name" for name in ("pod", "container", "service", "function"))
+_GOOGLE = ("labels.node", *(f"resource.labels.{name}_name" for name in ("pod", "container", "service")))
 LAYOUTS = (
     # CloudWatch: get-log-events and filter-log-events, their entries alone, subscriptions, and Logs Insights
     Layout("events.message", ("events.timestamp",), names=("logStreamName",), identifier="eventId"),
@@ -43,17 +43,21 @@ LAYOUTS = (
     Layout("results.@message", time="@timestamp", names=("@logStream",), identifier="@ptr"),
     Layout("results", ("results.@ptr",)),
     Layout("@message", time="@timestamp", names=("@logStream",), identifier="@ptr"),
-    # Loki: query_range, the tail and push formats, logcli's JSON lines, and Grafana's download
-    Layout("data.result.values.1", ("data.resultType",), "0", _STREAM),
+    # Loki: query_range, the tail and push formats, and logcli's JSON lines
+    Layout("data.result.values.1", time="0", names=_STREAM),
     Layout("streams.values.1", time="0", names=_STREAM),
     Layout("values.1", ("stream",), "0", _STREAM),
-    Layout("line", ("timestamp",), names=(*_LABELS, *(f"fields.{name}" for name in _LOKI_NAMES))),
-    # Google Cloud Logging: entries.list, and the entries
+    Layout("line", ("labels",), names=_LABELS),
+    # Google Cloud Logging: entries.list, and the entries, whose labels may hold the MDC
     Layout("entries", ("entries.jsonPayload",), time=""),
     Layout("entries", ("entries.textPayload",), time=""),
+    Layout("labels", ("labels.event", "jsonPayload"), names=_GOOGLE, identifier="insertId"),
+    Layout("labels", ("labels.event", "textPayload"), names=_GOOGLE, identifier="insertId"),
     Layout("jsonPayload", names=_GOOGLE, identifier="insertId"),
     Layout("textPayload", names=_GOOGLE, identifier="insertId"),
-    # Elasticsearch, and Fluent Bit on Kubernetes
+    # Splunk's search results and event collector, Elasticsearch, and Fluent Bit on Kubernetes
+    Layout("result._raw", time="_time"),
+    Layout("event", ("event.event",), "time"),
     Layout("hits.hits._source", time=""),
     Layout("log", ("kubernetes",), "time", ("kubernetes.pod_name", "kubernetes.container_name")),
 )
@@ -62,7 +66,7 @@ CONTEXTS = ("mdc", "contextmap", "kvplist")
 """Keys under which logback and log4j2 put some of the caller's values."""
 CONTAINERS = ("extra", "metadata", "fields", "@fields", "payload", "jsonpayload")
 """Keys under which other loggers put all of them."""
-TEXT_KEYS = ("message", "msg", "log")
+TEXT_KEYS = ("message", "msg", "log", "line")
 """Keys of the log text, which may be the whole step."""
 SHARED_CONTAINERS = ("labels", "context", "properties", "attributes")
 """Keys that hold the caller's values for some loggers, and other data for others."""
@@ -98,7 +102,9 @@ def flatten(values: dict[str, Any]) -> dict[str, Any]:
         values["message"] = _format_message(values)
     lacks_event = not has_event(values)
     for key in (*CONTEXTS, *(CONTAINERS if lacks_event else ())):
-        if key in values and isinstance(inner := pairs_as_object(parse_structured(values[key])), dict):
+        inner = pairs_as_object(parse_structured(values[key])) if key in values else None
+        # A context with another event is left over from an earlier step.
+        if isinstance(inner, dict) and (lacks_event or inner.get("event") in (None, values["event"])):
             del values[key]
             merge(values, inner)
     for key in (*TEXT_KEYS, *SHARED_CONTAINERS):

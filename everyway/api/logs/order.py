@@ -6,7 +6,7 @@ import itertools
 import re
 from collections.abc import Iterable, Mapping, Sequence
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from .record import Record
 
@@ -18,7 +18,7 @@ class Order:
     records: list[Record]
     """The most likely order."""
     alternatives: tuple[list[Record], list[Record]]
-    """Two less likely readings, with ties reversed and as written; either may equal ``records``."""
+    """Two less likely readings, which may equal ``records``: with ties or untimed lines reversed, and as written."""
     doubt: str
     """Why the order is unknown; empty if it is known."""
 
@@ -36,7 +36,14 @@ def order_records(by_node: Mapping[str, Sequence[Record]]) -> dict[str, Order]:
         trends[file] = set().union(*map(_trend, parts)) or _trend(
             sorted(itertools.chain(*parts), key=lambda record: record.position)
         )
-    return {node: _order(own, trends) for node, own in files.items()}
+    orders = {node: _order(own, trends) for node, own in files.items()}
+    # Without times, the logs may be newest first. That one node's steps are valid in reverse may be chance, though.
+    untimed = [node for node, own in by_node.items() if own[1:] and all(one.time is None for one in own)]
+    for node in untimed:
+        if untimed[1:] or by_node[node][0].has_unread_time:
+            order = orders[node]
+            orders[node] = evolve(order, alternatives=(order.records[::-1], order.alternatives[1]))
+    return orders
 
 
 def _order(files: Mapping[str, list[Record]], trends: Mapping[str, set[bool]]) -> Order:

@@ -86,4 +86,4 @@ def look_up(parents: Parents, path: str) -> Any:
     found = (
         value for parent in parents for value, _, is_found in select(parent, parse_path(path)) if is_found
     )
-    return next(found, None)
+    return next((value for value in found if value is not None), None)

@@ -30,6 +30,8 @@ class Record:
     """Whether only its time, and not its position in the file, determines its order."""
     problem: str = ""
     """Why the line could not be parsed; ``values["msg"]`` is then its text."""
+    has_unread_time: bool = False
+    """Whether it has a time in an unknown format."""
     entry: tuple[int, ...] = ()
     """Its position, if several records start on its line or lie within one export."""
     route: tuple[str, ...] = ()
@@ -52,7 +54,8 @@ class Record:
         """Set the values, and take the time and the service's name from them. A log service's time has precedence."""
         self.values, self.sources = values, (*_service_names(values.get("service")), *self.sources)
         if not self.is_unordered:
-            times = (parse_time(values[key]) for key in TIME_KEYS if key in values)
+            times = [parse_time(values[key]) for key in TIME_KEYS if key in values]
+            self.has_unread_time |= None in times
             self.time = next((time for time in times if time is not None), self.time)
 
 
@@ -83,13 +86,10 @@ def nest_keys(values: Mapping[str, Any]) -> dict[str, Any]:
 def parse_time(value: Any) -> int | None:
     """Return a number of seconds or an ISO 8601 time in nanoseconds; None for other values."""
     if isinstance(value, dict):  # log4j2's instant, or a timestamp of protobuf
-        parts = (
-            value.get("epochSecond", value.get("seconds")),
-            value.get("nanoOfSecond", value.get("nanos", 0)),
-        )
-        return (
-            parts[0] * 10**9 + parts[1] if all(type(part) is int and part < 1e30 for part in parts) else None
-        )
+        seconds = value.get("epochSecond", value.get("seconds"))
+        nanos = value.get("nanoOfSecond", value.get("nanos", 0))
+        whole = parse_time(seconds) if type(seconds) in (int, str) else None
+        return whole + nanos if whole is not None and type(nanos) is int and 0 <= nanos < 10**9 else None
     if isinstance(value, str):
         if re.fullmatch(r"\d{1,30}(\.\d+)?", value):
             return parse_time(float(value) if "." in value else int(value))

@@ -34,9 +34,9 @@ _PREFIX = re.compile(
     r"(?:(\d{4}-\d\d-\d\dT\S+) (?:(std(?:out|err)) ([FP]) "  # CRI
     r'|\{((?:\w+="(?:[^"\\]|\\.)*+",? ?)*+)\} +(?=\S))?)?'  # logcli
 )
-_CSV_HEADER = re.compile(r'(?:sep=.\n)?("?[\w@. ]+"?(?:([,;\t])"?[\w@. /-]*"?)++)\n')
+_CSV_HEADER = re.compile(r'(?:sep=.\n)?( *"?[\w@. ]*"?(?:([,;\t]) *+"?[\w@. /-]*+"? *+)++)\n')
 _CSV_COLUMNS = re.compile(
-    r'(?:^|[,;\t])"?(?:event|@?message|line|textPayload|jsonPayload\.\w+)"?(?:$|[,;\t])', re.I
+    r'(?:^|[,;\t])[" ]*(?:event|@?message|line|textPayload|jsonPayload\.\w+)[" ]*(?:$|[,;\t])', re.I
 )
 
 
@@ -48,7 +48,7 @@ class RecordReader:
     """
 
     def __init__(self, path: str = "") -> None:
-        self._own = Layout(path, time="") if path else None
+        self._own = Layout(path, time="") if parse_path(path) else None
         self._seen: set[Any] = set()
         """The identifiers of spans and exported entries."""
         self._partial: dict[Any, tuple[Record, str]] = {}
@@ -70,7 +70,7 @@ class RecordReader:
             yield from self._read_line(line, record)
 
     def _read_csv(self, text: str, delimiter: str, file: str) -> Iterator[Record]:
-        rows = csv.reader(io.StringIO(text), delimiter=delimiter)
+        rows = csv.reader(io.StringIO(text), delimiter=delimiter, skipinitialspace=True)
         columns, number = [name.strip() for name in next(rows)], 2
         try:
             for row in rows:
@@ -198,6 +198,7 @@ class RecordReader:
             record.entry += (entry,) if len(entries) > 1 else ()
             if layout.time and (time := parse_epoch(look_up(parents[:1], layout.time))) is not None:
                 record.time, record.is_unordered = time, True
+            record.has_unread_time |= bool(layout.time) and record.time is None
             if layout.identifier and (identifier := look_up(parents[:1], layout.identifier)):
                 if (key := (str(identifier), record.time, hash(str(line)))) in self._seen:
                     continue
@@ -209,7 +210,7 @@ class RecordReader:
 
     def _runtime_line(self, values: dict[str, Any], record: Record) -> str | None:
         """Return the line in a record of Docker or journald; empty if it is incomplete, None for other records."""
-        is_journal = "__REALTIME_TIMESTAMP" in values
+        is_journal = "__REALTIME_TIMESTAMP" in values and "EVENT" not in values
         line = values.get("MESSAGE") if is_journal else values.get("log") if "stream" in values else None
         if is_journal and isinstance(line, list):  # journald writes unprintable text as bytes
             line = bytes(byte % 256 for byte in line if isinstance(byte, int)).decode(errors="replace")

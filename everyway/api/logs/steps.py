@@ -40,6 +40,8 @@ EVENTS = {
 LOGGER_KEYS = ("level", "log", "process", "pid", "service")
 """Keys that loggers add. They are never read as fields of a node."""
 RECEIVE_WORDS = ("received", "receives", "receiving", "recv", "got")
+_PRINTED_OBJECT = re.compile(r"&?\{|(?:\[|[\w.$]*[A-Z]\w*(?:[(\[]| ?\{)).*[)\]}]$", re.S)
+"""Tells a printed message, whose content must not be ignored, from a log text."""
 MIN_TYPO_SIMILARITY = 0.8
 """How similar an unknown event must be to a known one to count as a typo, as a ratio of ``difflib``."""
 
@@ -270,10 +272,10 @@ class StepReader:
         if not isinstance(value, str) or key in ("name", "logger", "function", "module"):
             return False
         words = {name_key(word) for word in re.findall(r"[\w-]+", value)}
-        if re.search(
-            r"""["']\s*:|\w=|\{\w+:""", value
-        ):  # damaged or embedded JSON, logfmt or a printed object
+        if re.search(r"""["']\s*:""", value):  # damaged or embedded JSON
             return bool(words & (self._events | self._step_keys | {"event"}))
+        if {*map(name_key, re.findall(r"\b(\w++)=", value))} & {"event", *self._step_keys}:  # embedded logfmt
+            return True
         if value.lower().startswith(("starting ", "listening ", "/")):  # a banner or a URL path
             return False
         if key in ("event", "msg") and len(value) < 100 and _resembles_event(value, self._step_events):
@@ -326,7 +328,7 @@ class StepReader:
             if known:
                 content = self._content(record, content, known)
                 step |= {"kinds": frozenset({Kind.DELIVERY}), "messages": known, "content": content}
-            elif event == "receive" or isinstance(message, dict) or self._is_printed_message(message):
+            elif event == "receive" or isinstance(message, dict) or _PRINTED_OBJECT.match(str(message)):
                 self._reject(record, f"unknown message '{str(name)[:40]}'")
                 return None
         if handler := handlers.get(name_key(_name(values.get("name", "")))):
@@ -334,17 +336,22 @@ class StepReader:
         for key, field in (("from", "sender"), ("about", "about")):
             if not _is_absent(record.values.get(key)):
                 step[field] = self._node(record, _name(record.values[key])) or None
-        state = self._state(record, values, kind, "messages" in step and isinstance(message, dict))
+        label, state = self._state(record, values, kind, "messages" in step and isinstance(message, dict))
         if "messages" not in step and Kind.DELIVERY in step["kinds"]:
             self._reject_misplaced(record, "message", self._messages)
-        if not state:
+        if not state and not label:
             self._reject_misplaced(record, "state", dict(self._labels[kind]))
-        shown = {key: values[key] for key in KEYS[1:] if key in values} | ({"state": state} if state else {})
+            for parent in record.parents:
+                if path := _find_state("", parent, self._fields[kind]).lstrip("."):
+                    self._reject(record, f"the state seems to be under '{path}'; use --field state={path}")
+        shown = {key: values[key] for key in KEYS[1:] if key in values} | (
+            state if label else {"state": state} if state else {}
+        )
         text = json.dumps(shown, ensure_ascii=False)
         self.keys.update(key for key, value in values.items() if value is not None)
         self.readings.append((record, f"{node} {text}"))
         when = (record.time or 0) / 1e9
-        step |= {"sends": self._sends(record), "state": state, "comparison": self._comparison}
+        step |= {"sends": self._sends(record), "state": state, "label": label, "comparison": self._comparison}
         return Line(node, when=when, place=record.place, text=text, **step)
 
     def _message(self, value: Any) -> Any:
@@ -360,10 +367,6 @@ class StepReader:
             if TYPE in map(str.lower, fields):
                 return fields
         return None if _is_absent(value) else _name(value)
-
-    def _is_printed_message(self, text: Any) -> bool:
-        """Return whether a log text is a printed object, whose content must not be ignored."""
-        return isinstance(text, list) or (parse_printed(str(text)) is not None and str(text)[-1] in ")]}")
 
     def _reject_misplaced(self, record: Record, key: str, names: Container[str]) -> None:
         """Reject a record that lacks ``key`` but has one of its possible values under an ignored key."""
@@ -401,22 +404,24 @@ class StepReader:
                 self.left_out[f"the message has no field '{key}'"] += 1
         return found
 
-    def _state(self, record: Record, values: Mapping[str, Any], kind: Any, has_content: bool) -> Any:
-        """Return the logged fields of a node, or its label. With ``has_content``, ``message`` has been read."""
+    def _state(
+        self, record: Record, values: Mapping[str, Any], kind: Any, has_content: bool
+    ) -> tuple[str, dict[str, Any]]:
+        """Return a node's logged label and fields. With ``has_content``, ``message`` has been read."""
         fields, state = self._fields[kind], values.get("state")
         state = None if _is_absent(state) else self._comparison.parse(parse_structured(state))
+        label, found = "", {}
         if state is not None and not isinstance(state, dict):
-            return str(values["state"])
-        found = {}
+            label, state = str(values["state"]), None
         for key, value in values.items():
             is_text = key == "msg" or (key == "message" and not has_content)
             if not is_text and (key in KEYS or key in TIME_KEYS or key in LOGGER_KEYS):
                 continue
             if not is_text and (name := fields.get(name_key(key).removeprefix("state"))):
                 found[name] = value
-            elif not (is_text and state) and (path := _find_state(key, value, fields)):
+            elif not (is_text and (state or label)) and (path := _find_state(key, value, fields)):
                 self._reject(record, f"the state seems to be under '{path}'; use --field state={path}")
-        return found | self._named_fields(record, state or {}, kind, found)
+        return label, found | self._named_fields(record, state or {}, kind, found)
 
     def _named_fields(
         self, record: Record, state: Mapping[str, Any], kind: Any, others: Container[str]

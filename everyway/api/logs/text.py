@@ -13,18 +13,19 @@ from everyway.explorer.implementations.printed import parse_printed, separators
 
 MAX_VALUE_CHARS = 1_000_000
 MAX_NESTING = 100
-MAX_PRINTED_CHARS = 10_000
-"""How far a closing bracket is searched for. It keeps a line of unmatched brackets from taking quadratic time."""
+MAX_HEADER_CHARS = 300
 decode_json = json.JSONDecoder(strict=False).raw_decode
 _WORD = re.compile(r"(?!(?:true|false|null|True|False|None)$)[A-Za-z_][\w.-]*")
-_ITEM = re.compile(r"""(?:(?<![^\s\[{(,])|(?<=\s-))([\w@][\w.@-]*+)=|\{\s*+(?=["'])""")
+_ITEM = re.compile(r"""(?:(?<![^\s\[{(,])|(?<=\s-))([\w@][\w.@-]*+)=|\{\s*+(?=["']|[A-Z]\w*+:)""")
 _SIMPLE_VALUE = re.compile(r"""(?:"(?:[^"\\]|\\.)*+"|'[^']*+'|[\w.:+-]*+)(?=[,-]?\s(?!\{ )|-?$)""")
+_SPACE = re.compile(r"\s|$")
 _NEXT_PAIR = re.compile(r",(?:\s|$|[\w.@-]+=)")
 _TIME = re.compile(r"\[?(\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?)\]?")
-_LEVEL = r"(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|FATAL|CRITICAL)\b|\[(?i:debug|info|warning|error) *\]"
+_LEVEL = r"(?:TRACE|DEBUG|DBG|INFO?|WARN|WARNING|WRN|ERROR|ERR|FATAL|CRITICAL)\b|\[(?i:debug|info|warning|error) *\]"
+_PYTHON_HEADER = re.compile(r"^(?:DEBUG|INFO|WARNING|ERROR|CRITICAL):[\w.]+:")
 _HEADER = re.compile(
-    rf"(?:[\d:.,|\s-]|\[[^\]]*\])*?(?:{_LEVEL})(?:[\d|:\s-]|\[[^\]]*\])*+"
-    r"(?:[\w$]+[.:][\w$.:<>]*+(?:\s|\[[^\]]*\]|\{\s*\})*[-:]\s)?"
+    rf"(?:[\d:.,|/\s-]|[AP]M\b|\[[^\]]*\])*?(?:{_LEVEL})(?:[\d|:\s-]|\[[^\]]*\])*+"
+    r"(?:[\w$]+[.:][\w$.:<>]*+(?:\s|\[[^\]]*\]|\{\s*\})*[-:]\s|\S+:\d+\s)?"
 )
 """What the usual patterns put before the text: time, thread, level and the dotted name of the logger."""
 
@@ -36,43 +37,49 @@ def parse_line(line: str) -> dict[str, Any] | None:
     {'msg': 'receive', 'from': 'C', 'state': '{Phase:waiting Term:3}'}
     """
     values: dict[str, Any] = {}
+    line = _PYTHON_HEADER.sub("", line)
     time = _TIME.match(line)
-    position, rest = time.end() if time else 0, []
+    position, rest, is_balanced = time.end() if time else 0, [], True
     while item := _ITEM.search(line, position):
         rest.append(line[position : item.start()])
+        start = item.end() if item[1] else item.start()
+        with suppress(ValueError, RecursionError):
+            if not item[1] and line[item.end()] == '"':
+                inner, position = decode_json(line, start)
+                values |= inner
+                continue
+        # After a bracket that is never closed, values end at spaces. Searching again would take quadratic time.
+        end = _value_end(line, start) if is_balanced else None
+        is_balanced = end is not None
+        position = end or _SPACE.search(line, start).start()  # type: ignore[union-attr]
         if item[1]:
-            position = _value_end(line, item.end())
-            values[item[1]] = parse_literal(line[item.end() : position])
+            values[item[1]] = parse_literal(line[start:position])
             position += line.startswith(",", position)
-            continue
-        try:
-            inner, position = decode_json(line, item.start())
-        except (ValueError, RecursionError):
-            position = _value_end(line, item.start())
-            inner = parse_literal(text := line[item.start() : position])
-            inner = parse_fields(text) if isinstance(inner, str) else inner
-        if not isinstance(inner, dict):
+        elif (inner := parse_fields(line[start:position])) is not None:
+            values |= inner
+        elif line[item.end()] in "\"'":
             return None
-        values |= inner
+        else:
+            rest.append(line[start:position])
     if not values:
         return None
     text = "".join([*rest, line[position:]])
-    header = _HEADER.match(text[:MAX_PRINTED_CHARS])
+    header = _HEADER.match(text[:MAX_HEADER_CHARS])
     text = re.sub(r"\[\s*\]|\{\s*\}", "", text[header.end() :] if header else text).strip(" \t-:|")
     return ({"msg": text} if text else {}) | ({"asctime": time[1]} if time else {}) | values
 
 
-def _value_end(line: str, start: int) -> int:
-    """Return where a value ends. Spaces within quotes or brackets belong to it."""
+def _value_end(line: str, start: int) -> int | None:
+    """Return where a value ends; None if a bracket is not closed. Spaces within quotes or brackets belong to it."""
     if simple := _SIMPLE_VALUE.match(line, start):
         return simple.end()
-    text = line[start : start + MAX_PRINTED_CHARS]
-    with suppress(ValueError):
-        for cut in separators(text):
-            if _NEXT_PAIR.match(text, cut.start()) if cut[0] == "," else not text.startswith("{ ", cut.end()):
-                return start + cut.start()
-        return start + len(text)
-    return start + len(text.split(maxsplit=1)[0])
+    try:
+        for cut in separators(line, start):
+            if _NEXT_PAIR.match(line, cut.start()) if cut[0] == "," else not line.startswith("{ ", cut.end()):
+                return cut.start()
+    except ValueError:
+        return None
+    return len(line)
 
 
 def parse_literal(text: str) -> Any:
