@@ -94,3 +94,26 @@ def test_aiocache(live):
         await asyncio.gather(lock(cache), lock(cache))
 
     live.verify({"server": serve}, interleave=True, on=1)
+
+
+def test_saq(live):
+    """Issue 124: the sweeper aborts a job that a worker has just taken from the queue."""
+    from saq import Queue, Status, Worker
+
+    def connect():
+        return Queue.from_url(os.environ["REDIS_URL"])
+
+    async def task(context):
+        return 1
+
+    async def work():
+        await Worker(connect(), [("task", task)]).process()
+
+    async def sweep():
+        return await connect().sweep()
+
+    async def check(run):
+        assert (await connect().job("job")).status == Status.COMPLETE
+
+    asyncio.run(connect().enqueue("task", key="job"))
+    live.verify({"work": work, "sweep": sweep}, check, on=1)

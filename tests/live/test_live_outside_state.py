@@ -5,6 +5,7 @@ import itertools
 import json
 import logging
 import logging.handlers
+import multiprocessing
 import os
 import shutil
 import sqlite3
@@ -142,7 +143,7 @@ def application(tmp_path, monkeypatch):
 def test_memory_that_the_check_reads_beside_a_server_is_refused(live, caplog, capsys, application, kind):
     send, buffer, numbers = mock.create_autospec(append), io.StringIO(), itertools.count()
     counter, application.mailer, count_sent = application.Counter(), mock.Mock(), application.count_sent
-    db = sqlite3.connect(":memory:")
+    db, shared = sqlite3.connect(":memory:"), multiprocessing.Value("i")
     db.execute("CREATE TABLE mail (x)")
     effect, check = {
         "autospec": (lambda: send(1), lambda: count() and send.call_count <= 1),
@@ -153,6 +154,7 @@ def test_memory_that_the_check_reads_beside_a_server_is_refused(live, caplog, ca
         "helper": (lambda: application.SENT.append(1), lambda: count() and count_sent() <= 1),
         "object": (counter.add, lambda: count() and counter.total() <= 1),
         "hidden mock": (application.mailer, lambda: application.count_mails() <= 1),
+        "shared": (lambda: setattr(shared, "value", 1), lambda: count() and shared.value <= 1),
         "sqlite": (lambda: db.execute("INSERT INTO mail VALUES (1)"), count),
     }[kind]
     with pytest.raises(UsageError, match=r"a changes .*\. Each actor is a process of its own"):

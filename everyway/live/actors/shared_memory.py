@@ -16,6 +16,7 @@ import os
 import pickle
 import random
 import sys
+import zlib
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
@@ -266,6 +267,8 @@ def _native_state(value: Any) -> Any:
             return os.fstat(value.fileno()).st_size
         if base.__name__ == "SimpleQueue":
             return value.qsize()
+        with suppress(TypeError):  # shared memory, an array
+            return zlib.crc32(memoryview(value))
         if base is type(value) and instance_dict(value) is None:
             return pickle.dumps(value)
     return None

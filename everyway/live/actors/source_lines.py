@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import sys
 import threading
@@ -37,7 +38,13 @@ def innermost_user_line(frames: Iterable[tuple[FrameType, int]]) -> str:
 
 def current_line() -> str:
     """Return the user's line that is running in this thread or task."""
-    return innermost_user_line(traceback.walk_stack(sys._getframe())) or _latest_line.get()
+    frames = itertools.takewhile(_is_inside_actor, traceback.walk_stack(sys._getframe()))
+    return innermost_user_line(frames) or _latest_line.get()
+
+
+def _is_inside_actor(entry: tuple[FrameType, int]) -> bool:
+    """Return false from where the stack is the test's, as it was at the fork."""
+    return entry[0].f_globals.get("__name__") != f"{__package__}.zygote"
 
 
 def start_tracing() -> None:
