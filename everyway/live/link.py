@@ -53,6 +53,7 @@ class Client(Protocol):
 
     name: str
     life: int
+    has_requested: bool
     next_ticket: Callable[[], int]
 
 

@@ -462,13 +462,21 @@ static int hook_setsockopt(int fd, int level, int name, const void *value, sockl
 
 /* The guard. The test may use other services, so a server is recognised by what its client is about to send. */
 
-static int is_inline_redis_command(const char *data, size_t size) {
-  static const char *commands[] = {"PING", "AUTH", "HELLO", "SELECT", "FLUSHALL", "FLUSHDB", "SET", "DEL", "INCR", "EVAL"};
-  for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
-    size_t length = strlen(commands[i]);
-    if (size > length && !strncasecmp(data, commands[i], length) && memchr(" \r\n", data[length], 3)) return 1;
+static int begins_with_word(const char *data, size_t size, const char *words) {
+  for (size_t length; *words; words += length + (words[length] == ' ')) {
+    length = strcspn(words, " ");
+    if (size > length && !strncasecmp(data, words, length) && memchr(" \r\n", data[length], 3)) return 1;
   }
   return 0;
+}
+
+/* What a script sends through netcat: a word in capitals, unless it opens HTTP, SMTP, FTP, NATS or STOMP. */
+static int is_inline_redis_command(const char *data, size_t size) {
+  size_t capitals = 0;
+  while (capitals < size && data[capitals] >= 'A' && data[capitals] <= 'Z') capitals++;
+  if (begins_with_word(data, size, "ping auth select flushall flushdb del")) return 1;
+  return capitals >= 3 && capitals < size && memchr(" \r\n", data[capitals], 3) && !memmem(data, size, " HTTP/", 6) &&
+         !begins_with_word(data, size, "EHLO HELO USER CONNECT STOMP");
 }
 
 /* `data` begins a message, but not necessarily the first one: the connection may be older than the hooks. */

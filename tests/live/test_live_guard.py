@@ -89,10 +89,13 @@ MESSAGES = {
     "query": (b"Q\0\0\0\x11DROP TABLE t\0", "a PostgreSQL server"),
     "command": (b"*1\r\n$8\r\nFLUSHALL\r\n", "a Redis server"),
     "inline": (b"flushall\r\n", "a Redis server"),
+    "capitals": (b"LPUSH jobs 1\r\n", "a Redis server"),
     "tls": (client_hello(), "an encrypted service"),
     "tls-record": (b"\x17\3\3\0\1x", "an encrypted service"),
     "https": (client_hello("http/1.1"), ""),
     "http": (b"DELETE / HTTP/1.1\r\n\r\n", ""),
+    "smtp": (b"EHLO localhost\r\n", ""),
+    "memcached": (b"set key 0 0 1\r\nx\r\n", ""),
     "amqp": (b"AMQP\0\0\x09\1", ""),
     "kafka": (b"\0\0\0\x0e\0\3\0\0\0\0\0\1\xff\xff\0\0\0\0", ""),
 }

@@ -111,7 +111,7 @@ def test_the_kernel_refuses_a_connection_that_bypasses_the_hook(live):
         )
 
         def actor():
-            connect_redis().incr("n")
+            connect_redis().ping()
             with socket.socket() as client:
                 return ctypes.CDLL("libc.so.6").connect(client.fileno(), address, len(address))
 

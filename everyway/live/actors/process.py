@@ -81,7 +81,8 @@ class ActorProcess:
         if not pid:
             raise UnsupportedError("the process that starts actors has ended, probably for lack of memory.")
         self._family = Family(pid, strangers)
-        self._files = [launcher.folder / f"{pid}.{suffix}" for suffix in ("page", "sock", "lines")]
+        # Paths of one length keep the children's heaps alike. Celery names a queue after the id() of an object.
+        self._files = [launcher.folder / f"{pid:07}.{suffix}" for suffix in ("page", "sock", "lines")]
         page_path, socket_path, self._sources_path = self._files
         self.page = map_page(page_path)
         self.page.boot, self.page.proxy = launcher.boot, bytes(socket_path)
@@ -134,7 +135,8 @@ class ActorProcess:
                 if connection.recv(1):
                     raise UnsupportedError(
                         f"{self._name} used a socket that the test had opened, and that does not lead to a server of "
-                        f"everyway.live. Replace other services with live.service(), and create event loops inside "
+                        f"everyway.live. If the application connects on import, set everyway_live in pytest's "
+                        f"configuration. Replace other services with live.service(), and create event loops inside "
                         f"the actor."
                     )
 

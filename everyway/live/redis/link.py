@@ -97,6 +97,7 @@ class RedisLink(Link):
         elif name == "QUIT":
             self._answer(b"+OK\r\n")
         elif _LOCAL.fullmatch(name) or (name == "INFO" and b"keyspace" not in map(bytes.lower, command)):
+            self.actor.has_requested |= name == "PING"  # no step, but the actor did reach this server
             self._answer(self._run_local(name, command))
         elif _SUBSCRIPTION.fullmatch(name):
             yield from self._subscribe(command)
