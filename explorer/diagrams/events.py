@@ -44,7 +44,7 @@ def apply(effect: Effect, value: int) -> Sequence[int]:
     return values
 
 
-class Event(NamedTuple):
+class DiagramEvent(NamedTuple):
     """Steps that have the same action and the same effect on each part."""
 
     source: Source
@@ -83,7 +83,7 @@ class Events:
     def __init__(self, model: ModelAdapter, order: Sequence[int], manager: Manager) -> None:
         self.model, self.order, self.manager = model, order, manager
         self.level = {part: level for level, part in enumerate(order)}
-        self.by_origin: dict[Origin, list[Event]] = {origin: [] for origin in Origin}
+        self.by_origin: dict[Origin, list[DiagramEvent]] = {origin: [] for origin in Origin}
         self.failure: Relation | None = None
         """The conditions under which the model has raised ``ModelError``."""
         self._probes: list[_Probe] = []
@@ -178,13 +178,13 @@ class Events:
                 effects[update.part] = Assignment(earlier.before, update.apply(earlier.after)[0])
             else:
                 effects[update.part] = (*earlier, update)
-        event = Event(source, branch, guards, effects, self.chain(effects))
+        event = DiagramEvent(source, branch, guards, effects, self.chain(effects))
         self.by_origin[source.origin].append(event)
         self.manager.charge(WORK_PER_EVENT)
         if source.origin in (Origin.ORDINARY, Origin.ENVIRONMENT):
             self.manager.learn_event(event.relation)
 
-    def relation(self, events: Iterable[Event]) -> Relation:
+    def relation(self, events: Iterable[DiagramEvent]) -> Relation:
         """Return the union of some events."""
         return self.manager.merge(event.relation for event in events)
 

@@ -19,7 +19,7 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.support.errors import ModelError
 
 from .counting import size_of
-from .events import Assignment, Effect, Event, apply
+from .events import Assignment, DiagramEvent, Effect, apply
 from .mdd import ANY, Entry, Integers, Relation, StateSet, Vector, rows_of
 from .space import StateSpace
 
@@ -263,7 +263,7 @@ class StepEvaluator(_Evaluator):
             self._actions.append(action)
         return self._manager.depth - 1, 0, label
 
-    def _relation(self, events: Iterable[Event]) -> Relation:
+    def _relation(self, events: Iterable[DiagramEvent]) -> Relation:
         """Return the relation from states to the codes of their steps."""
         chains, is_read = set(), self._seen[1].__contains__
         for event in events:

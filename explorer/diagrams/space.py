@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 from .adapter import ModelAdapter, Origin
-from .events import Event, Events
+from .events import DiagramEvent, Events
 from .mdd import Manager, Relation, StateSet, Vector
 from .timeouts import LateTimeouts
 
@@ -16,13 +16,13 @@ class EventGroup(NamedTuple):
     """Events, and the reached states in which they are allowed."""
 
     states: StateSet
-    events: Sequence[Event]
+    events: Sequence[DiagramEvent]
 
 
 class Transitions:
     """Some of the steps between the reached states, as relations."""
 
-    def __init__(self, space: StateSpace, keep: Callable[[Event], bool]) -> None:
+    def __init__(self, space: StateSpace, keep: Callable[[DiagramEvent], bool]) -> None:
         self._manager = space.manager
         groups = [(states, space.events.relation(filter(keep, events))) for states, events in space.groups()]
         self._free: Relation = groups[0][1]
@@ -86,7 +86,7 @@ class StateSpace:
     def groups(self) -> list[EventGroup]:
         """Return the events that are known. The first group has those that are allowed everywhere."""
         events = self.events.by_origin
-        late: dict[int, list[Event]] = defaultdict(list)
+        late: dict[int, list[DiagramEvent]] = defaultdict(list)
         for event in events[Origin.LATE]:
             late[event.branch.awaits].append(event)
         timed = [
@@ -96,7 +96,7 @@ class StateSpace:
         free = EventGroup(self.reached, [*events[Origin.ORDINARY], *events[Origin.ENVIRONMENT]])
         return [free, *(group for group in timed if group.states and group.events)]
 
-    def transitions(self, keep: Callable[[Event], bool] = lambda event: True) -> Transitions:
+    def transitions(self, keep: Callable[[DiagramEvent], bool] = lambda event: True) -> Transitions:
         """Return the known steps whose events satisfy a condition."""
         return Transitions(self, keep)
 

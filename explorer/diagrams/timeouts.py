@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Set
 from functools import partial
 
 from .adapter import Origin
-from .events import Event, Events
+from .events import DiagramEvent, Events
 from .mdd import Change, StateSet
 
 Timer = tuple[int, int]
@@ -38,7 +38,7 @@ class LateTimeouts:
             due[awaits] = due.get(awaits, self._manager.empty) | allowed
         self.quiet, self.busy, self.due = quiet, busy, due
 
-    def uninterrupted_steps(self) -> list[Event]:
+    def uninterrupted_steps(self) -> list[DiagramEvent]:
         """Return the ordinary events in which no node crashes."""
         return [event for event in self._events.by_origin[Origin.ORDINARY] if not event.branch.is_cut]
 
@@ -65,7 +65,7 @@ class LateTimeouts:
 
     def _due_in(self, quiet: StateSet) -> dict[int, StateSet]:
         """Return for each ``Branch.awaits`` the states among some quiet ones in which it is due."""
-        timers: dict[Timer, list[Event]] = defaultdict(list)
+        timers: dict[Timer, list[DiagramEvent]] = defaultdict(list)
         for event in self._events.by_origin[Origin.LATE]:
             if not event.branch.is_cut:
                 timers[event.source.actor, event.branch.awaits].append(event)

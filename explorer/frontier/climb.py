@@ -37,7 +37,7 @@ from .final_audit import audit_final_claims
 from .journal import Journal
 from .novelty_tasks import NoveltyTasks
 from .shrunk_violations import shrink_violations
-from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Failure, Task, run
+from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Task, TaskFailure, run
 from .work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 
 FIRST_WIDTH, WIDTH_FACTOR, MAX_WIDTH = 250, 6, 2_000_000
@@ -102,7 +102,7 @@ class _Running(NamedTuple):
     """A check that was submitted."""
 
     planned: _Planned
-    job: Job[Task, Result | Failure]
+    job: Job[Task, Result | TaskFailure]
     is_recalled: bool
     """Whether the result comes from the journal."""
 
@@ -163,7 +163,7 @@ class Climb(Evidence):
         self._max_raises, self._goals, self._stop_at_bug = max_raises, goals, stop_at_bug
         self._max_memory, self._on_progress = max_memory, on_progress
         self._safety = SafetyLimits.for_budget(work) if within == math.inf else SafetyLimits()
-        self._workers: Workers[Task, Result | Failure] = Workers(run, executor, self._report)
+        self._workers: Workers[Task, Result | TaskFailure] = Workers(run, executor, self._report)
         self._novelty = NoveltyTasks(self, self.budget, self._workers, self._make_task, novelty_seed)
         self._started, self._ended, self._deadline = time.monotonic(), math.inf, math.inf
         self._is_finishing = False
@@ -354,7 +354,7 @@ class Climb(Evidence):
         self._running.popleft()
         if planned.postponed_work is not None:  # it is dropped later if the diagrams have decided everything
             self._push(config, planned.width, planned.postponed_work)
-        if isinstance(result, Failure):
+        if isinstance(result, TaskFailure):
             self.add_failure(config, result)
             return
         if self.journal is not None:

@@ -14,7 +14,7 @@ from .axes import Axis, axes_of
 from .cached_checker import Result, Violation
 from .configurations import Configuration, ConfigurationSpace, is_below, moved
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
-from .tasks import CheckTemplate, Failure
+from .tasks import CheckTemplate, TaskFailure
 
 REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
 """The kinds of promises that a restart can repair. Any other violation persists under larger fault budgets."""
@@ -111,7 +111,7 @@ class Evidence:
         )
         return True
 
-    def add_failure(self, config: Configuration, failure: Failure) -> None:
+    def add_failure(self, config: Configuration, failure: TaskFailure) -> None:
         """Record the error of a check. Raise it if it is a bug of the model: if no parameter was lowered."""
         if failure.is_undeclared:
             self.undeclared = failure.error

@@ -25,7 +25,7 @@ from .configurations import Configuration
 from .evidence import Evidence
 from .journal import Journal
 from .shrunk_violations import add_sample
-from .tasks import ABORT_AFTER_SECONDS, Failure, Task
+from .tasks import ABORT_AFTER_SECONDS, Task, TaskFailure
 from .work import WorkBudget
 
 HEAD_START = 1.5
@@ -38,7 +38,7 @@ MAX_RUNNING = 3
 
 class _Running(NamedTuple):
     attempt: Attempt
-    job: Job[Task, Result | Failure]
+    job: Job[Task, Result | TaskFailure]
 
 
 class NoveltyTasks:
@@ -56,7 +56,7 @@ class NoveltyTasks:
         self,
         evidence: Evidence,
         budget: WorkBudget,
-        workers: Workers[Task, Result | Failure],
+        workers: Workers[Task, Result | TaskFailure],
         make_task: Callable[[Configuration, float], Task | None],
         seed: int | None,
     ) -> None:
@@ -131,7 +131,7 @@ class NoveltyTasks:
             job.future.cancel()
             result = Result.aborted(StopReason.MAX_SECONDS)
         self._running.popleft()
-        if isinstance(result, Failure):
+        if isinstance(result, TaskFailure):
             self._evidence.add_failure(attempt.bounds.levels, result)
         elif result.stopped_by == StopReason.INTERRUPT:
             raise KeyboardInterrupt
@@ -157,7 +157,7 @@ class NoveltyTasks:
         while self._running and self._running[0].job.result_if_ready() is not None:
             self.take_result(deadline, None)
 
-    def drop_running(self) -> list[Job[Task, Result | Failure]]:
+    def drop_running(self) -> list[Job[Task, Result | TaskFailure]]:
         """Make no further attempts; return the running jobs, which the caller must cancel."""
         jobs, self._is_finished = [one.job for one in self._running], True
         self._running.clear()

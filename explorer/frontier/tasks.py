@@ -88,7 +88,7 @@ class Task:
 
 
 @frozen
-class Failure:
+class TaskFailure:
     """The error that prevented or ended a check."""
 
     error: EverywayError
@@ -101,7 +101,7 @@ class Failure:
 _checkers: OrderedDict[tuple[CheckTemplate, Any], CachedChecker] = OrderedDict()
 
 
-def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Failure:
+def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | TaskFailure:
     """Run one check. ``on_progress`` is called several times a second and may raise ``KeyboardInterrupt``."""
     seconds = seconds_left(task.limits.max_seconds, task.deadline)
     if seconds <= 0 or is_cancelled():
@@ -125,7 +125,7 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Fai
     return result
 
 
-def _run(task: Task, on_progress: ProgressCallback) -> Result | Failure:
+def _run(task: Task, on_progress: ProgressCallback) -> Result | TaskFailure:
     checker, started = None, time.process_time()
     try:
         with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
@@ -147,7 +147,7 @@ def _run(task: Task, on_progress: ProgressCallback) -> Result | Failure:
                 )
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
-        return Failure(error, isinstance(error, UndeclaredFieldError), checker is not None)
+        return TaskFailure(error, isinstance(error, UndeclaredFieldError), checker is not None)
 
 
 def _run_diagrams(task: Task, on_progress: ProgressCallback) -> Result:

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from attrs import frozen
 
 from .demands import Promise, Violation
-from .runs import PARTITION, Reaction, RunState, is_cut
+from .runs import PARTITION, ReplicaStep, RunState, is_cut
 from .strategy import NOTHING, READ, RECEIVE, TICK, WRITE, Cell, Choice, Strategy, Trigger
 
 
@@ -46,7 +46,7 @@ class _Relevance:
         path = violation.path
         for number in range(1, len(path)):
             reaction, before, after = path[number][0], path[number - 1][1], path[number][1]
-            assert isinstance(reaction, Reaction)
+            assert isinstance(reaction, ReplicaStep)
             if reaction.trigger.kind != PARTITION:
                 cell = Cell(reaction.replica, before.states[reaction.replica], reaction.trigger)
                 self.events.append(_Event(number, cell, before, after))

@@ -34,7 +34,7 @@ from .strategy import (
 PARTITION = "partition"
 
 
-class Reaction(NamedTuple):
+class ReplicaStep(NamedTuple):
     """One step: a replica handles a trigger, or the network is partitioned."""
 
     replica: int
@@ -133,7 +133,7 @@ class RegisterRuns:
         last = (NOTHING,) * count if self.keeps_reading else ()
         yield RunState((0,) * count, (0,) * len(self.links), ("",) * count, False, 0, last=last)
 
-    def steps(self, state: RunState) -> Iterator[tuple[Reaction, RunState]]:
+    def steps(self, state: RunState) -> Iterator[tuple[ReplicaStep, RunState]]:
         """Yield every step that can be taken."""
         if state.overflow >= 0:
             return
@@ -147,16 +147,16 @@ class RegisterRuns:
                 yield self._step(state, to, Trigger(RECEIVE, sender, message))
         if self.partitions and not state.cut:
             for side in range(2, 2**self.family.replicas, 2):
-                yield Reaction(-1, Trigger(PARTITION), side), state._replace(cut=side)
+                yield ReplicaStep(-1, Trigger(PARTITION), side), state._replace(cut=side)
 
-    def fair(self, reaction: Reaction) -> object:
+    def fair(self, reaction: ReplicaStep) -> object:
         """Return the step's fairness class, or None. Deliveries and ticks are fair, and reads if ``keeps_reading``."""
         kind = reaction.trigger.kind
         if kind in (TICK, RECEIVE) or (kind == READ and self.keeps_reading):
             return (reaction.replica, reaction.trigger)
         return None
 
-    def _step(self, state: RunState, replica: int, trigger: Trigger) -> tuple[Reaction, RunState]:
+    def _step(self, state: RunState, replica: int, trigger: Trigger) -> tuple[ReplicaStep, RunState]:
         cell = Cell(replica, state.states[replica], trigger)
         self.used.add(cell)
         move: TableEntry = self._moves[cell]
@@ -183,7 +183,7 @@ class RegisterRuns:
                 last = _replaced(last, replica, move.reply)
         states = _replaced(state.states, replica, move.next)
         after = RunState(states, tuple(links), waiting, wrote, history, state.cut, last, overflow)
-        return Reaction(replica, trigger), after
+        return ReplicaStep(replica, trigger), after
 
     def __str__(self) -> str:
         return f"a strategy of {self.family}"
