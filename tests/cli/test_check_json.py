@@ -18,13 +18,20 @@ def sections() -> dict[str, str]:
     return dict(zip(parts[1::2], parts[2::2], strict=True))
 
 
-FINDERS = ("vacuity.py", "purity.py", "audit.py", "../everyway/api/check.py", "../invariants/unused.py")
+FINDERS = (
+    "vacuity.py",
+    "purity.py",
+    "audit.py",
+    "slips/detection.py",
+    "../everyway/api/check.py",
+    "../invariants/unused.py",
+)
 
 
 def test_every_code_of_a_finding_is_documented():
     explorer = DOCUMENT.parent.parent / "explorer"
     source = "".join((explorer / name).read_text(encoding="utf-8") for name in FINDERS)
-    codes = set(re.findall(r'(?:Finding\(\s*|(?:DEAD_ACTION|ENGINE_FAULT) = )"([a-z-]+)"', source))
+    codes = set(re.findall(r'(?:Finding\(\s*|(?:DEAD_ACTION|ENGINE_FAULT|SLIP) = )"([a-z-]+)"', source))
     assert codes
     assert codes == set(re.findall(r'`"([a-z]+-[a-z-]+)"`', sections()["A finding"]))
 
