@@ -181,7 +181,9 @@ class Comparison:
         if value in self._nodes:
             node = self._nodes.get(member) or self._nodes.get(member.lower())
             return None if node is None else node == value
-        return None if name_key(text) == name_key(value) or _OPAQUE.search(member) else False
+        may_be_constant = value.islower() and not text.islower() and name_key(text).endswith(name_key(value))
+        is_unclear = may_be_constant or name_key(text) == name_key(value) or _OPAQUE.search(member)
+        return None if is_unclear else False
 
     def _compare_collection(self, data: Any, value: Any) -> Agreement:
         if data in ({}, []):

@@ -19,6 +19,7 @@ _TOKEN = re.compile(_QUOTED + r"|[-=]>|<(?=\w)|[\[\](){}>,]|\s+")
 _CLOSERS = {"[": "]", "(": ")", "{": "}", "<": ">"}
 _OPENING = re.compile(r"&?(?:\[\]|map\[\w+\](?=\w))?(?:([A-Za-z_][\w.$:]*)(?:@[0-9a-f]+)? ?)?(?=[\[({])")
 _KEY = re.compile(rf"({_QUOTED}|<[^<>]*>|\([^()]*\)|[\w.@$-]+) ?(?:=>|=| -> |:(?!:))\s*")
+_RUST_STRUCT = re.compile(r"\w+ \{ ")
 _MEMBER = re.compile(r"<\w+\.(\w+): .*>|(?:\w+(?:\.|::))*[A-Z]\w*(?:\.|::)([A-Z]\w*)", re.S)
 
 
@@ -110,7 +111,8 @@ def _split(text: str) -> dict[str, str] | list[str] | None:
         fields = {unquote(key[1]): key.string[key.end() :] for key in keys if key}
         if len(fields) == len(items) and not any(map(_has_further_field, fields.values())):
             return fields
-        if not any(keys) and (own or not cuts or (_OPENING.match(text) and len(cuts) == 1 and " {" in text)):
+        is_one_item = not cuts or (len(cuts) == 1 and _RUST_STRUCT.match(text))
+        if not any(keys) and (own or is_one_item):
             return items
     return None
 

@@ -3,8 +3,10 @@
 import dataclasses
 import enum
 import random
+from collections.abc import Mapping
 from typing import NamedTuple
 
+import attrs
 import pytest
 from attrs import frozen
 from logged_runs import CORRECT, FAULTY, json_lines, outcome_of, save, with_loguru, with_structlog, without
@@ -151,6 +153,11 @@ def test_names_are_mapped_within_printed_values(tmp_path):
         assert outcome_of(log, tmp_path, names={"a": "P1", "b": "P2"}) is expected
 
 
+def test_names_are_mapped_within_a_string_of_json(tmp_path):
+    log = json_lines([*CORRECT[:3], CORRECT[3] | {"state": '{"yes_votes": ["a"]}'}])
+    assert outcome_of(log, tmp_path, names={"a": "P1"}) is Outcome.HOLDS
+
+
 def test_sent_messages_are_matched_in_any_order(tmp_path):
     for last, expected in (
         ("Prepare()", Outcome.HOLDS),
@@ -206,6 +213,7 @@ PEERS = frozenset({"P1", "P2"})
             ["map[]"],
             [{"P1": True, "P2": False}, "[...]"],
         ),
+        ("open", ["State.OPEN"], ["reopen", "CLOSED"], ["StateOpen"]),
         (frozenset(), ["set()", "[]", "map[]", {}], ["[P1]"], [None]),
         ((1, 2), ["(1, 2)", "[1 2]", "deque([1, 2])"], ["[2 1]", "(1,)"], ["1-2"]),
         (("a b",), [["a b"], "['a b']"], [["a", "b"]], ["[a b]"]),
@@ -226,13 +234,29 @@ def test_a_comparison_has_three_results(value, same, different, unclear):
     assert results == [[True] * len(same), [False] * len(different), [None] * len(unclear)]
 
 
-@pytest.mark.parametrize("name", ["raft", "paxos", "tcc"])
-def test_the_repr_of_a_value_agrees_with_it_and_with_no_other(name):
-    run, rng = random_run(model(name)(), 60, 0), random.Random(0)
-    compare = Comparison().compare
+def printed(value, style):
+    """Return a value as Go's ``%+v`` or Java's ``toString`` prints it."""
+    null, comma, equals, brackets = ("<nil>", " ", ":", "{}") if style == "go" else ("null", ", ", "=", "[]")
+    if isinstance(value, Mapping):
+        pairs = comma.join(f"{printed(key, style)}{equals}{printed(value[key], style)}" for key in value)
+        return f"map[{pairs}]" if style == "go" else f"{{{pairs}}}"
+    if isinstance(value, (tuple, frozenset)):
+        return f"[{comma.join(printed(item, style) for item in value)}]"
+    if attrs.has(type(value)):
+        pairs = comma.join(
+            f"{name}{equals}{printed(getattr(value, name), style)}" for name in plain_fields(value)
+        )
+        return f"{'' if style == 'go' else type(value).__name__}{brackets[0]}{pairs}{brackets[1]}"
+    return null if value is None else value.name if isinstance(value, enum.Enum) else str(value)
+
+
+@pytest.mark.parametrize("name", ["raft", "raft-membership", "paxos", "tcc", "pn-counter"])
+def test_a_printed_value_agrees_with_it_and_with_no_other(name):
+    run, rng, compare = random_run(model(name)(), 30, 1), random.Random(0), Comparison().compare
     for action, world in run:
         node, other = world[action.node], rng.choice(run)[1][action.node]
         for field in plain_fields(node):
             value, second = getattr(node, field), getattr(other, field)
-            assert compare(repr(value), value) is True, value
-            assert bool(compare(repr(value), second)) == (value == second), (value, second)
+            for text in (repr(value), printed(value, "go"), printed(value, "java")):
+                assert compare(text, value) is True, text
+                assert bool(compare(text, second)) == (value == second), (text, second)

@@ -249,11 +249,8 @@ class StepReader:
         if self._resembles_step(values):
             near = did_you_mean(str(event)[:40], self._events) if event else ""
             reason = f"unknown event {str(event)[:40]!r}" if event else "no event; see --field"
-            if path := _find_event(values, self._events):
-                near, reason = (
-                    "",
-                    f"the steps seem to be under '{'.'.join(path)}'; use --field record={'.'.join(path)}",
-                )
+            if path := ".".join(_find_event(values, self._events) or ()):
+                near, reason = "", f"the steps seem to be under '{path}'; use --field record={path}"
             self._reject(record, f"{record.problem or reason}.{near}".rstrip("."))
         else:
             self._ignore(record, record.problem or (f"no event '{str(event)[:40]}'" if event else "no event"))
@@ -298,7 +295,9 @@ class StepReader:
         return node
 
     def _line(self, record: Record, node: NodeId) -> Line | None:
-        values = self._renamed(record.values) if self._names else record.values
+        values = record.values
+        if self._names:
+            values = self._renamed({key: parse_structured(value) for key, value in values.items()})
         kind = type(self._system.start[node])
         handlers, event = self._handlers[kind], name_key(str(values.get("event") or ""))
         step: dict[str, Any] = {"kinds": STEPS}
@@ -465,7 +464,7 @@ class StepReader:
         for item in sent:
             item = {key.lower(): value for key, value in item.items()}
             to = None if _is_absent(item.get("to")) else self._node(record, _name(item["to"]))
-            message = self._message(self._renamed(item.get("message")))
+            message = self._message(self._renamed(parse_structured(item.get("message"))))
             if message is None:
                 self._reject(record, "an entry of sends has no message")
             elif isinstance(message, dict) and (name := _pop_type(message)) is not None:
