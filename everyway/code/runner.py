@@ -160,7 +160,7 @@ class Runner:
         There is no such step if a task spins until another event arrives.
         """
         steps, queued, snapshots = [], [], set()
-        was_paused, calls = run.is_paused, sandbox.calls
+        was_paused, calls = run.is_paused, run.calls_under_test
         with sandbox.traced():
             for callbacks in run.play(event, choices):
                 queued.append(callbacks + run.ready)
@@ -177,7 +177,7 @@ class Runner:
         ]
         if isinstance(event, Resumed):  # the paused step already offered the later pauses, up to MAX_PAUSES
             pauses = pauses[1:] if len(queued) >= MAX_PAUSES else []
-        elif steps and not was_paused and sandbox.calls == calls and not steps[0][0].sends:
+        elif steps and not was_paused and run.calls_under_test == calls and not steps[0][0].sends:
             pauses = []  # only asyncio ran, to pass on a result that wakes no code under test
         self._impure_call = sandbox.impure_call or self._impure_call or self.program.memory.impure_default
         self.coverage[run.id].record_run(event, run)

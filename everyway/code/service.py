@@ -27,6 +27,8 @@ from .state.locations import Cache
 from .state.memory import Memory, describe_change
 from .state.snapshot import Snapshot
 
+_ATOMIC = "but a service answers at once and no other call comes in between; as a process(...)"
+
 
 class ServiceState:
     """The immutable state of a service's object. A call works on a copy.
@@ -205,20 +207,24 @@ def _run_to_completion(outcome: Any, sandbox: Sandbox) -> Any:
     """Return a method's result, running it to completion if it is a coroutine. Timers fire immediately."""
     if not inspect.iscoroutine(outcome):
         return outcome
-    loop = ControlledLoop(sandbox)
+    loop, name = ControlledLoop(sandbox), outcome.__qualname__.rpartition("<locals>.")[2]
     try:
         loop.open()
         task = loop.create_task(outcome)
-        loop.run()
+        callbacks = loop.run()
+        if loop.timers and not task.done():
+            sandbox.assume("service-sleep-skipped", f"{name} sleeps, {_ATOMIC} it would take that time")
+        elif callbacks > 1:
+            sandbox.assume("service-yield-skipped", f"{name} yields to the event loop, {_ATOMIC} one could")
         while not task.done() and loop.timers:
-            sandbox.assume(
-                "service-sleep-skipped",
-                f"{outcome.__qualname__.rpartition('<locals>.')[2]} sleeps, but a service answers at once and no other "
-                f"call comes in between; as a process(...) it would take that time",
-            )
             loop.begin_step()
             loop.fire(loop.due()[0], at_once=False)
             loop.run()
+        if task.done() and (loop.tasks or loop.timers):
+            sandbox.assume(
+                "service-task-dropped",
+                f"{name} leaves a task or a timer behind, which never runs in a service; as a process(...) it would",
+            )
     finally:
         loop.close()
     if not task.done():

@@ -153,6 +153,9 @@ CORRECTIONS = (
     Correction(3, "an observer that changed its class could miss dead messages", _has_own_observers, False),
     Correction(3, "a cached helper of a promise could confuse states", _may_cache_shared_states, False),
     Correction(3, "the entries of a split Map were wrong if its values were sets", _reads_entries),
+    Correction(
+        3, "some tasks, callbacks and iterators of production code were missed", _uses("everyway.code")
+    ),
 )
 
 

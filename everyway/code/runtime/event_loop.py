@@ -10,6 +10,8 @@ from asyncio import events
 from collections import Counter, deque
 from collections.abc import AsyncGenerator, Callable, Coroutine, Iterator
 from contextlib import suppress
+from functools import partial
+from types import FunctionType, MethodType
 from typing import Any, NoReturn
 
 from attrs import frozen
@@ -78,6 +80,8 @@ class ControlledLoop:
         self._moment = 0
         self._made = Counter[type]()
         """The number of futures and of tasks created in the current step."""
+        self.foreign_callbacks = 0
+        """How many callbacks have run that are neither steps of tasks nor asyncio's own bookkeeping."""
         self._is_over = False
         self._outer, self._outer_hooks = events._get_running_loop(), sys.get_asyncgen_hooks()
 
@@ -101,6 +105,11 @@ class ControlledLoop:
             self.ready.popleft()
         return not self.ready
 
+    @property
+    def tasks(self) -> tuple[Task, ...]:
+        """The unfinished tasks, in the order of their creation."""
+        return tuple(self._tasks)
+
     def tasks_of(self, job: Any) -> list[Task]:
         """Return the unfinished tasks that serve a request."""
         return [task for task in self._tasks if getattr(task, "job", None) is job]
@@ -111,7 +120,9 @@ class ControlledLoop:
 
     def run_callback(self) -> None:
         """Run the first ready callback."""
-        self.ready.popleft()._run()
+        handle = self.ready.popleft()
+        self.foreign_callbacks += not _is_internal(handle._callback)  # type: ignore[attr-defined]
+        handle._run()
         for task in [task for task in self._tasks if task.done()]:
             self._tasks.remove(task)
             _forget(task)
@@ -126,11 +137,11 @@ class ControlledLoop:
         """Yield the name and origin of each exception that ended a task or callback, and whether code retrieved it."""
         return ((name, origin, bool(task and not task._log_traceback)) for name, origin, task in self._failed)
 
-    def run(self) -> None:
-        """Run until every task waits."""
-        for _ in range(MAX_CALLBACKS):
+    def run(self) -> int:
+        """Run until every task waits; return the number of callbacks."""
+        for count in range(MAX_CALLBACKS):
             if self.is_idle:
-                return
+                return count
             self.run_callback()
         raise infinite_loop_error()
 
@@ -322,6 +333,18 @@ def infinite_loop_error() -> ModelError:
     return ModelError(
         f"the code does not wait after {MAX_CALLBACKS:,} callbacks of its event loop. Does it loop for ever?"
     )
+
+
+def _is_internal(callback: Any) -> bool:
+    """Return whether a callback only resumes a task, or is a private function of asyncio."""
+    while type(callback) is partial:
+        callback = callback.func
+    if isinstance(callback, (FunctionType, MethodType)):
+        return str(callback.__module__).startswith("asyncio.") and callback.__name__.startswith("_")
+    is_of_task = isinstance(getattr(callback, "__self__", None), Task)
+    return (
+        is_of_task and getattr(callback, "__name__", "task_wakeup") == "task_wakeup"
+    )  # its step has no name
 
 
 def _forget(task: Task) -> None:

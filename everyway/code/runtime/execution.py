@@ -309,6 +309,11 @@ class Run:
         return sum(not handle.cancelled() for handle in self._loop.ready)
 
     @property
+    def calls_under_test(self) -> int:
+        """How often a traced function under test, or any callback that is not asyncio's own, has run."""
+        return self._sandbox.calls + self._loop.foreign_callbacks
+
+    @property
     def callers(self) -> frozenset[NodeId]:
         """The nodes whose requests it is serving."""
         return frozenset(job.caller for job in self._jobs if job.caller is not None)
@@ -371,7 +376,10 @@ class Run:
             )
             for place, timer in enumerate(timers)
         )
-        return (content, order, self.program.memory.changes(snapshot)), frozenset(snapshot.unknown)
+        changes = self.program.memory.changes(snapshot)
+        # ``asyncio.all_tasks()`` also finds the tasks that nothing refers to, such as one that sleeps for ever.
+        detached = snapshot.of(tuple(task for task in self._loop.tasks if not snapshot.has_visited(task)))
+        return (content, order, changes, detached), frozenset(snapshot.unknown)
 
     # Requests.
 

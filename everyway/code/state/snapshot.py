@@ -108,6 +108,10 @@ class Snapshot:
         """Add placeholders, by id, for further objects whose contents are not compared."""
         self._numbers.update({key: ("known", name) for key, name in names.items()})
 
+    def has_visited(self, value: Any) -> bool:
+        """Return whether a mutable object is part of the values so far."""
+        return id(value) in self._numbers
+
     def of(self, value: Any) -> Any:
         """Return a hashable representation of a value, which later changes to the value do not affect."""
         found = [self._reference(value)]
@@ -178,7 +182,8 @@ class Snapshot:
             # An iterator's pickle copies the remaining items; its referents say which container they come from.
             shared = self._referents(value) if hasattr(value, "__next__") else ()
             return shared, self._reference(value.__reduce_ex__(4))
-        except (TypeError, ValueError):  # a closed stream, or an iterator that cannot be pickled
+        except (TypeError, ValueError, RuntimeError):
+            # A closed stream, an iterator that cannot be pickled, or one whose dict or set has changed.
             raise _UnreadableError from None
 
     def _set(self, value: Any) -> Any:
@@ -345,12 +350,8 @@ def _reader(kind: type) -> Reader | None:
         return Snapshot._exception
     if base.__name__ in _BY_REFERENTS and module in ("builtins", "_asyncio", "types", "typing"):
         return Snapshot._referents
-    is_iterator = hasattr(base, "__next__") and module in (
-        "builtins",
-        "itertools",
-        "collections",
-        "_collections",
-    )
+    # Not the iterators of a deque: they raise if it has changed, but their pickle does not show that.
+    is_iterator = hasattr(base, "__next__") and module in ("builtins", "itertools")
     return Snapshot._pickled if is_iterator or f"{module}.{base.__name__}" in _BY_PICKLE else None
 
 
