@@ -11,6 +11,7 @@ import tempfile
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 GRACE_SECONDS = 15
@@ -28,9 +29,16 @@ class CommandResult(NamedTuple):
     timed_out: bool
 
 
+def own_command() -> list[str]:
+    """Return the command that starts this installation of everyway, whatever the current folder holds."""
+    # Without -P, Python imports from the current folder, which may be a clone whose kernels are not compiled.
+    is_in_folder = Path(__file__).parents[2] == Path.cwd()
+    return [sys.executable, *([] if is_in_folder else ["-P"]), "-m", "everyway"]
+
+
 async def run_command(arguments: Sequence[str], seconds: float) -> CommandResult:
     """Run ``everyway`` with arguments, and interrupt it after ``seconds``. Cancellation kills it at once."""
-    command = [sys.executable, "-m", "everyway", *arguments]
+    command = [*own_command(), *arguments]
     # Files, not pipes: reading a pipe would wait for every process that inherited it.
     with tempfile.TemporaryFile() as stdout, tempfile.TemporaryFile() as stderr:
         with _process_group(command, stdout, stderr) as process:

@@ -19,6 +19,7 @@ from everyway.support.printable import printable_lines
 
 from .options import normalize_choices, validate_options
 from .quantities import as_quantity
+from .ranks import is_other_rank
 from .terminal import discard_output, model_output_to_stderr, print_json
 
 _DEBUG = Annotated[bool, typer.Option("--debug", help="Show tracebacks.")]
@@ -144,9 +145,9 @@ def _recording_if_stored(options: Mapping[str, Any]) -> AbstractContextManager[o
 
 
 def _print_error(error: Exception, *, as_json: bool) -> None:
-    """Print an error: as text on stderr, or as JSON on stdout."""
+    """Print an error: as text on stderr, or as JSON on stdout, where only one process may write a document."""
     words = printable_lines(_error_message(error))
-    if as_json:
+    if as_json and not is_other_rank():
         from everyway.reports.error_json import error_as_json
 
         print_json(error_as_json(error, words))
@@ -161,6 +162,10 @@ def _error_message(error: Exception) -> str:
     if isinstance(error, OSError):
         return f"{error.filename or 'the output'}: {error.strerror or error}"
     text, place = f"{type(error).__name__}: {error}", place_in_model(error)
+    if not place and str(error).startswith(
+        ("__str__ returned", "__repr__ returned")
+    ):  # Python names no class
+        return f"the model's {error}. It must return a string in every state."
     if place:
         return f"{text} ({place})\nRun again with --debug for the traceback."
     return (

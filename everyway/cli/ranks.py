@@ -24,11 +24,17 @@ MPI_PREFIX = "mpi:"
 """The prefix of ``--on mpi:N``, which starts N ranks for one search."""
 SIZE_VARIABLES = ("PMI_SIZE", "OMPI_COMM_WORLD_SIZE")
 """Environment variables in which MPICH, Slurm and Open MPI pass the number of ranks. PMIx has none."""
+RANK_VARIABLES = ("PMI_RANK", "OMPI_COMM_WORLD_RANK", "PMIX_RANK")
 
 
 def is_started_by_mpi() -> bool:
     """Return whether an MPI launcher started this process."""
     return _has_several_ranks() or "PMIX_RANK" in os.environ
+
+
+def is_other_rank() -> bool:
+    """Return whether an MPI launcher started this process as a rank other than 0, which alone writes the report."""
+    return is_started_by_mpi() and any(os.environ.get(name, "0") != "0" for name in RANK_VARIABLES)
 
 
 def _has_several_ranks() -> bool:
@@ -51,7 +57,9 @@ def relaunch_under_mpi(on: str) -> None:
     program = str(beside) if beside.exists() else shutil.which("mpiexec")
     if program is None or find_spec("mpi4py") is None:
         raise UsageError("MPI is not installed: pip install mpi4py mpich.")
-    command = [program, "-n", count, sys.executable, "-m", "everyway", *sys.argv[1:]]
+    from .child_process import own_command
+
+    command = [program, "-n", count, *own_command(), *sys.argv[1:]]
     # In its own session mpiexec gets Ctrl-C only from here, and so only once. A second would kill all ranks.
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as started:
         _if_killed('kill "$0"', str(started.pid))

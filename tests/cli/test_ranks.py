@@ -93,3 +93,26 @@ def test_rank_zero_reports_the_failure_of_another_rank(run, monkeypatch, mishap,
     monkeypatch.setenv("MISHAP", mishap)
     failed = run("check counters.py --crashes 0 --on mpi:2")
     assert (failed.returncode, failed.stderr.count(said)) == (2, 1)
+
+
+def test_the_ranks_do_not_import_everyway_from_the_current_folder(tmp_path):
+    (tmp_path / "everyway").mkdir()
+    (tmp_path / "everyway" / "__init__.py").write_text("raise ImportError('the kernel is not compiled')")
+    command = [
+        sys.executable,
+        "-P",
+        "-m",
+        "everyway",
+        *["check", "2pc", "--crashes", "0", "--on", "mpi:2", "--json"],
+    ]
+    done = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path, timeout=120, check=False)
+    assert (done.returncode, json.loads(done.stdout)["outcome"]) == (0, "holds")
+
+
+def test_an_error_before_the_ranks_meet_is_one_json_document(run, monkeypatch):
+    monkeypatch.setenv("PMI_SIZE", "2")  # as if mpi4py used another MPI than the launcher
+    outputs = []
+    for rank in "01":
+        monkeypatch.setenv("PMI_RANK", rank)
+        outputs.append(run("check 2pc --crashes 0 --diagram picture.xyz --json").stdout)
+    assert "xyz" in json.dumps(json.loads("".join(outputs)))
