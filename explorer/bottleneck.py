@@ -95,8 +95,9 @@ def _fields(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
 
 
 def _message_fields(link: Link) -> Iterator[tuple[str, Any]]:
-    for envelope in link.content():
-        yield from _fields(envelope.message, type(envelope.message).__name__)
+    # A link that grows without bound holds thousands of copies.
+    for message in {id(envelope.message): envelope.message for envelope in link.content()}.values():
+        yield from _fields(message, type(message).__name__)
 
 
 def _advice(value: Any, *, is_variable: bool) -> str:

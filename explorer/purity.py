@@ -24,6 +24,7 @@ from everyway.language.world import World
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
+from .disagreement import impure_property
 from .implicit import is_implicit
 from .sample import Step
 from .slips import find_slips
@@ -170,10 +171,7 @@ class Purity:
             for _ in (steps if prop.kind is PropertyKind.EVERY_STEP else (state,))
         ]
         name = next(name for name, one, other in zip(names, before, again, strict=True) if one != other)
-        return ModelError(
-            f"property '{name}' returned something else when evaluated again, in the state: {state}\n{PURITY_RULE}",
-            code="impure",
-        )
+        return impure_property(name, state)
 
 
 def _is_keyed_by_states(cached: Any) -> bool:

@@ -15,7 +15,14 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TypeVar
 
-from .control.deadline import Interruption, lost_interruptions, raise_deferred, raise_in, receive_pending
+from .control.deadline import (
+    Interruption,
+    lost_interruptions,
+    overtime,
+    raise_deferred,
+    raise_in,
+    receive_pending,
+)
 from .control.stop_reason import StopReason
 from .control.stuck_calls import CallSampler
 from .control.watchdog import Watchdog
@@ -29,11 +36,15 @@ GRACE_SECONDS = 0.3
 """Seconds that a search may take to stop by itself after its time is up, before it is interrupted."""
 OVERTIME_SHARE = 0.05
 """Work after a search is aborted once the limit is exceeded by this share, plus twice ``GRACE_SECONDS``."""
+REPLAY_SECONDS = 3.0
+"""If no time is left, a counterexample is still built for ``OUTPUT_CPU_SECONDS`` of CPU time, within these seconds."""
 TICK_SECONDS = 0.1
 """Interval of clock checks and progress callbacks, in seconds."""
 
 UNDECIDED = "there was no time left to decide it"
 """Reason for an unknown verdict although every state was visited."""
+NOT_REPLAYED = "the search found a run that decides it, but there was no time left to replay that run"
+"""Reason for an unknown verdict although a violation or a witness was found."""
 
 _reserved_seconds = ContextVar("reserved_seconds", default=0.0)
 
@@ -85,6 +96,7 @@ class TimeLimit:
         """Whether the search stopped early to leave the time that ``reserving`` asked for."""
         self.reserved = _reserved_seconds.get()
         """Seconds at the end of the limit that are reserved for drawing a counterexample."""
+        self._may_interrupt: Callable[[], bool] = lambda: True
         self._is_over = False
         """Whether the search has been interrupted; no new call into the model may start."""
         self._busy: dict[int, int] = {}
@@ -113,6 +125,17 @@ class TimeLimit:
             self._deadline = min(time.monotonic(), self._cutoff)
         with self._supervised():
             yield
+
+    @contextmanager
+    def replaying(self) -> Iterator[None]:
+        """Like ``extended``, for building counterexamples: a busy machine must not lose what the search found."""
+        is_spent, latest = overtime(-math.inf), time.monotonic() + REPLAY_SECONDS
+        outer, self._may_interrupt = self._may_interrupt, lambda: is_spent() or time.monotonic() > latest
+        try:
+            with self.extended():
+                yield
+        finally:
+            self._may_interrupt = outer
 
     def try_call(self, work: Callable[[], T]) -> T | None:
         """Call ``work`` after the search, and return its result, or None if time ran out."""
@@ -214,6 +237,8 @@ class TimeLimit:
 
     def _supervise(self, watchdog: Watchdog, sampler: CallSampler, thread: int) -> bool:
         """Interrupt the search if time is up or the callback stops it; return whether to keep supervising."""
+        if not self._may_interrupt():
+            return True
         now = time.monotonic()
         stuck_call = sampler.sample(watchdog.frames(thread) if thread in self._busy else (), now)
         if now > self._deadline + GRACE_SECONDS:

@@ -250,7 +250,7 @@ class ReducedSearch(TableSearch):
         source, wanted = self.store.read("parents", np.array([target])).item(), self.world(target)
         while True:
             before: Any = path[-1].state
-            for action, after in self.system.steps(before):
+            for action, after in self.steps_from(before):
                 if self._reduces_to(after, wanted, target):
                     path.append(Visit(action, after))
                     return
@@ -264,7 +264,7 @@ class ReducedSearch(TableSearch):
         """Add a step that only removes a dead message from a state of the search; return whether there is one."""
         before: Any = path[-1].state
         wanted = self.world(number)
-        for action, after in self.system.steps(before):
+        for action, after in self.steps_from(before):
             is_consumed = action.kind in (Kind.DELIVERY, Kind.DROP) and not action.handler and after != before
             if is_consumed and self._reduces_to(after, wanted, number):
                 path.append(Visit(action, after))

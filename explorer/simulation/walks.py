@@ -17,15 +17,15 @@ from attrs import frozen
 
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.disagreement import disagreement
 from everyway.explorer.reference import Exploration, starts_of
 from everyway.explorer.searching import BoundedSearch
-from everyway.explorer.time_limit import ProgressCallback
+from everyway.explorer.time_limit import NOT_REPLAYED, ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
 from everyway.language.world import is_progress
-from everyway.support.errors import EverywayError
 from everyway.support.naming import counted
 
 from .rng import choose_step, key_stream, random_index, step_kind
@@ -157,22 +157,26 @@ class Walks(BoundedSearch):
             if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL):
                 why = f"not violated by any of {self.extent} that terminated; `everyway check` can decide it"
             return Verdict(prop, Outcome.UNKNOWN, why=why)
-        path = self.path_to(self.found[prop.name])
+        try:
+            with self.time_limit.replaying(), self.time_limit:
+                path = self.path_to(self.found[prop.name])
+        except SearchAborted:
+            return Verdict(prop, Outcome.UNKNOWN, why=NOT_REPLAYED)
         if prop.kind is PropertyKind.TEMPORAL:
             from everyway.explorer.liveness.decision import violated
 
             return violated(prop, path, len(path) - 1, self.system, fairness_classes(self.system))
         last = path[-1]
-        if prop.kind is not PropertyKind.EVERY_STEP:
-            violation = prop.judge(last.state)
-        elif len(path) == 1:
-            violation = prop.judge_start(last.state)
-        else:
-            violation = prop.judge(path[-2].state, last.action, last.state)
+        evaluated: list[tuple[Any, ...]] = [(last.state,)]
+        if prop.kind is PropertyKind.EVERY_STEP:
+            evaluated = [(path[-2].state, last.action, last.state)] if len(path) > 1 else []
+        violation = prop.judge(*evaluated[0]) if evaluated else prop.judge_start(last.state)
         if (violation is None) is not is_possible:
-            raise EverywayError(
-                f"internal error: the tables and the plain semantics do not agree on '{prop.name}' in {last.state}. "
-                f"Is its predicate a function of the state alone?"
+            raise disagreement(
+                prop,
+                evaluated,
+                f"the tables and the plain semantics do not agree on '{prop.name}' in {last.state}. "
+                f"Is its predicate a function of the state alone?",
             )
         outcome = Outcome.HOLDS if is_possible else Outcome.VIOLATED
         trapped = frozenset([last.state] if prop.kind is PropertyKind.RECOVERABLE else [])

@@ -83,7 +83,7 @@ class _Judge:
     def _is_new(self, node: ast.expr) -> bool:
         """Return whether an expression creates a message, or a similar object."""
         cls = self._operands.resolve(node.func) if isinstance(node, ast.Call) else None
-        return isinstance(cls, type) and kind_of(cls) is Message and cls.__new__ is object.__new__
+        return isinstance(cls, type) and kind_of(cls) is Message and "__new__" not in vars(cls)
 
     def _membership(self, item: ast.expr, collection: ast.expr) -> str:
         wanted, items = self._operands.of(item), self._operands.items_of(collection)

@@ -5,13 +5,14 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator, Mapping, Set, ValuesView
 from enum import Enum
-from functools import lru_cache, partial
+from functools import partial
 from numbers import Number
 from types import BuiltinFunctionType, FunctionType, MethodType, NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 
 import attrs
 
+from everyway.inspection.attributes import per_class
 from everyway.invariants.property import Property
 from everyway.language.action import Action
 from everyway.language.message import Envelope, Message
@@ -39,7 +40,7 @@ _KINDS: Mapping[Kind, tuple[type, ...]] = {
 """The classes of each kind; the first match counts. ``Message`` also stands for other attrs classes and dataclasses."""
 
 
-@lru_cache(maxsize=1024)
+@per_class
 def kind_of(cls: type) -> Kind:
     """Return the kind of the instances of a class."""
     if _defines_equality(cls):
@@ -67,7 +68,7 @@ def annotation_of(owner: type, name: str) -> Any:
     return _annotations(owner).get(name, Any)
 
 
-@lru_cache(maxsize=256)
+@per_class
 def _annotations(owner: type) -> Mapping[str, Any]:
     try:
         return get_type_hints(owner)

@@ -43,7 +43,7 @@ class StoredValues:
 
     def may_store(self, value: Any) -> bool:
         """Return whether the model may store a value, or an instance of its class if that has fields."""
-        if kind_of(type(value)) in (tuple, list) or isinstance(value, (frozenset, set, Mapping)):
+        if isinstance(value, (tuple, list, frozenset, set, Mapping)):
             kind = kind_of(type(value))
             return any(kind_of(one) is kind for one in self._constants if isinstance(one, type))
         wanted = type(value) if attrs.has(type(value)) or hasattr(value, "__dataclass_fields__") else value

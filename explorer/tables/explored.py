@@ -11,6 +11,7 @@ import numpy as np
 
 from everyway.explorer.control.memory import MemoryBudget
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.disagreement import disagreement
 from everyway.explorer.searching import BoundedSearch, Recalled, add_schedule_to_error
 from everyway.explorer.verdict import Path, Verdict, Visit
 from everyway.invariants.property import Property
@@ -157,14 +158,18 @@ class ExploredStates(BoundedSearch):
             path.append(self._breaking(prop, path[-1].state))
         return tuple(path)
 
+    def steps_from(self, world: Any) -> Iterator[tuple[Any, Any]]:
+        """Yield the steps of the reference semantics, under the time limit: a late timeout needs a look-ahead."""
+        return self.time_limit.each(lambda: self.system.steps(world))
+
     def _step_to(self, before: Any, after: Any) -> Visit:
         """Return the first step from ``before`` to ``after``, or to a state symmetric to it."""
         if self.symmetry is not None:
-            steps = list(self.system.steps(before))
+            steps = list(self.steps_from(before))
             for at in np.flatnonzero(self._are_alike(after, [reached for _, reached in steps])):
                 return Visit(*steps[at])
             raise NotSymmetricError("the steps out of a state depend on the names of nodes")
-        for action, reached in self.system.steps(before):
+        for action, reached in self.steps_from(before):
             if reached == after:
                 return Visit(action, reached)
         raise EverywayError(
@@ -186,13 +191,16 @@ class ExploredStates(BoundedSearch):
                 self.model.change_layout(LayoutChange(self.model.layout, layout))
 
     def _breaking(self, prop: Property, before: Any) -> Visit:
-        for action, after in self.system.steps(before):
+        steps = list(self.steps_from(before))
+        for action, after in steps:
             if prop.is_premise_met(before, action, after) and prop.judge(before, action, after) is not None:
                 return Visit(action, after)
         if self.symmetry is not None:
             raise NotSymmetricError(f"'{prop.name}' depends on the names of nodes")
-        raise EverywayError(
-            f"internal error: no step from {before} violates '{prop.name}', but the tables have one."
+        raise disagreement(
+            prop,
+            [(before, *step) for step in steps],
+            f"no step from {before} violates '{prop.name}', but the tables have one.",
         )
 
     def expanded_numbers(self) -> Numbers:

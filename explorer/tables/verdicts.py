@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from everyway.explorer.control.memory import format_size, release_freed_memory
+from everyway.explorer.disagreement import disagreement
 from everyway.explorer.statistics import judge_unreached
-from everyway.explorer.time_limit import UNDECIDED, SearchAborted
+from everyway.explorer.time_limit import NOT_REPLAYED, UNDECIDED, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.fair_runs import ClassOf, premises_of
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.fairness import fairness_classes
-from everyway.support.errors import EverywayError
 
 if TYPE_CHECKING:
     from everyway.explorer.liveness.graph import StateGraph
@@ -46,7 +46,18 @@ def verdicts(search: ExploredStates) -> tuple[Verdict, ...]:
         found = {
             prop: _on_the_graph(search, prop, graph) for prop in search.properties if prop.kind in GRAPH_KINDS
         }
-    return tuple(found.get(prop) or _verdict(search, prop) for prop in search.properties)
+    return tuple(found.get(prop) or _replayed(search, prop) for prop in search.properties)
+
+
+def _replayed(search: ExploredStates, prop: Property) -> Verdict:
+    """Return the verdict on a property of states or steps; unknown if there is no time to build its path."""
+    if prop not in search.found:
+        return _verdict(search, prop)
+    try:
+        with search.time_limit.replaying():
+            return _verdict(search, prop)
+    except SearchAborted:
+        return Verdict(prop, Outcome.UNKNOWN, why=NOT_REPLAYED)
 
 
 def _on_the_graph(search: ExploredStates, prop: Property, graph: list[StateGraph]) -> Verdict:
@@ -73,9 +84,11 @@ def _verdict(search: ExploredStates, prop: Property) -> Verdict:
         if violation is None and search.symmetry is not None:
             raise NotSymmetricError(f"'{prop.name}' depends on the names of nodes")
         if violation is None:
-            raise EverywayError(
-                f"internal error: the tables say that '{prop.name}' is violated in {path[-1].state}, but the reference "
-                f"semantics disagrees. Does its predicate depend only on the state?"
+            raise disagreement(
+                prop,
+                [] if prop.kind is PropertyKind.EVERY_STEP else [(path[-1].state,)],
+                f"the tables say that '{prop.name}' is violated in {path[-1].state}, but the reference "
+                f"semantics disagrees. Does its predicate depend only on the state?",
             )
         return Verdict(prop, Outcome.VIOLATED, path, violation, search.finds_shortest)
     if not search.is_complete:

@@ -13,11 +13,8 @@ from everyway.testing import load_module
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [
     "README.md",
-    *(
-        f"docs/{name}.md"
-        for name in ("backend", "calls", "check-your-code", "coming-from", "consistency", "models")
-    ),
-    *(f"docs/{name}.md" for name in ("refinement", "shared-variables", "tutorial")),
+    *(f"docs/{name}.md" for name in ("backend", "calls", "check-your-code", "coming-from", "models")),
+    *(f"docs/{name}.md" for name in ("shared-variables", "tutorial")),
 ]
 FILES = [
     str(path.relative_to(ROOT))

@@ -492,3 +492,13 @@ def test_assume_refuses_arguments_of_other_types():
         ew.assume(["safe"], losses=0)
     with pytest.raises(UsageError, match="losses must be the maximum number"):
         ew.assume(losses="none")
+
+
+@pytest.mark.parametrize("search", [ew.check, ew.simulate])
+def test_a_promise_that_compares_nodes_by_identity_is_a_model_error(search):
+    one_changes = ew.every_step(
+        lambda before, action, after: sum(x is not y for x, y in zip(before, after, strict=True)) <= 1,
+        name="one",
+    )
+    with pytest.raises(ModelError, match="Compare nodes and messages with == or !="):
+        search(Lock(), one_changes)
