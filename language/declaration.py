@@ -93,7 +93,7 @@ def _own_fields(kind: type) -> dict[str, Any]:
 
 
 def check_declared(value: Any) -> None:
-    """Raise ``ModelError`` if a class lacks ``@frozen``, or if its ``__str__`` returns None.
+    """Raise ``ModelError`` if a class lacks ``@frozen``, or if its ``__str__`` returns no string.
 
     Without ``@frozen`` the declared fields are not compared, so different states would count as one.
     """
@@ -106,6 +106,14 @@ def check_declared(value: Any) -> None:
             continue
         for name in _own_fields(base):
             if name not in known:
+                # One field without an annotation makes attrs ignore those that have nothing but an annotation.
+                for bare in (
+                    one.name for one in attrs.fields(base) if one.type is None and not one.inherited
+                ):
+                    raise ModelError(
+                        f"{base.__name__}.{bare} needs a type annotation, as in '{bare}: int = ...'.",
+                        code="not-frozen",
+                    )
                 raise ModelError(
                     f"{base.__name__} declares the field '{name}', but the class is not decorated with @frozen.",
                     code="not-frozen",
@@ -113,9 +121,46 @@ def check_declared(value: Any) -> None:
     text: Any = ""
     with suppress(Exception):  # an exception is reported later, when the text is needed
         text = kind.__str__(value)
-    if text is None:
-        raise ModelError(f"{kind.__name__}.__str__ returned None, but it must return a string.")
+    if not isinstance(text, str):
+        raise ModelError(f"{kind.__name__}.__str__ returned {text!r}, but it must return a string.")
     _declared.add(kind)
+
+
+def check_parameters(model: Any) -> None:
+    """Raise ``ModelError`` if a parameter of a model can be changed in place."""
+    for declared in attrs.fields(type(model)):
+        value = getattr(model, declared.name, None)
+        if declared.eq:
+            try:
+                hash(value)
+            except TypeError:
+                raise ModelError(
+                    f"the parameter {type(model).__name__}.{declared.name} is {value!r}, which can be changed in "
+                    f"place.\nUse a tuple instead of a list, a frozenset instead of a set, or a Map instead of a dict.",
+                    code="mutable-value",
+                ) from None
+
+
+def check_arguments(model: Any, method: str, *arguments: str) -> None:
+    """Raise ``ModelError`` unless a model has a method that can be called with these arguments."""
+    check_not_hidden(type(model), method)
+    with suppress(ValueError):  # a built-in function without a signature
+        try:
+            signature_of(getattr(model, method)).bind(*arguments)
+        except TypeError:
+            raise ModelError(
+                f"{type(model).__name__}.{method} has the wrong arguments, or is no method. Write "
+                f"def {method}({', '.join(['self', *arguments])})."
+            ) from None
+
+
+def check_not_hidden(kind: type, *methods: str) -> None:
+    """Raise ``ModelError`` if a parameter or an attribute of a model has the name of one of these inherited methods."""
+    for name in methods:
+        if not callable(getattr(kind, name, callable)):
+            raise ModelError(
+                f"{kind.__name__}.{name} hides a method of that name, which everyway calls. Rename it."
+            )
 
 
 def call_declaration(model: Any, name: str) -> Any:

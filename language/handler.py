@@ -107,6 +107,13 @@ def timeout(method: Any = None, *, awaiting: Awaiting | None = None, since: Sinc
             ``since="phase"`` makes one deadline per phase.
     """
 
+    if not (awaiting is None or isinstance(awaiting, str) or callable(awaiting)):
+        raise ModelError(
+            f"@timeout(awaiting={awaiting!r}) needs the name of a field that holds the nodes' ids, or a function of "
+            f"the node, such as awaiting=lambda node: ['P1', 'P2']."
+        )
+    since = tuple(since) if isinstance(since, list) else since
+
     def mark(target: Method) -> Method:
         return _marked(target, Trigger(Occasion.TIMEOUT, awaiting=awaiting, since=since))
 

@@ -9,6 +9,7 @@ from typing import Any
 
 from everyway.api.loading import file_module, named_module
 from everyway.language import Model, Protocol, Shared, UsageError, did_you_mean
+from everyway.language.declaration import check_not_hidden
 from everyway.models.catalogue import PLACES, model
 from everyway.support.spelling import is_python_file, match_case
 
@@ -24,7 +25,12 @@ def find_target(word: str, variant: str | None = None) -> type:
     Raises:
         UsageError: if there is no such model, file, class or variant.
     """
-    return variant_of(_resolve(word), variant, word)
+    found = _resolve(word)
+    if issubclass(found, Model):
+        check_not_hidden(
+            found, "title", "parameters", "configured", "textbook", *(["variants"] if variant else [])
+        )
+    return variant_of(found, variant, word)
 
 
 def variant_of(found: type, variant: str | None, word: str) -> type:

@@ -17,6 +17,7 @@ from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Fairness, Kind, System, Timeouts
 from everyway.models.catalogue import PLACES, model
+from everyway.support.errors import ModelError
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 MIN_STATES_FOR_MEMORY_LINE = 10_000
@@ -66,7 +67,14 @@ def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
     by_path: dict[Path, tuple[Verdict, list[str]]] = {}
     for verdict in report.verdicts:
         if verdict.outcome is Outcome.VIOLATED and verdict.path is not None:
-            by_path.setdefault(verdict.path, (verdict, []))[1].append(verdict.property.name)
+            try:
+                by_path.setdefault(verdict.path, (verdict, []))[1].append(verdict.property.name)
+            except TypeError as error:  # the search itself hashes only the states of a plain system
+                raise ModelError(
+                    f"steps() returned an action that cannot be compared and stored ({error}).\n"
+                    f"Use a string or a tuple as the action.",
+                    code="mutable-value",
+                ) from None
     return sorted(by_path.values(), key=lambda drawn: drawn[0].length or 0)
 
 

@@ -10,6 +10,7 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
 from everyway.language import Budget, Faults, Model, Network, Parameter, System, Timeouts, UsageError
+from everyway.language.declaration import constructor_fields
 from everyway.language.faults import FAULTS
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import Process
@@ -55,12 +56,16 @@ def axes_of(system: Any) -> tuple[Axis, ...]:
                     f"{system.protocol.title()} has a parameter '{name}', so the automatic search cannot also raise "
                     f"the fault of that name. Rename the parameter, or run a single check."
                 )
-        return (*parameters, *faults)
+        # Axes are known by name, so a parameter that is called like a fault keeps its value.
+        return (*(axis for axis in parameters if axis.name not in {one.name for one in faults}), *faults)
     return tuple(_parameter_axes(system)) if isinstance(system, Model) else ()
 
 
 def _parameter_axes(model: Model) -> Iterator[Axis]:
-    for parameter in type(model).parameters():
+    kind: Any = type(model)
+    for parameter in kind.parameters():
+        if constructor_fields(kind).get(parameter.name) != parameter.name:
+            continue  # a private or a computed field
         least, most = parameter.bounds
         if least is not None and least == most:
             continue  # a single value, as for a deprecated parameter
