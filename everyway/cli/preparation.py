@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Annotated, Any, get_args
 
 import typer
@@ -12,7 +12,8 @@ from typer.core import TyperCommand
 from everyway.explorer import Check, CheckOptions
 from everyway.explorer.check import OldEngine, SystemOptions
 from everyway.explorer.deprecated import THREADS_ADVICE
-from everyway.language import FAULT_KINDS, EverywayError, Model, UsageError
+from everyway.language import EverywayError, Model, UsageError
+from everyway.language.faults import FAULTS
 from everyway.support.quantity import parse_size
 
 from .description import print_parameters
@@ -34,7 +35,11 @@ ThreadsOption = Annotated[
     ),
 ]
 _SHARED_FLAGS = ("--strict", "--reduce")
-_SHARED_WITH_MODELS = (*_SHARED_FLAGS, "--threads")
+_SHARED_WITH_MODELS = (
+    *_SHARED_FLAGS,
+    "--threads",
+    *(f"--{one.name}" for one in FAULTS.values() if one.is_on_request),
+)
 """Options that a model parameter of the same name overrides, for compatibility with existing models."""
 _BOOLEANS = ("yes", "no", "true", "false")
 
@@ -139,21 +144,21 @@ def words_of(context: typer.Context, model: ModelOptions) -> list[str]:
     return [*named[:1], *(["--variant", model.variant] if model.variant else [])]
 
 
-def environment_of(options: EnvironmentOptions) -> SystemOptions:
-    """Return the faults, the timeouts and the network, as ``Check.of`` takes them.
+def environment_of(context: typer.Context, options: EnvironmentOptions) -> SystemOptions:
+    """Return the faults, the timeouts and the network, as ``Check.of`` takes them. Call it after ``subject_of``.
 
     Raises ``UsageError`` for an invalid budget.
     """
     return {
-        "faults": faults_of(options),
+        "faults": faults_of(options, context.params),
         "timeouts": options.timeouts or None,
         "network": options.network or None,
     }
 
 
-def faults_of(options: FaultOptions) -> Any:
-    """Return the fault budgets; None if there are none."""
-    return faults({kind: getattr(options, kind) for kind in FAULT_KINDS})
+def faults_of(options: FaultOptions, kinds: Container[str] = FAULTS) -> Any:
+    """Return the fault budgets; None if there are none. ``kinds`` lacks options that a parameter has taken."""
+    return faults({kind: getattr(options, kind) for kind in FAULTS if kind in kinds})
 
 
 def check_of(subject: Any, properties: Sequence[str], deadlock: bool | None, options: CheckOptions) -> Check:

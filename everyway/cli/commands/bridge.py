@@ -86,7 +86,7 @@ def bridge(
                 kind(protocol),
                 limits=limits,
                 on_progress=stop_on_signal(show),
-                **environment_of(environment),
+                **environment_of(context, environment),
             )
         report = as_report(comparison, limits)
         print_refinement(comparison, report, output, quiet=quiet)

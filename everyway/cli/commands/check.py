@@ -175,7 +175,7 @@ def check(
     resume_hint = "" if checkpoint is None else resume_command(checkpoint, named_model(context, model))
     ranks = ranks_of_search(resume_hint) if is_started_by_mpi() and on != "mpi" else None
     subject = subject_of(context, model)
-    options: Any = {**environment_of(environment), "fairness": fairness or None}
+    options: Any = {**environment_of(context, environment), "fairness": fairness or None}
     is_asked = (
         climb or max_work is not None or bool(climbing.within or (on and not on.startswith(MPI_PREFIX)))
     )

@@ -37,7 +37,8 @@ def conform(
     There is one test for each input in each state of the node, with the shortest run to it. Timeouts may fire at any
     time unless --timeouts says otherwise.
     """
-    options: Any = environment_of(environment)
+    subject = subject_of(context, model)
+    options: Any = environment_of(context, environment)
     limit = DEFAULT_MAX_STATES if max_states is None else max_states
-    print_json(as_json(suite_of(subject_of(context, model), role, max_states=limit, **options)))
+    print_json(as_json(suite_of(subject, role, max_states=limit, **options)))
     return 0

@@ -60,8 +60,9 @@ def explore(
         max_states=DEFAULT_MAX_STATES if max_states is None else max_states,
         max_seconds=DEFAULT_SECONDS if max_seconds is None else max_seconds,
     )
-    options: Any = {**environment_of(environment), "limits": limits}
-    asked = check_of(subject_of(context, model), property, None, options)
+    subject = subject_of(context, model)
+    options: Any = {**environment_of(context, environment), "limits": limits}
+    asked = check_of(subject, property, None, options)
     with interruptible() as stop_on_signal, progress(is_wanted=True) as show_progress:
         found = run(asked, on_progress=stop_on_signal(show_progress))
     words = [word for word in context.meta.get(WORDS, []) if word not in ("--browser", "--no-browser")]

@@ -79,9 +79,9 @@ def simulate(
     is chosen uniformly. Every reported violation is real, but walks cannot show that a promise holds.
     """
     validate_picture_paths(pictures)
-    options: Any = {**environment_of(environment), "engine": engine_of(engine)}
-    options["deadlock"] = False if property and deadlock is None else deadlock
     subject = subject_of(context, model)
+    options: Any = {**environment_of(context, environment), "engine": engine_of(engine)}
+    options["deadlock"] = False if property and deadlock is None else deadlock
     options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
     with interruptible() as stop_on_signal:
         with progress(is_wanted=not report.quiet) as show_progress:

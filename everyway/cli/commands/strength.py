@@ -62,12 +62,12 @@ def strength(
     searched under more and more faults until a promise is violated. For an undetected mutant, a run shows how it
     behaves differently: either a promise is missing, or that code is unnecessary.
     """
+    asked = subject_of(context, model)
     options: Any = {
-        **environment_of(environment),
+        **environment_of(context, environment),
         "fairness": fairness or None,
         "deadlock": False if property else None,
     }
-    asked = subject_of(context, model)
     with _progress(is_wanted=not report.quiet) as show:
         limit = parse_duration(climbing.within or DEFAULT_WITHIN_SECONDS, "--within")
         found = run(
