@@ -263,7 +263,8 @@ def _chip(system: System, action: Action, before: World, after: World) -> str | 
             for other, written in system.steps(before)
             if not other.crashed and evolve(other, sent=()) == whole
         )
-    return now if now != str(before[action.node]) or action.kind is Kind.RESTART else None
+    is_fresh = action.kind is Kind.RESTART or (action.resets_node and not action.crashed)
+    return now if is_fresh or now != str(before[action.node]) else None
 
 
 def _with_timeout_reason(system: System, action: Action, before: World) -> Action:

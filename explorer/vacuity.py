@@ -237,7 +237,8 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
             return "no node has a timeout"
         case "premature":
             return named or "no timeout is pending while another step is possible"
-    return named or "every node has can_fail = False"
+    can_fail = any(node.can_fail for node in system.node_classes)
+    return named or ("they strike no node of these kinds" if can_fail else "every node has can_fail = False")
 
 
 def _why_no_message_fault(kind: str, system: System) -> str:

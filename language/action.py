@@ -55,6 +55,7 @@ class Kind(Enum):
 
 _FAULTS = frozenset(Kind(one.step) for one in FAULTS.values() if one.walk_number and not one.is_false_alarm)
 _REPAIRS = frozenset(Kind(one.step) for one in FAULTS.values() if not one.walk_number)
+_RESETS = frozenset(Kind(one.step) for one in FAULTS.values() if one.resets_node)
 
 
 @frozen(cache_hash=True)
@@ -118,6 +119,11 @@ class Action(Watchable):
     def is_repair(self) -> bool:
         """Whether the step restarts a node or heals a partition or a cut link."""
         return self.kind in _REPAIRS
+
+    @property
+    def resets_node(self) -> bool:
+        """Whether the node loses its volatile fields and its open calls in this step, as in a crash."""
+        return self.kind in _RESETS or self.crashed
 
     def __str__(self) -> str:
         text = self.describe_event()

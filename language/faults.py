@@ -138,6 +138,11 @@ class Faults:
     cuts: Budget = _budget_field()
     """Cut links: the messages from one node to another wait until the link heals; the other direction still works."""
 
+    @property
+    def resets_nodes(self) -> bool:
+        """Whether a node may lose the values of its fields, so that a world must record its initial state."""
+        return any(budget and FAULTS[kind].resets_node for kind, budget in self)
+
     def __iter__(self) -> Iterator[tuple[str, Budget]]:
         """Yield each kind of fault with its budget; ``heals`` only if limited."""
         for declared in attrs.fields(Faults):
@@ -175,6 +180,8 @@ class FaultKind:
     help: str
     is_false_alarm: bool = False
     """Whether only the steps with ``is_false`` spend it."""
+    resets_node: bool = False
+    """Whether it resets fields of a node to their initial values."""
     is_on_request: bool = False
     """Whether the automatic search raises it only if it has a budget, or if an assumption names it."""
     indefinite: str = field(default=attrs.Factory(lambda self: f"a {self.singular}", takes_self=True))
@@ -193,7 +200,8 @@ FAULTS = {kind.name: kind for kind in (
               indefinite="a lost message", in_run=("message lost", "messages lost")),
     FaultKind("duplicates", "duplicate", "duplicates", "duplication", "message", 3,
               "How many messages may be delivered twice.", indefinite="a duplicated message"),
-    FaultKind("crashes", "crash", "crashes", "crash", "node", 1, "How many crashes may occur, even between two sends."),
+    FaultKind("crashes", "crash", "crashes", "crash", "node", 1, "How many crashes may occur, even between two sends.",
+              resets_node=True),
     FaultKind("restarts", "restart", "restarts", "restart", "node", 0, "How many times a crashed node may restart."),
     FaultKind("partitions", "partition", "partitions", "partition", "link", 4,
               "How many times the network may split in two."),

@@ -255,7 +255,6 @@ class System:
     def initial(self) -> Iterator[World]:
         """Yield the initial worlds."""
         left = tuple(0 if budget is None else budget.count for budget in self._budgets())
-        can_crash = bool(self.faults.crashes)
         for number, start in enumerate(self._starts):
             for cells in itertools.product(*self._initial_cells):
                 world = World(
@@ -266,7 +265,7 @@ class System:
                     cut_off=None,
                     left=left,
                     memory=self._memory,
-                    start=number if can_crash else 0,
+                    start=number if self.faults.resets_nodes else 0,
                     cells=cells,
                     clock=Clock() if self.clocked else None,
                 )

@@ -31,7 +31,6 @@ from everyway.language import (
     REMOVED,
     Action,
     Event,
-    Kind,
     Message,
     Node,
     NodeId,
@@ -248,7 +247,7 @@ def calls(event: Event) -> Iterator[Invoked | Returned | Gone]:
         yield Invoked(Call(after.id, "read"))
     elif event.action.handler == "write" and isinstance(after, Writer):
         yield Invoked(Call(after.id, "write", after.values[before.begun]))
-    if event.kind is Kind.CRASH or event.action.crashed:
+    if event.action.resets_node:
         yield Gone(after.id)
     elif before.phase is not Phase.IDLE and after.phase is Phase.IDLE:
         yield Returned(after.id, after.has_read if isinstance(after, Reader) else None)

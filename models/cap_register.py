@@ -36,7 +36,6 @@ from everyway.invariants.temporal import both
 from everyway.language import (
     Event,
     Fairness,
-    Kind,
     Message,
     Node,
     NodeId,
@@ -310,7 +309,7 @@ def calls(event: Event) -> Iterator[Happening]:
     if asks:
         argument = 1 if before.is_primary else None
         yield Invoked(Call(client, event.action.handler, argument))
-    if event.kind is Kind.CRASH or event.action.crashed:
+    if event.action.resets_node:
         if asks or before.phase in BUSY:
             yield Gone(client)
     elif after.phase is Phase.ANSWERED and (asks or before.phase in BUSY):

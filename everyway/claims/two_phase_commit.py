@@ -192,8 +192,7 @@ class Votes(Observer):
 
     def observe(self, event: Event) -> Votes:
         node = event.after
-        gone = event.action.crashed or event.kind is Kind.CRASH
-        if gone and isinstance(node, Participant) and node.vote is not Vote.YES:
+        if event.action.resets_node and isinstance(node, Participant) and node.vote is not Vote.YES:
             return Votes(self.silent | {node.id})
         return self
 

@@ -369,9 +369,9 @@ def _non_temporal_violation(search: _Search, prop: Property) -> Violation | None
 def normalize_path(system: Any, path: Path) -> Path:
     """Convert a path on the shared tables to a path of the system with the check's own fault budgets.
 
-    A system without crashes does not record which initial state a run started from.
+    A system whose nodes are never reset does not record which initial state a run started from.
     """
-    if not isinstance(system, System) or system.faults.crashes:
+    if not isinstance(system, System) or system.faults.resets_nodes:
         return path
     worlds: list[Any] = [visit.state for visit in path]
     return tuple(

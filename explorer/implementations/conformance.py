@@ -31,6 +31,7 @@ from everyway.language import (
     did_you_mean,
 )
 from everyway.language.behaviour import Answer, NeedsCell
+from everyway.language.faults import FAULTS
 from everyway.language.handler import Occasion, handler_groups, handlers_of
 from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Call, Envelope
@@ -47,6 +48,8 @@ NOT_COVERED = (
     "on a set network, messages that the model ignores",
 )
 """The behaviour that a suite does not test."""
+_NODE_FAULTS = ("crashes", "restarts", "suspicions", "premature")
+"""The faults of nodes that an implementation has a method for."""
 
 
 @frozen
@@ -176,6 +179,11 @@ def suite_of(
     check = Check.of(
         protocol, (), deadlock=False, symmetry=False, limits=Limits(max_states=max_states), **options
     )
+    for kind, budget in check.system.faults:
+        if budget and FAULTS[kind].target == "node" and kind not in _NODE_FAULTS:
+            raise UsageError(
+                f"conformance tests cannot inject {kind} into an implementation; leave out {kind}."
+            )
     names = _nodes_of(check.system, role)
     search: Any = explore(check)
     steps = {name: _NodeSteps(search, name) for name in names}

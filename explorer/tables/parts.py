@@ -56,7 +56,7 @@ class ProtocolParts:
         self._mailboxes: dict[tuple[tuple[int, int], ...], Mailbox] = {}
         """By the sender and the ``id()`` of each link, which the mailbox keeps alive."""
         faults, model = system.faults, self.model
-        self.can_crash = bool(faults.crashes)
+        self.can_crash, self._resets_nodes = bool(faults.crashes), faults.resets_nodes
         first = next(iter(system.initial()))
         values = self._node_values(first)
         self.nodes = [
@@ -81,7 +81,7 @@ class ProtocolParts:
     def _node_values(self, world: World) -> list[NodeValue]:
         start = self.system._starts[world.start]
         return [
-            NodeValue(state, is_up, start[name] if self.can_crash else None)
+            NodeValue(state, is_up, start[name] if self._resets_nodes else None)
             for name, state, is_up in zip(self.names, world.states, world.up, strict=True)
         ]
 
