@@ -42,6 +42,8 @@ class Kind(Enum):
     """A partition ended, or a cut link delivers again."""
     CUT = "cut"
     """One direction of a link stopped delivering."""
+    WIPE = "wipe"
+    """A node restarted with an empty disk."""
     OTHER = "step"
     """A step of a plain transition system, which has no nodes."""
 
@@ -163,6 +165,8 @@ class Action(Watchable):
                 return f"{node} times out{' too soon' if self.is_false else ''}"
             case Kind.RESTART:
                 return f"{node} restarts"
+            case Kind.WIPE:
+                return f"{node} restarts with an empty disk"
             case Kind.CRASH:
                 return f"{node} crashes"
             case Kind.SUSPICION:

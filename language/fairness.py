@@ -170,7 +170,9 @@ class Fairness:
                 return FairnessClass(("restart", action.node), self.restarts, must_go_on=False)
             case Kind.HEAL:
                 return FairnessClass(("heal", action.link), self.heals, must_go_on=False)
-            case Kind.CRASH | Kind.LOSS | Kind.DUPLICATION | Kind.PARTITION | Kind.CUT | Kind.OTHER:
+            case (
+                Kind.CRASH | Kind.LOSS | Kind.DUPLICATION | Kind.PARTITION | Kind.CUT | Kind.WIPE | Kind.OTHER
+            ):
                 return None
         assert_never(action.kind)
 

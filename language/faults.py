@@ -137,6 +137,8 @@ class Faults:
     """Premature timeouts: late timeouts that fire although another step is still possible."""
     cuts: Budget = _budget_field()
     """Cut links: the messages from one node to another wait until the link heals; the other direction still works."""
+    wipes: Budget = _budget_field()
+    """Restarts with an empty disk: the node loses its durable fields too. One that is down also uses a restart."""
 
     @property
     def resets_nodes(self) -> bool:
@@ -163,6 +165,7 @@ class FaultKeywords(TypedDict, total=False):
     suspicions: int | Budget
     premature: int | Budget
     cuts: int | Budget
+    wipes: int | Budget
 
 
 @frozen
@@ -212,6 +215,8 @@ FAULTS = {kind.name: kind for kind in (
               "How many times a live node may be suspected dead.", is_false_alarm=True),
     FaultKind("cuts", "cut", "cuts", "cut", "link", 8, "How many times one direction of a link may stop delivering.",
               is_on_request=True, indefinite="a cut link", in_run=("link cut", "links cut")),
+    FaultKind("wipes", "wipe", "wipes", "wipe", "node", 9, "How many times a node may restart with an empty disk.",
+              is_on_request=True, resets_node=True),
 )}
 """The kinds of fault by name, in the order of reports and of the axes in stored automatic searches."""
 # fmt: on

@@ -152,6 +152,12 @@ class System:
             if any(self._concerns(faults.cuts, end) for end in link)
         )
         """The sender and the receiver of each link that may be cut."""
+        self.wipeable = tuple(
+            name
+            for name in names
+            if faults.wipes and self._concerns(faults.wipes, name) and name not in servers
+        )
+        """The nodes that may be wiped. One that runs code has no disk: its durable fields record what it has done."""
         self._boundary = boundary_of(protocol)
         self.bottom_components = BottomComponents(self._changing_steps, self._is_within_boundary)
         self._expiring: dict[BottomComponent, tuple[set[NodeId], bool]] = {}
@@ -530,6 +536,21 @@ class System:
                 if link not in world.cut_links:
                     cut = _spend_fault(evolve(world, cut_links=world.cut_links | {link}), "cuts")
                     yield self._observed(world, Action(Kind.CUT, link=link), cut)
+        if self._has_left(world, "wipes"):
+            for name in self.wipeable:
+                yield from self._wipes(world, name)
+
+    def _wipes(self, world: World, name: NodeId) -> Iterator[tuple[Action, World]]:
+        """Yield the steps in which a node restarts in its initial state. If it is down, they also use a restart."""
+        initial = self._starts[world.start][name]
+        wiped = _spend_fault(_with_node(world, name, state=initial, is_up=True), "wipes")
+        if not world.is_up(name):
+            if not (self._has_left(world, "restarts") and self._concerns(self.faults.restarts, name)):
+                return
+            wiped = _spend_fault(wiped, "restarts")
+        restarts = self._query(world, partial(self._behaviour.on_occasion, Occasion.RESTART), initial)
+        for outcome in as_wipes(restarts, world[name], initial):
+            yield from self._apply_outcome(wiped, outcome, before=world)
 
     def _message_faults(self, world: World) -> Iterator[tuple[Action, World]]:
         for mailbox in world.mailboxes:
@@ -801,6 +822,13 @@ class System:
                         f"{fault}: {self.protocol.title()} has nothing called '{word}'.{did_you_mean(word, known)} "
                         f"Known: {', '.join(sorted(known - {'Node', 'object', 'Message'}, key=order_key))}."
                     )
+        for word in self.faults.wipes.only:
+            named = [node for name, node in self.start.items() if word in self._names_for(name)]
+            if named and all(isinstance(node, Server) for node in named):
+                raise UsageError(
+                    f"wipes: '{word}' runs code and has no disk, so crashes and restarts cover all that it can lose. "
+                    f"Name a database or a service."
+                )
 
     def _check_fairness(self) -> None:
         known = {
@@ -881,6 +909,23 @@ class System:
             if node._calls_at_least_once()
         ]
         return f"{self.network.value} network" + (f" ({'; '.join(others)})" if others else "")
+
+
+def as_wipes(restarts: Sequence[HandlerOutcome], before: Node, initial: Node) -> list[HandlerOutcome]:
+    """Return the outcomes of a wipe, given those of the restart handlers in the node's initial state.
+
+    The calls that the node made and served in the state ``before`` end, as in a crash.
+    """
+    return [
+        evolve(
+            one,
+            action=evolve(one.action, kind=Kind.WIPE),
+            interrupted=tuple(evolve(cut, kind=Kind.WIPE) for cut in one.interrupted),
+            before=before,
+            only_resends=False,
+        )
+        for one in restarts
+    ] or [HandlerOutcome(Action(Kind.WIPE, node=initial.id), initial, before)]
 
 
 def _setting(protocol: Protocol, name: str, given: Any, parse: Callable[[Any], Any]) -> Any:

@@ -536,7 +536,7 @@ def _sendings(draw: Any, names: tuple[NodeId, ...], to_several: bool) -> Sending
 
 @st.composite
 def _faults(draw: Any, protocol: Scripted, timeouts: Timeouts) -> Faults:
-    known = ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions", "cuts"]
+    known = ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions", "cuts", "wipes"]
     known += ["premature"] * (timeouts is Timeouts.LATE)
     kinds = {draw(st.sampled_from(known)) for _ in range(draw(st.sampled_from([1, 2, 2, 3, 0])))}
     if "restarts" in kinds:

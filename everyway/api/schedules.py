@@ -64,6 +64,8 @@ def _spell_event(action: Action) -> str:
             return f"{node} times out{' too soon' if action.is_false else ''}"
         case Kind.RESTART:
             return f"{node} restarts"
+        case Kind.WIPE:
+            return f"{node} restarts with an empty disk"
         case Kind.CRASH:
             return f"{node} crashes"
         case Kind.SUSPICION:
@@ -194,7 +196,7 @@ _STEP_PATTERNS = [
     r"(?P<message>.*) from (?P<node>.+?) to .+ arrives while (?P<other>.+) is down",
     r"(?P<node>[^:]+?) receives (?P<message>.*?) from (?P<other>[^:,]+)(?:, which no longer waits)?: .*",
     r"(?P<node>[^:]+?)(?: wrongly)? suspects (?P<other>[^:]+): .*",
-    r"(?P<node>[^:]+?) (?:times out(?: too soon)?: .*|restarts(?:[:,] .*| \(.*)?|crashes)",
+    r"(?P<node>[^:]+?) (?:times out(?: too soon)?: .*|restarts(?: with an empty disk)?(?:[:,] .*| \(.*)?|crashes)",
     r"(?P<node>.+?): (?P<choice>.*)",
 ]
 _AFTER_LABEL = r"(?: \(.*|, crashing in mid-step| but crashes before sending .*)?"

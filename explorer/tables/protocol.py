@@ -23,7 +23,7 @@ from everyway.language.handler import Handler, Occasion, handler_groups, handler
 from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Envelope
 from everyway.language.node import Node, Process, after_crash
-from everyway.language.system import System
+from everyway.language.system import System, as_wipes
 from everyway.support.naming import order_key
 
 from .encoding import NOBODY, Source
@@ -122,6 +122,10 @@ class ProtocolTables(ProtocolParts):
             others.append(self._split())
         if faults.cuts:
             others.append(self._link_changes(Kind.CUT))
+        for i in map(self._position.__getitem__, self.system.wipeable):
+            others.append(self._wipe(i, is_up=True))
+            if faults.restarts and self._strikes("restarts", i):
+                others.append(self._if_left("restarts", self._wipe(i, is_up=False)))
         self.others = [Source(lookup) for lookup in others]
 
     @property
@@ -278,6 +282,24 @@ class ProtocolTables(ProtocolParts):
             return self._call_node(i, Occasion.RESTART, recover, (held.state,), restarted)
 
         return self._if_left("restarts", self._cached_lookup(("restart", i), self.nodes[i], evaluate))
+
+    def _wipe(self, i: int, *, is_up: bool) -> int:
+        spends = [self._spend("wipes")] if is_up else [self._spend("wipes"), self._spend("restarts")]
+        recover = partial(self._behaviour.on_occasion, Occasion.RESTART)
+
+        def evaluate(value: int) -> int:
+            held = self.model.parts[self.nodes[i]].values[value]
+            if held.is_up is not is_up:
+                return 0
+
+            def wiped(restarts: Sequence[HandlerOutcome]) -> int:
+                return self._moves(
+                    i, value, as_wipes(restarts, held.state, held.initial), spends, frozenset()
+                )
+
+            return self._call_node(i, Occasion.RESTART, recover, (held.initial,), wiped)
+
+        return self._if_left("wipes", self._cached_lookup(("wipe", i, is_up), self.nodes[i], evaluate))
 
     def _crash(self, i: int) -> int:
         def evaluate(value: int) -> int:
@@ -552,9 +574,10 @@ class ProtocolTables(ProtocolParts):
         if not self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")]:
             return 0
         held: NodeValue = self.model.parts[self.nodes[i]].values[value]
+        unwritten: Any = held.initial if outcome.action.kind is Kind.WIPE else held.state
         made = []
         for cut in outcome.interrupted:
-            down = self._down(i, outcome.state if cut.wrote else held.state, held)
+            down = self._down(i, outcome.state if cut.wrote else unwritten, held)
             sent = self._sent(outcome, cut, self._state(i, down))
             timers = [*self._timers(i, outcome.timers), *self._timers(i, TimerUpdate())]
             puts = [*self._written(cut), *sent, *timers, *spends, self._spend("crashes")]

@@ -37,6 +37,7 @@ KINDS = (
     "suspicions",
     "premature",
     "cuts",
+    "wipes",
 )
 
 
@@ -122,7 +123,7 @@ class Model:
 
     def initial(self) -> list[State]:
         left = tuple(0 if self.budgets[kind] is None else self.budgets[kind].count for kind in KINDS)
-        can_crash = left[KINDS.index("crashes")] > 0
+        can_crash = left[KINDS.index("crashes")] + left[KINDS.index("wipes")] > 0
         found: list[State] = []
         for number, start in enumerate(self.starts):
             actors = tuple(Actor(memory, disk, True) for memory, disk in start)
@@ -150,6 +151,7 @@ class Model:
         moves += self.crashes(state)
         moves += self.partitions(state)
         moves += self.cuts(state)
+        moves += self.wipes(state)
         return moves
 
     def own_moves(self, state: State) -> list[NaiveStep]:
@@ -500,6 +502,22 @@ class Model:
                 after = self.spend(state._replace(severed=state.severed | {(sender, to)}), "cuts")
                 yield self.move(state, after, "cut", "", is_fault=True)
 
+    def wipes(self, state: State) -> Iterator[NaiveStep]:
+        """A node drops its calls and starts anew. All that it then sends counts as new."""
+        for name, (memory, disk) in zip(self.names, self.starts[state.start], strict=True):
+            needed = ["wipes"] if name in self.up(state) else ["wipes", "restarts"]
+            if not all(
+                self.has(state, kind) and self.strikes(kind, self.node_words(name)) for kind in needed
+            ):
+                continue
+            fresh = self.with_actor(self.given_up(state, name), name, Actor(memory, disk, True))
+            for callee in self.standing(state, name)[1]:
+                fresh = self.hung_up(fresh, name, callee)
+            for kind in needed:
+                fresh = self.spend(fresh, kind)
+            for reply in self.replies(fresh, name, "rise") or [Reply()]:
+                yield from self.taken(fresh, "wipe", name, reply, before=state, is_false=True)
+
     def heals(self, state: State) -> Iterator[NaiveStep]:
         whole = [state._replace(cut=frozenset())] if state.cut else []
         for healed in whole + [state._replace(severed=state.severed - {one}) for one in state.severed]:
@@ -588,7 +606,7 @@ class Model:
     ) -> Iterator[NaiveStep]:
         """The step itself, and, while crashes are left, the step with a crash between any two of its sends."""
         before = state if before is None else before
-        said = self.said(before, state, name, reply, ended)
+        said = reply if what == "wipe" else self.said(before, state, name, reply, ended)
         for callee in self.closed(state, name, reply, ended) - self.called(reply):
             state = self.hung_up(state, name, callee)
         reply = said

@@ -390,7 +390,7 @@ def _faults(draw: Any, has_hub: bool) -> Faults:
     kinds = draw(
         st.sets(
             st.sampled_from(
-                ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions", "cuts"]
+                ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions", "cuts", "wipes"]
             ),
             max_size=2,
         )

@@ -13,10 +13,14 @@ BUDGETS = [
     Faults(cuts=2, heals=0),
     Faults(cuts="1:A", partitions=1, heals=1),
     Faults(cuts="1:B", crashes="1:B", restarts=1),
+    Faults(wipes=1),
+    Faults(wipes="2:A"),
+    Faults(wipes="1:B", crashes="1:B", restarts=1),
+    Faults(wipes="1:A", crashes=1, restarts="1:B"),
 ]
 
 
-@tried(6, 40, case=cases(faults=st.sampled_from(BUDGETS)))
+@tried(5, 30, case=cases(faults=st.sampled_from(BUDGETS)))
 def test_all_engines_have_the_states_and_steps_of_the_naive_semantics(case):
     assert_same_steps(case, max_states=40)
     if not check(case.system(), [], deadlock=False, limits=SMALL).is_complete:

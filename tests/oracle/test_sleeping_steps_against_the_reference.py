@@ -34,6 +34,7 @@ faults = st.sampled_from(
         Faults(crashes=at_most(1), restarts=at_most(1)),
         Faults(partitions=at_most(1)),
         Faults(cuts=1),
+        Faults(wipes=1),
     ]
 )
 

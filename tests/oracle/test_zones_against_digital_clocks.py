@@ -122,6 +122,7 @@ MODELS: list[tuple[str, dict[str, Any], Faults, Network, Timing]] = [
         {"participants": 1},
         Faults(partitions=1),
         Faults(cuts=1),
+        Faults(wipes=1),
         Network.FIFO,
         Timing("1..2s", timeouts={"participant": "5s", "coordinator": "3..4s"}),
     ),
