@@ -68,6 +68,22 @@ def test_a_checkpoint_of_ed677c3_continues_where_it_stopped(everyway, stored, na
     assert result(report) == result(run(everyway, "check", *words.split()))
 
 
+@pytest.mark.parametrize(
+    ("name", "model", "words"),
+    [
+        ("2pc", [], "2pc --crashes 1"),
+        ("faults", [], "3pc --participants 1 --crashes 1 --restarts 1 --partitions 1 --heals 1"),
+        ("symmetric", [], "2pc --participants 3 --partitions 1 --losses 1"),
+        ("shared", [], "job-table --jobs 4"),
+        ("counters", ["counters.py"], "counters.py"),
+    ],
+)
+def test_a_checkpoint_of_29bda4e_continues(everyway, stored, name, model, words):
+    report = run(everyway, "resume", stored(f"29bda4e/{name}"), *model)
+    assert report["statistics"]["checkpoint_error"] is None
+    assert result(report) == result(run(everyway, "check", *words.split()))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "model", "words", "reason"),
@@ -94,7 +110,7 @@ def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
     assert before.items() <= files_in(folder).items()
 
 
-@pytest.mark.parametrize("release", ["0c5600c", "ed677c3"])
+@pytest.mark.parametrize("release", ["0c5600c", "ed677c3", "29bda4e"])
 def test_the_api_ends_with_the_verdicts_that_the_release_reported(stored, release):
     released = json.loads((STORED / release / "2pc.json").read_text(encoding="utf-8"))
     report = check(TwoPhaseCommit(), crashes=1, checkpoints=stored(f"{release}/2pc"), resumes=True)
@@ -138,12 +154,20 @@ def recalled(folder, asked):
 
 
 @pytest.mark.slow
-def test_a_journal_of_ed677c3_continues(everyway, stored, caplog):
-    folder = stored("ed677c3/counters-climb")
+@pytest.mark.parametrize("release", ["ed677c3", "29bda4e"])
+def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
+    folder = stored(f"{release}/counters-climb")
     keys = stored_keys(folder)
     assert recalled(shutil.copytree(folder, Path("copy")), Check.of(find_target("counters.py"))) == (keys, "")
     done = everyway("resume", folder, "counters.py", "--within", "10min")
     assert (done.exit_code, caplog.messages) == (0, [])
+
+
+@pytest.mark.slow
+def test_a_journal_of_29bda4e_keeps_its_results_under_faults(stored):
+    folder, asked = stored("29bda4e/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
+    keys = stored_keys(folder)
+    assert recalled(folder, asked) == (keys, "")
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""The files in ``as_test_ed677c3`` were written by ``everyway check --as-test`` of that release."""
+"""The files in ``as_test_COMMIT`` were written by ``everyway check --as-test`` of that release."""
 
 from pathlib import Path
 
@@ -18,7 +18,11 @@ def run(source):
     test()
 
 
-@pytest.mark.parametrize("path", sorted(FOLDER.glob("*.py")), ids=lambda path: path.stem)
+@pytest.mark.parametrize(
+    "path",
+    sorted(FOLDER.parent.glob("as_test_*/*.py")),
+    ids=lambda path: f"{path.parent.name[8:]}-{path.stem}",
+)
 def test_the_schedule_is_followed_however_reports_word_its_steps(path, monkeypatch):
     for kind in (Action, Act):
         monkeypatch.setattr(kind, "__str__", lambda self: "reworded")
