@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypedDict, Unpack
+from typing import TYPE_CHECKING, Any, Unpack
 
 import attrs
 
@@ -17,6 +17,7 @@ from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.inspection.places import forbid_exit
 from everyway.language import Fairness, Faults, Model, Network, Timeouts, UsageError
+from everyway.language.faults import FAULT_KINDS, FaultKeywords
 from everyway.support.quantity import Duration, Size, parse_count, parse_duration, parse_size
 
 from .signals import interruptible
@@ -30,11 +31,11 @@ if TYPE_CHECKING:
     from everyway.explorer.mutation.strength import MutationRun, Strength
 
 
-class ClimbOptions(TypedDict, total=False):
+class ClimbOptions(FaultKeywords, total=False):
     """The options that all checks of an automatic search share. None selects the default."""
 
     faults: Faults | None
-    """The fault budgets at which the search starts."""
+    """The fault budgets at which the search starts. Alternatively, pass them one by one: ``cuts=1``."""
     timeouts: Timeouts | str | None
     network: Network | str | None
     fairness: Fairness | str | None
@@ -234,6 +235,9 @@ def _prepared(
     several = isinstance(properties, Iterable) and not isinstance(properties, str)
     listed: Any = properties if several or properties is None else [properties]
     others = {name: value for name, value in options.items() if name != "faults" and value is not None}
+    faults = options.get("faults")
+    if faults is None and (budgets := {kind: others.pop(kind) for kind in FAULT_KINDS if kind in others}):
+        faults = Faults(**budgets)  # type: ignore[arg-type]
     template = CheckTemplate(None if listed is None else tuple(listed), tuple(others.items()))
     deadline = time.monotonic() + parse_duration(within, "within")
     if isinstance(workers, float) or (isinstance(workers, str) and workers.strip()[:1].isdigit()):
@@ -243,7 +247,7 @@ def _prepared(
         with _with_interrupt(on_progress) as watch, executor_at(workers, (model, template)) as executor:
             left = deadline - time.monotonic()
             yield (
-                (model, template, options.get("faults")),
+                (model, template, faults),
                 {"within": left, "max_memory": memory, "executor": executor, "on_progress": watch},
             )
     finally:

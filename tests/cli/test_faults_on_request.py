@@ -83,7 +83,7 @@ def test_a_fault_that_is_assumed_away_is_a_known_limit():
     class OnGoodDisks(TwoPhaseCommit):
         assumes = (assume(wipes=0),)
 
-    standing = climb(OnGoodDisks(), "agreement", workers=1, max_work=2)["agreement"]
+    standing = climb(OnGoodDisks(1), "agreement", workers=1, max_work=3)["agreement"]
     assert standing.outcome is Outcome.HOLDS
     assert [one.combination.describe() for one in standing.known_limits] == ["1 wipe"]
 
