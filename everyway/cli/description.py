@@ -11,13 +11,14 @@ from everyway.explorer.check import promised
 from everyway.invariants.property import Property
 from everyway.language import Model, Protocol, Shared, System, UsageError, role_of
 from everyway.language.declaration import call_declaration
+from everyway.language.faults import FAULTS
 from everyway.language.handler import Handler, Occasion, handlers_of, message_types
 from everyway.language.node import is_managed_field, survives
 from everyway.language.shared import action_names
 from everyway.language.variables import describe_initial
 from everyway.models.catalogue import SUMMARIES
 from everyway.reports.wording import docstring, first_sentence
-from everyway.support.naming import hyphenated, shown
+from everyway.support.naming import enumerated, hyphenated, shown
 
 from .parameters import default_instance
 from .terminal import say
@@ -80,6 +81,13 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
         f"By default, {system.timeouts.description}; {system.network_conditions}.",
         "dim",
     )
+    assumed = {kind for one in system.protocol.assumes for kind, _ in one.at_most}
+    if asked := [kind.name for kind in FAULTS.values() if kind.is_on_request and kind.name in assumed]:
+        say(
+            console,
+            f"The automatic search also tries {enumerated(asked)}, which the assumptions name.",
+            "dim",
+        )
     say(console, f"Check it: everyway check {word}{how} --crashes 1", "dim")
 
 
