@@ -48,7 +48,7 @@ class Stores:
         self.page.now = start.now
         self._postgres: PostgresStore | None = None
         self._redis: RedisStore | None = None
-        self._has_checkpoint = False
+        self._postgres_copy: PostgresServer | None = None
         databases = (start.postgres or {}).values()
         self._copies_postgres = folder is not None or not all(one.is_committed for one in databases)
 
@@ -56,24 +56,23 @@ class Stores:
     def postgres(self) -> PostgresStore:
         """The PostgreSQL server."""
         if self._postgres is None:
-            server = self._copy_postgres() if self._copies_postgres else self._session.start_postgres()
-            try:
-                databases = self.start.postgres or read_databases(server)
-                self._postgres = PostgresStore(server, databases, is_copy=self._copies_postgres)
-            except BaseException:
-                if self._copies_postgres:
-                    server.stop()
-                raise
+            server = self._fresh_postgres_copy() if self._copies_postgres else self._session.start_postgres()
+            databases = self.start.postgres or read_databases(server)
+            self._postgres = PostgresStore(server, databases, is_copy=self._copies_postgres)
         return self._postgres
 
-    def _copy_postgres(self) -> PostgresServer:
-        if self._folder is None and not self._has_checkpoint:
+    def _fresh_postgres_copy(self) -> PostgresServer:
+        if self._postgres_copy is not None:
+            self._postgres_copy.revert()
+            return self._postgres_copy
+        if self._folder is None:
             self.prepare_for_copies()
         folder = self._folder / "postgres" if self._folder else self._session.folder / "postgres-copy"
-        return PostgresServer(folder, self._page_path, self._session.postgres)
+        self._postgres_copy = PostgresServer(folder, self._page_path, self._session.postgres)
+        return self._postgres_copy
 
     def switch_to_postgres_copy(self) -> None:
-        """Run all further schedules on copies of PostgreSQL, in which they may change the schema."""
+        """Run all further schedules on a copy of PostgreSQL, in which they may change the schema."""
         self._copies_postgres = True
         self._close_postgres()
 
@@ -105,12 +104,13 @@ class Stores:
         """Write PostgreSQL's buffers to its files."""
         if self._session.postgres is not None:
             self._session.postgres.admin().query("CHECKPOINT")
-            self._has_checkpoint = True
 
     def close(self) -> None:
         """Leave the starting data in the servers, as far as that is possible."""
         with suppress(UnsupportedError):  # it has been reported
             self.reset()
         self._close_postgres()
+        if self._postgres_copy is not None:
+            self._postgres_copy.stop()
         if self._session.postgres is not None:
             self._session.postgres.close_sessions()

@@ -9,7 +9,7 @@ from attrs import frozen
 
 from ..search.footprint import ANY
 from .functions import Function, UnknownFunctions
-from .snapshot import FIRST_USER_OID
+from .snapshot import FIRST_USER_OID, RELATIONS
 from .wire import Backend
 
 _FUNCTIONS = f"""
@@ -55,6 +55,9 @@ SELECT tgrelid::regclass,
 FROM pg_trigger JOIN pg_class c ON c.oid = tgconstrrelid
   OR c.oid = tgrelid AND tgfoid::regproc::text !~ '^"RI_FKey_check_'
 WHERE tgdeferrable"""
+_SCHEMA_VIEWS = """
+SELECT oid FROM pg_class WHERE relnamespace = to_regnamespace('information_schema')
+OR relnamespace = 'pg_catalog'::regnamespace AND relname IN ('pg_tables', 'pg_indexes', 'pg_views', 'pg_roles')"""
 _CATALOGS = """
 SELECT relname FROM pg_class WHERE relnamespace = 'pg_catalog'::regnamespace AND relkind = 'r'
 AND has_table_privilege(oid, 'SELECT')"""
@@ -80,6 +83,10 @@ _SETTING = re.compile(r"(?i)set_config|(^|;|\b(BEGIN|THEN|ELSE|LOOP)|')\s*SET\s"
 class Catalog:
     """The facts about the schema of one database."""
 
+    relations: dict[int, tuple[str, str]]
+    """The name and ``relkind`` of each relation of the user's that is not temporary."""
+    schema_views: frozenset[int]
+    """The system views that show only the schema, and nothing of other sessions."""
     unknown_functions: UnknownFunctions
     unknown_reads: frozenset[int]
     """The relations that run unknown code whenever they are used, through a view's query or a policy."""
@@ -117,6 +124,8 @@ class Catalog:
             locked[table].add(other)
         sources = [f"{body};{settings}" for *_, body, settings in rows] + [text for *_, text in code]
         return cls(
+            {int(oid): (name, kind) for oid, name, kind in session.query(RELATIONS)},
+            frozenset(int(oid) for [oid] in session.query(_SCHEMA_VIEWS)),
             unknown,
             frozenset(relations["read"]),
             frozenset(relations["write"]),

@@ -125,13 +125,11 @@ class PostgresLink(Link):
         self._backend = store.acquire(startup)
         self._is_connected = True
         self._locks = LockTracker(store, database, self._backend.pid)
-        if start := store.databases.get(database):
-            self._is_reusable = not start.catalog.has_lasting_state
-        elif not store.has_changed_schema:
+        if database not in store.databases and not store.has_changed_schema:
             raise UnsupportedError(f"an actor connected to the template database {database}.")
-        self._may_have_timeouts = (
-            b"_timeout" in startup or store.has_changed_schema or bool(start and start.catalog.has_timeouts)
-        )
+        catalog = store.catalogs.get(database)
+        self._may_have_timeouts = b"_timeout" in startup or catalog is None or catalog.has_timeouts
+        self._is_reusable = catalog is not None and not catalog.has_lasting_state
         self._backend.query(f"SET seed = {self._key / (1 << 30)}")
 
     def _adopt(self) -> None:

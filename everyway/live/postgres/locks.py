@@ -25,8 +25,6 @@ class LockTracker:
 
     def __init__(self, store: PostgresStore, database: str, pid: int) -> None:
         self._store, self._database, self._pid = store, database, pid
-        self._start = store.databases.get(database)
-        """None if an actor has created the database."""
         self._may_have_changed_schema = False
         self.held: set[Access] = set()
         self._advisory: set[tuple[str, str]] = set()
@@ -38,9 +36,8 @@ class LockTracker:
 
     def may_run_unknown_code(self, sql: str) -> bool:
         """Return whether a statement may call something that is not known to be harmless."""
-        if self._start is None or self._store.has_changed_schema:
-            return True
-        return self._start.catalog.is_all_unknown or self._start.catalog.unknown_functions.occur_in(sql)
+        catalog = self._store.catalogs.get(self._database)
+        return catalog is None or catalog.is_all_unknown or catalog.unknown_functions.occur_in(sql)
 
     def after_statement(self) -> set[Access]:
         """Return the footprint of the latest statement, which is all that its transaction has locked so far."""
@@ -62,24 +59,22 @@ class LockTracker:
         return footprint
 
     def _note_relation(self, oid: int, lock: str) -> None:
-        mode = _MODES.get(lock, Mode.EXCLUSIVE)
-        if self._start is None or (relation := self._start.snapshot.relations.get(oid)) is None:
-            if oid >= FIRST_USER_OID or mode is not Mode.READ:
+        catalog, mode = self._store.catalogs.get(self._database), _MODES.get(lock, Mode.EXCLUSIVE)
+        if catalog is None or oid not in catalog.relations:
+            if catalog is None or oid >= FIRST_USER_OID or mode is not Mode.READ:
                 self.note_unknown()
-            elif oid >= _FIRST_SYSTEM_VIEW_OID:  # such as pg_locks, which shows other sessions
-                self.held.add(ALL_TABLES)
-        elif relation.kind in "rpSvmf":
-            catalog, may_write = self._start.catalog, lock not in ("AccessShareLock", "RowShareLock")
-            if (
-                relation.kind == "f"
-                or oid in catalog.unknown_reads
-                or (may_write and oid in catalog.unknown_writes)
-            ):
-                self.note_unknown()
+            elif oid >= _FIRST_SYSTEM_VIEW_OID and oid not in catalog.schema_views:
+                self.held.add(ALL_TABLES)  # such as pg_locks, which shows other sessions
+            return
+        name, kind = catalog.relations[oid]
+        may_write = lock not in ("AccessShareLock", "RowShareLock")
+        if kind == "f" or oid in catalog.unknown_reads or (may_write and oid in catalog.unknown_writes):
+            self.note_unknown()
+        if kind in "rpSvm":
             if may_write:
                 self._store.written[self._database].add(oid)
-            ignores_transactions = relation.kind == "S" and mode is not Mode.READ
-            self.held.add(Access("postgres", relation.name, Mode.EXCLUSIVE if ignores_transactions else mode))
+            ignores_transactions = kind == "S" and mode is not Mode.READ
+            self.held.add(Access("postgres", name, Mode.EXCLUSIVE if ignores_transactions else mode))
 
     def after_error(self) -> set[Access]:
         """Return the footprint of a statement that failed. An error drops the locks before they can be read."""
@@ -98,22 +93,22 @@ class LockTracker:
 
     def after_transaction(self) -> set[Access]:
         """Return the footprint of a commit or rollback, and forget the transaction."""
-        footprint = {READ_ADVISORY}
+        footprint, catalog = {READ_ADVISORY}, self._store.catalogs.get(self._database)
         for access in self.held:
             footprint.add(access._replace(mode=Mode.RELEASE if access.mode is Mode.READ else Mode.COMMIT))
             if access == ALL_TABLES:
                 footprint.add(ALL_TABLES)
             elif access.mode is Mode.EXCLUSIVE:  # LOCK TABLE blocks even the end of a reader's wait
                 footprint.add(access)
-            if access.mode is not Mode.READ and self._start is not None:
-                for table in self._start.catalog.locked_at_commit.get(access.name, ()):
+            if access.mode is not Mode.READ and catalog is not None:
+                for table in catalog.locked_at_commit.get(access.name, ()):
                     footprint |= (
                         self.after_error() if table == ANY else {Access("postgres", table, Mode.WRITE)}
                     )
         self.held = set()
         if self._may_have_changed_schema:
             self._may_have_changed_schema = False
-            self._store.compare_schema(self._database)
+            self._store.update_catalog(self._database)
         if self._advisory:
             footprint |= self.after_statement()
             self.held = set()

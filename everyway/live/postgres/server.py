@@ -45,26 +45,42 @@ class PostgresServer:
     """
 
     def __init__(self, folder: Path, page: Path, original: PostgresServer | None = None) -> None:
-        programs, identity = find_programs(), server_identity()
         self.folder, self.socket_path = folder, folder / SOCKET_NAME
+        self._page, self._original = page, original
         self._sessions: dict[str, Backend] = {}
+        self._start()
+
+    def _start(self, used_data: Path | None = None) -> None:
+        programs, identity, folder = find_programs(), server_identity(), self.folder
         folder.mkdir(mode=0o700)
         if identity:
-            for path in (folder, page):
+            for path in (folder, self._page):
                 os.chown(path, identity["user"], identity["group"])
-        if original is None:
+        if self._original is None:
             options = "--username=postgres --auth=trust --encoding=UTF8 --no-locale --no-sync --wal-segsize=1"
             command = [str(programs / "initdb"), "--pgdata=data", *options.split()]
         else:
-            command = ["cp", "-a", str(original.folder / "data"), "data"]
+            if used_data is not None:
+                _remove_changed_files(used_data.rename(folder / "data"), self._original.folder / "data")
+            command = ["cp", "-au", str(self._original.folder / "data"), "."]
         _run(command, folder, identity)
         (folder / "data" / "postmaster.pid").unlink(missing_ok=True)
         settings = [f"--{name}={value}" for name, value in _SETTINGS.items()]
         command = [str(programs / "postgres"), "-D", "data", "-k", str(folder), *settings]
-        shared = map_page(page)
+        shared = map_page(self._page)
         attached = shared.attached
-        self._process = ServerProcess(command, folder, page, "QUIT", identity)
+        self._process = ServerProcess(command, folder, self._page, "QUIT", identity)
         self._process.wait_for(self.admin, shared, attached)
+
+    def revert(self) -> None:
+        """Restart a copy with the data of its original. Only the files that differ are copied again."""
+        used_data = self.folder.with_name(f"{self.folder.name}-data")
+        (self.folder / "data").rename(used_data)
+        try:
+            self.stop()
+            self._start(used_data)
+        finally:
+            shutil.rmtree(used_data, ignore_errors=True)
 
     def admin(self, database: str = DEFAULT_DATABASE) -> Backend:
         """Return the scheduler's own session with a database."""
@@ -82,6 +98,20 @@ class PostgresServer:
         self.close_sessions()
         self._process.stop()
         shutil.rmtree(self.folder, ignore_errors=True)  # the server's user may only empty it
+
+
+def _remove_changed_files(copy: Path, original: Path) -> None:
+    with os.scandir(original) as entries:
+        versions = {one.name: (one.stat().st_size, one.stat().st_mtime_ns) for one in entries}
+    with os.scandir(copy) as entries:
+        for one in entries:
+            if not one.is_dir(follow_symlinks=False):
+                if (one.stat().st_size, one.stat().st_mtime_ns) != versions.get(one.name):
+                    os.unlink(one)
+            elif one.name in versions:
+                _remove_changed_files(Path(one), original / one.name)
+            else:
+                shutil.rmtree(one)
 
 
 def _run(command: list[str], folder: Path, identity: dict[str, Any]) -> None:

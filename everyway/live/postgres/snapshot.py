@@ -10,7 +10,7 @@ from ..errors import UnsupportedError
 from .wire import Backend, error_text, message, simple_query
 
 FIRST_USER_OID = 16384
-_RELATIONS = f"""
+RELATIONS = f"""
 SELECT c.oid, c.oid::regclass, c.relkind FROM pg_class c
 WHERE c.oid >= {FIRST_USER_OID} AND c.relpersistence <> 't' ORDER BY 1"""
 _SEARCH_PATH = """
@@ -41,7 +41,7 @@ class Snapshot:
     def take(cls, admin: Backend) -> Snapshot:
         """Read the snapshot of the database that a session is connected to."""
         relations = {}
-        for oid, name, kind in admin.query(_RELATIONS):
+        for oid, name, kind in admin.query(RELATIONS):
             content = b""
             if kind == "r":
                 answers = admin.exchange(simple_query(f"COPY {name} TO STDOUT"))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from ..errors import NeedsCopyError
-from .catalog import schema_digest
+from .catalog import Catalog, schema_digest
 from .server import PostgresServer
 from .starting_data import Database
 from .wire import SYNC, Backend, error_text, message
@@ -14,6 +14,8 @@ _LOCKS = """
 SELECT locktype, relation, mode, (classid, objid, objsubid, granted)::text FROM pg_lock_status()
 WHERE pid = $1 AND locktype IN ('relation', 'advisory', 'object', 'page', 'tuple')"""
 _BLOCKERS = "SELECT unnest(pg_blocking_pids($1) || pg_safe_snapshot_blocking_pids($1))"
+_BLOCKING_LOCKS = "SELECT FROM pg_locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock'"
+"""The server would make us wait for them before it shows the definitions that belong to their tables."""
 _WRITE_COUNTS = """
 SELECT o, (pg_relation_filenode(o), pg_stat_get_tuples_inserted(o), pg_stat_get_tuples_updated(o),
            pg_stat_get_tuples_deleted(o))::text FROM unnest($1::oid[]) o"""
@@ -38,8 +40,9 @@ class PostgresStore:
         """For each database, the relations that steps have written."""
         self.unknown_writes: set[str] = set()
         """The databases in which a step may have written anything."""
+        self.catalogs = {name: one.catalog for name, one in databases.items()}
+        """The committed schema of each database, as far as it is known."""
         self.has_changed_schema = False
-        """Whether a transaction has left the schema changed, so that the catalogs of the starting data are outdated."""
         self._possible_ddl: set[str] = set()
         self._idle: defaultdict[bytes, list[Backend]] = defaultdict(list)
         self._syntax: dict[str, bool] = {}
@@ -105,15 +108,23 @@ class PostgresStore:
             raise NeedsCopyError
         self._possible_ddl.add(database)
 
-    def compare_schema(self, database: str) -> None:
-        """Update ``has_changed_schema`` after such a transaction."""
-        self.has_changed_schema = self.has_changed_schema or self._differs(database)
+    def update_catalog(self, database: str) -> None:
+        """Read a database's schema again, if such a transaction has changed it."""
+        admin, known = self.server.admin(database), self.catalogs.get(database)
+        digest = schema_digest(admin)
+        if known is None or known.digest != digest:
+            self.has_changed_schema = True
+            self.catalogs.pop(database, None)
+            if not admin.query(_BLOCKING_LOCKS):
+                self.catalogs[database] = Catalog.read(admin, digest)
 
     def _differs(self, name: str) -> bool:
         if (start := self.databases.get(name)) is None:
             return True
-        is_refreshed = any(start.snapshot.relations[oid].kind == "m" for oid in self.written[name])
-        return is_refreshed or schema_digest(self.server.admin(name)) != start.catalog.digest
+        views = {oid for oid, one in start.snapshot.relations.items() if one.kind == "m"}
+        return (
+            bool(views & self.written[name]) or schema_digest(self.server.admin(name)) != start.catalog.digest
+        )
 
     # Between schedules.
 
@@ -126,6 +137,7 @@ class PostgresStore:
             return False
         self._possible_ddl.clear()
         self.unknown_writes.clear()
+        self.catalogs = {name: one.catalog for name, one in self.databases.items()}
         self.has_changed_schema = False
         self._restore_written()
         return True
@@ -133,7 +145,8 @@ class PostgresStore:
     def _restore_written(self) -> None:
         while self.written:
             name, oids = self.written.popitem()
-            self.databases[name].snapshot.restore(self.server.admin(name), oids)
+            snapshot = self.databases[name].snapshot
+            snapshot.restore(self.server.admin(name), oids & snapshot.relations.keys())
 
     def _find_writes(self, name: str) -> list[int]:
         """Return all sequences, and the tables that were written since the last call, with or without a commit."""
@@ -154,11 +167,8 @@ class PostgresStore:
         return {int(oid): counts for oid, counts in rows}
 
     def close(self) -> None:
-        """End all sessions, and remove the server if it is a copy."""
+        """End all sessions."""
         while self._idle:
             for backend in self._idle.popitem()[1]:
                 backend.close()
-        if self.is_copy:
-            self.server.stop()
-        else:
-            self.server.close_sessions()
+        self.server.close_sessions()
