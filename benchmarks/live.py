@@ -1,11 +1,17 @@
 """The speed and the memory of everyway.live: pytest -s benchmarks/live.py"""
 
 import os
+import statistics
 import time
+from contextlib import suppress
+from functools import partial
 
 import psutil
+import psycopg
 import redis
 from sqlalchemy import create_engine, orm
+
+from everyway.live.stores import Stores
 
 
 class Base(orm.DeclarativeBase):
@@ -54,3 +60,69 @@ def test_memory_over_ten_thousand_schedules(live):
     began = time.monotonic()
     live.explore(dict.fromkeys("abc", write), on=1, max_schedules=10_500, within="10min", on_progress=measure)
     print(f"\nMB by schedules: {megabytes}, in {time.monotonic() - began:.0f} s")
+
+
+def _execute(*statements):
+    with psycopg.connect(autocommit=True) as db:
+        for statement in statements:
+            with suppress(psycopg.errors.DivisionByZero):
+                db.execute(statement)
+
+
+def test_deferrable_foreign_keys(live):
+    """Print the schedules of two actors on unrelated tables, with plain foreign keys and with Django's."""
+    for clause in ("", "DEFERRABLE INITIALLY DEFERRED"):
+        actors = {}
+        for name in "ab":
+            _execute(
+                f"DROP TABLE IF EXISTS child_{name}, parent_{name}",
+                f"CREATE TABLE parent_{name} (id int PRIMARY KEY); INSERT INTO parent_{name} VALUES (1)",
+                f"CREATE TABLE child_{name} (parent int REFERENCES parent_{name} {clause})",
+            )
+            work = [f"SELECT count(*) FROM child_{name}", f"INSERT INTO child_{name} VALUES (1)"] * 2
+            actors[name] = partial(_execute, *work)
+        print(f"\nforeign keys {clause or 'plain'}: {live.explore(actors, on=1).schedules} schedules")
+
+
+def test_scripts_on_different_keys(live):
+    """Print the schedules of two actors that poll a key of their own, with a command and with a Lua script."""
+    client = redis.from_url(os.environ["REDIS_URL"])
+    script = client.register_script("return redis.call('LLEN', KEYS[1])")
+    script(["loads the script"])
+
+    def poll(read, key):
+        for _ in range(5):
+            read(key)
+            time.sleep(1)
+
+    for kind, read in (("commands", client.llen), ("scripts", lambda key: script([key]))):
+        report = live.explore({key: partial(poll, read, key) for key in "ab"}, on=1)
+        print(f"\n{kind}: {report.schedules} schedules")
+
+
+def test_reset_beside_a_million_rows(live, monkeypatch):
+    """Print the median time of a reset after a write to a small table, without and with an SQL error."""
+    _execute(
+        "CREATE TABLE large AS SELECT id FROM generate_series(1, 1000000) id; ALTER TABLE large ADD PRIMARY KEY (id)",
+        "CREATE TABLE small (id int REFERENCES large)",
+    )
+    seconds, reset = [], Stores.reset
+
+    def timed_reset(stores):
+        began = time.monotonic()
+        reset(stores)
+        seconds.append(time.monotonic() - began)
+
+    monkeypatch.setattr(Stores, "reset", timed_reset)
+    for query in ("SELECT 1", "SELECT 1 / 0"):
+        seconds.clear()
+        live.explore(dict.fromkeys("ab", partial(_execute, "INSERT INTO small VALUES (1)", query)), on=1)
+        print(f"\n{query}: {1000 * statistics.median(seconds):.0f} ms, over {len(seconds)} resets")
+
+
+def test_changes_of_the_schema(live):
+    """Print the time for a schedule after which the server is restarted."""
+    _execute("SELECT 1")
+    migrate = partial(_execute, "SELECT pg_advisory_lock(1)", "CREATE TABLE IF NOT EXISTS job (id int)")
+    report = live.explore(dict.fromkeys("abc", migrate), on=1, max_schedules=20)
+    print(f"\n{report.seconds / report.schedules:.2f} s a schedule")

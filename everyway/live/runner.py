@@ -106,15 +106,8 @@ class Runner:
             )
 
         forks = self._cache.forks
-        try:
-            result = self._execute(
-                copy(policy), fork, give_up, is_recording=is_recording, merges_steps=merges_steps
-            )
-        except NeedsCopyError:
+        while (result := self._execute(copy(policy), fork, give_up, is_recording, merges_steps)) is None:
             self.stores.switch_to_postgres_copy()
-            result = self._execute(
-                policy, fork, give_up, is_recording=is_recording, merges_steps=merges_steps
-            )
         self._files.verify()
         result.work = len(result.steps) + STEPS_PER_FORK * (self._cache.forks - forks)
         result.has_effects, result.used_cache = self._cache.saw_effects, self._cache.was_used
@@ -125,19 +118,21 @@ class Runner:
         policy: Policy,
         fork: Callable[[Actor], CachedProcess],
         give_up: float,
-        *,
         is_recording: bool,
         merges_steps: bool,
-    ) -> Result:
+    ) -> Result | None:
+        """Run a schedule and reset the servers. Returns None if it must be run again on a copy of PostgreSQL."""
         execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
         execution.merges_steps = merges_steps
         try:
             result = Scheduler(execution, is_recording=is_recording).run(policy)
-        except BaseException:
+        except BaseException as error:
             execution.is_broken = True
             execution.close()
             with suppress(UnsupportedError):  # the first error is the one to report
                 self.stores.reset()
+            if isinstance(error, NeedsCopyError):
+                return None
             raise
         execution.close()
         self.stores.reset()

@@ -117,3 +117,17 @@ def test_saq(live):
 
     asyncio.run(connect().enqueue("task", key="job"))
     live.verify({"work": work, "sweep": sweep}, check, on=1)
+
+
+def test_dbos(live):
+    """Pull request 603: replicas that start on a new database at the same time collide in its migrations."""
+    from dbos import DBOS
+
+    url = live.database_url
+
+    def start():
+        DBOS(config={"name": "app", "system_database_url": url})
+        DBOS.launch()
+        DBOS.destroy()
+
+    live.verify({"a": start, "b": start}, on=1, within="5min")

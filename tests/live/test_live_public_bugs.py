@@ -20,6 +20,7 @@ import pytest
         ("arq==0.24.0 redis==4.6.0", "assert 'not_found' != 'not_found'"),
         ("arq==0.26.1 redis==4.6.0", "Holds for every order"),
         ("saq==0.12.4 croniter==1.4.1 python-dateutil==2.9.0.post0 six==1.17.0", "assert 'aborted' =="),
+        ("dbos==2.11.0 websockets==15.0.1", "duplicate key value violates unique constraint"),
         ("aiocache==0.12.3", "KeyError: 'lock-lock'"),
     ],
 )
