@@ -29,12 +29,12 @@ from everyway.proofs.timing.condition import format_cell
 from everyway.proofs.timing.inequality import Cell
 from everyway.proofs.timing.parameters import parameters_of
 from everyway.proofs.timing.region import Region, region
+from everyway.reports.timing_json import timing_as_json
 from everyway.support.naming import counted
 
 UNKNOWN = 3
 _MAX_PRINTED_INEQUALITIES = 4
 """In an incomplete result, cells with more inequalities than this are counted instead of printed."""
-SCHEMA = "everyway-timing/1"
 
 
 @command(
@@ -97,7 +97,9 @@ def timing(
     found = region(system, prop, unknown, limits=limits, max_decisions=max_decisions, max_seconds=max_seconds)
     sides = list(borders(system, prop, found, limits=limits)) if found.is_complete else []
     if output.json:
-        print_json(_as_json(found, sides, prop.name, str(system), system.bounds), ascii_only=output.ascii)
+        print_json(
+            timing_as_json(found, sides, prop.name, str(system), system.bounds), ascii_only=output.ascii
+        )
     else:
         _print(found, sides, prop.name, system, ascii_only=output.ascii)
     return 0 if found.is_complete and all(one.is_confirmed for one in sides) else UNKNOWN
@@ -181,32 +183,3 @@ def _print(found: Region, sides: list[Sides], name: str, system: Any, *, ascii_o
         lead="checked",
         column=10,
     )
-
-
-def _as_json(found: Region, sides: list[Sides], name: str, subject: str, bounds: str) -> dict[str, Any]:
-    return {
-        "schema": SCHEMA,
-        "subject": subject,
-        "bounds": bounds,
-        "property": name,
-        "unknown_times": [
-            *(["dmin", "dmax"] if found.parameters.has_delay else []),
-            *found.parameters.waits,
-        ],
-        "given": str(found.parameters.given),
-        "is_complete": found.is_complete,
-        "stopped": found.stopped or None,
-        "holds": [format_cell(found, cell) for cell in found.kept],
-        "violated": [format_cell(found, cell) for cell in found.broken],
-        "border": [
-            {
-                "violated_at": str(one.broken_at),
-                "holds_at": str(one.kept_at),
-                "is_confirmed": one.is_confirmed,
-            }
-            for one in sides
-        ],
-        "decisions": found.decisions,
-        "zones": found.zones,
-        "seconds": round(found.seconds, 3),
-    }

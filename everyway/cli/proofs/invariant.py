@@ -16,9 +16,10 @@ from everyway.proofs.houdini.invariant import Dropped, Invariant, Stage
 from everyway.proofs.houdini.search import find_invariant
 from everyway.proofs.houdini.template import Template
 from everyway.proofs.induction.prover import Outcome, prove
-from everyway.proofs.language import Conjunct, Theory, format_formula
+from everyway.proofs.language import Theory, format_formula
 from everyway.proofs.reports.wording import title
 from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.invariant_json import invariant_as_json
 from everyway.support.naming import counted
 
 from .induction import show_progress
@@ -27,7 +28,6 @@ from .options import ProofOptions
 if TYPE_CHECKING:
     from rich.console import Console
 
-SCHEMA = "everyway-invariant/1"
 _MARKS = {Outcome.PROVED: "✓", Outcome.REFUTED: "✗", Outcome.UNKNOWN: "?"}
 _ASCII_MARKS = {Outcome.PROVED: "+", Outcome.REFUTED: "x", Outcome.UNKNOWN: "?"}
 _STYLES = {Outcome.PROVED: "green", Outcome.REFUTED: "bold red", Outcome.UNKNOWN: "yellow"}
@@ -45,7 +45,7 @@ def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
     out = console()
     ascii_only = options.ascii or not supports_unicode(out)
     if options.json:
-        print_json(as_json(name, theory, found, outcome), ascii_only=ascii_only)
+        print_json(invariant_as_json(name, theory, found, outcome), ascii_only=ascii_only)
     else:
         _Printer(out, ascii_only).print(theory, found, seen, verbose=options.verbose)
     return exit_code_of(outcome)
@@ -170,39 +170,3 @@ def _reason(dropped: Dropped, seen: list[ExploredStructures]) -> str:
         case Stage.UNKNOWN:
             return f"undecided by z3 ({dropped.why})" + (f", after{action}" if action else "")
     return "made false by" + (action or " a step")
-
-
-def as_json(name: str, theory: type[Theory], found: Invariant, outcome: Outcome) -> dict[str, Any]:
-    """Return the result of the inference as JSON values."""
-
-    def values(conjunct: Conjunct) -> dict[str, Any]:
-        return {"name": conjunct.name, "formula": format_formula(conjunct.formula)}
-
-    stages = Counter(one.stage for one in found.dropped)
-    return {
-        "schema": SCHEMA,
-        "theorem": name,
-        "variant": theory.variant or None,
-        "outcome": outcome.value,
-        "exit_code": exit_code_of(outcome),
-        "goals": {goal: result.value for goal, result in found.goals.items()},
-        "kept": [values(one) for one in found.kept],
-        "needed": [values(one) for one in found.needed],
-        "dropped": {stage.value: stages[stage] for stage in Stage},
-        "dropped_candidates": [
-            {
-                **values(one.conjunct),
-                "stage": one.stage.value,
-                "action": one.action.name if one.action else None,
-                "why": one.why or None,
-            }
-            for one in found.dropped
-            if not one.conjunct.name.startswith("clause-")
-        ],
-        "trivial": found.trivial,
-        "silent": list(found.silent),
-        "candidates": found.candidates,
-        "structures": found.structures,
-        "queries": found.queries,
-        "seconds": round(found.seconds, 3),
-    }
