@@ -32,7 +32,7 @@ SOLO_SECONDS = 2.0
 PROGRESS_SECONDS = 0.1
 MAX_DIVERGENCES = 50
 """After a divergence the verdict cannot be "holds", but the search for a bug continues up to this many."""
-MIN_TICKING_SCHEDULES = 50
+TICKING_SCHEDULES = 50
 """These and a tenth of the search's number are run again with a ticking clock, if it has that many."""
 SHRINK_SECONDS, REPLAY_SECONDS = 3.0, 60.0
 REPLAY_ATTEMPTS = 3
@@ -165,8 +165,8 @@ class Exploration:
                 self._search_with_ticks(poll)
 
     def _search_with_ticks(self, poll: Callable[[], None]) -> None:
-        search = Search(ticks=True)
-        for _ in range(MIN_TICKING_SCHEDULES + self._tally.schedules // 10):
+        search, schedules = Search(ticks=True), self._tally.schedules
+        for _ in range(min(schedules, TICKING_SCHEDULES + schedules // 10)):
             if (ticket := search.next()) is None:
                 return
             result = self._runner.run_branch(ticket.branch, self._give_up)

@@ -138,7 +138,18 @@ def application(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     "kind",
-    ["autospec", "caplog", "capsys", "buffer", "iterator", "helper", "object", "hidden mock", "sqlite", "shared"],
+    [
+        "autospec",
+        "caplog",
+        "capsys",
+        "buffer",
+        "iterator",
+        "helper",
+        "object",
+        "hidden mock",
+        "sqlite",
+        "shared",
+    ],
 )
 def test_memory_that_the_check_reads_beside_a_server_is_refused(live, caplog, capsys, application, kind):
     send, buffer, numbers = mock.create_autospec(append), io.StringIO(), itertools.count()

@@ -67,7 +67,7 @@ class FileLedger:
 
     def __init__(self, folder: Path, ignored: Collection[str], own_folder: Path) -> None:
         self._log = folder / LOG_NAME
-        self._ignored = [os.path.abspath(one) for one in (*ignored, own_folder)]
+        self._ignored = [os.path.abspath(one) for one in (*ignored, str(own_folder))]
         self._offset = 0
         self._observations: dict[tuple[str, Aspect, int | None], Observation] = {}
         self._log.touch()
@@ -88,11 +88,12 @@ class FileLedger:
         with self._log.open("rb") as file:
             file.seek(self._offset)
             lines = file.read().split(b"\n")[:-1]
+            latest = os.fstat(file.fileno()).st_ctime_ns  # a later version is from another machine's clock
         for line in lines:
             self._offset += len(line) + 1
             self._add(Observation(*json.loads(line)))
         for path, aspect, version, reader in self._observations.values():
-            if (version or 0) >= self._began or version != _version(path, aspect):
+            if self._began <= (version or 0) <= latest or version != _version(path, aspect):
                 raise UnsupportedError(
                     f"{reader} {path}, which changes during the search. Files and SQLite are not restored, so a "
                     f"schedule would see what earlier ones have left. Keep this state in PostgreSQL, Redis or a "

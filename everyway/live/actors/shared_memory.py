@@ -39,9 +39,8 @@ MAX_OBJECTS_IN_A_LIBRARY_VALUE = 300
 """A larger one is taken for an application or a client."""
 _CONTAINERS = (dict, list, tuple, set, frozenset, deque)
 _HARMLESS = (logging.Logger, logging.LoggerAdapter, random.Random, type(os.environ))
-_DRIVERS = frozenset(
-    {"psycopg", "psycopg2", "asyncpg", "pg8000", "redis", "valkey", "socket", "ssl", "asyncio", "http"}
-)
+_DRIVERS = frozenset({"psycopg", "psycopg2", "asyncpg", "pg8000", "redis", "valkey"})
+_NETWORKING = frozenset({"socket", "ssl", "asyncio", "http", "urllib3", "httpcore"})
 _READS_CALLS = ("assert_", "call", "await", "mock_calls", "method_calls")
 _IMPLICIT_METHODS = ("__call__", "__len__", "__iter__", "__getitem__", "__contains__", "__bool__")
 
@@ -276,7 +275,8 @@ def _native_state(value: Any) -> Any:
 
 def _parts_in_memory(value: Any) -> list[Any] | None:
     """Return the mutable objects that a value consists of; None if it is, or may be, a client."""
-    parts, pending = {}, [value]
+    parts: dict[int, Any] = {}
+    pending = [value]
     while pending:
         kind = type(one := pending.pop())
         if id(one) in parts or issubclass(kind, _HARMLESS) or is_immutable(one):
@@ -306,7 +306,7 @@ def _may_connect(value: Any) -> bool:
 def _is_client_class(kind: type) -> bool:
     owner = owner_of_class(kind)
     package = str(kind.__module__).partition(".")[0]
-    return package in _DRIVERS or (owner is Owner.LIBRARY and _imports_driver(package))
+    return package in _DRIVERS | _NETWORKING or (owner is Owner.LIBRARY and _imports_driver(package))
 
 
 @functools.cache

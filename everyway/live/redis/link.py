@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from contextlib import nullcontext
+from contextlib import ExitStack
 from functools import cached_property
 from typing import Any
 
@@ -133,8 +133,9 @@ class RedisLink(Link):
         if name == "EXEC":
             self._queued = None
         # A script may use keys that it does not declare, so the server is asked what it did.
-        is_script = any(map(RUNS_SCRIPT.fullmatch, names))
-        with monitoring(store.server.socket_path) if is_script else nullcontext([]) as observed:
+        with ExitStack() as stack:
+            is_script = any(map(RUNS_SCRIPT.fullmatch, names))
+            observed = stack.enter_context(monitoring(store.server.socket_path)) if is_script else []
             reply = self._call(command)
         footprint = frozenset(access for one in (*commands, *observed) for access in self._footprint(one))
         for one, full in zip(names, commands, strict=True):
