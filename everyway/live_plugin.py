@@ -1,7 +1,7 @@
 """The pytest plugin of ``everyway.live``: the fixture ``live``, and the verdicts and files in pytest's report.
 
 It imports nothing and changes nothing unless a selected test uses the fixture, or ``everyway_live`` is configured.
-Every project in the same environment loads it, so its hooks must also work with pytest 7 and pluggy 1.0.
+Every project in the same environment loads it, so its hooks must also work with pytest 6 (no stash) and pluggy 1.0.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 VERDICT_PROPERTY = "everyway_live_verdict"
 """The name under which a verdict travels with a test's report."""
 PROGRESS_AFTER_SECONDS = 2.0
-_SESSION: pytest.StashKey[Session] = pytest.StashKey()
-_UNAVAILABLE: pytest.StashKey[str] = pytest.StashKey()
-_LIVE: pytest.StashKey[Live] = pytest.StashKey()
+_sessions: dict[pytest.Config, Session] = {}
+_platform_errors: dict[pytest.Item, str] = {}
+_fixtures: dict[pytest.Item, Live] = {}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -36,12 +36,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def _session(config: pytest.Config) -> Session:
-    if _SESSION not in config.stash:
+    if config not in _sessions:
         from .live.session import Session
 
-        config.stash[_SESSION] = Session()
-        config.add_cleanup(config.stash[_SESSION].close)
-    return config.stash[_SESSION]
+        _sessions[config] = Session()
+        config.add_cleanup(lambda: _sessions.pop(config).close())
+    return _sessions[config]
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -105,8 +105,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
         try:
             servers = _session(session.config)
         except UsageError as error:  # without the guard, none of their fixtures may run
-            for test in tests:
-                test.stash[_UNAVAILABLE] = str(error)
+            _platform_errors.update(dict.fromkeys(tests, str(error)))
             return
         session.config.pluginmanager.register(GuardPlugin(servers, tests))
         session.config.pluginmanager.register(StartDatePlugin(servers, session.items, tests))
@@ -114,8 +113,8 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Fail before the first fixture if the test needs servers that this machine cannot provide."""
-    if _UNAVAILABLE in item.stash:
-        pytest.fail(item.stash[_UNAVAILABLE], pytrace=False)
+    if item in _platform_errors:
+        pytest.fail(_platform_errors[item], pytrace=False)
 
 
 @pytest.fixture
@@ -130,7 +129,7 @@ def live(request: pytest.FixtureRequest) -> Iterator[Live]:
     except UsageError as error:
         pytest.fail(str(error), pytrace=False)
     with Live.for_test(session) as fixture:
-        request.node.stash[_LIVE] = fixture
+        _fixtures[request.node] = fixture
         fixture.on_progress = lambda progress: _show_progress(request.config, progress)
         yield fixture
 
@@ -156,7 +155,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     """Attach the verdicts to a test's report, and save a counterexample beside its diagram."""
     outcome = yield
     report = outcome.get_result()
-    if (session := item.config.stash.get(_SESSION, None)) is None:
+    if (session := _sessions.get(item.config)) is None:
         return
     error, session.start_error = session.start_error, None
     if isinstance(error, KeyboardInterrupt):
@@ -167,7 +166,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     _report_refusal(session, report)
     if call.when == "teardown":
         session.log.update()
-    elif call.when == "call" and _LIVE in item.stash:
+        _fixtures.pop(item, None)
+    elif call.when == "call" and item in _fixtures:
         _attach_results(item, report)
 
 
@@ -191,8 +191,7 @@ def _report_refusal(session: Session, report: pytest.TestReport) -> None:
 
 
 def _attach_results(item: pytest.Item, report: pytest.TestReport) -> None:
-    results = item.stash[_LIVE].reports
-    del item.stash[_LIVE]
+    results = _fixtures[item].reports
     if report.passed:
         report.user_properties += [(VERDICT_PROPERTY, str(one)) for one in results if one.failure is None]
     diagram = dict(report.user_properties).get(DIAGRAM_PROPERTY)
@@ -212,8 +211,9 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
     """State what the passing tests have explored."""
     verdicts = [
         (report.nodeid, value)
-        for report in terminalreporter.getreports("passed")
-        for name, value in report.user_properties
+        for category in ("passed", "")  # the latter has the setups and teardowns
+        for report in terminalreporter.getreports(category)
+        for name, value in getattr(report, "user_properties", ())
         if name == VERDICT_PROPERTY
     ]
     if verdicts and terminalreporter.verbosity >= 0:

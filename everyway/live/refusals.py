@@ -29,10 +29,14 @@ def explain_refusal(page: Page, who: str) -> str:
             f"DATABASE_URL, PGHOST and REDIS_URL, and replace other services with live.service(). If the "
             f"application reads the variables on import, set everyway_live in pytest's configuration."
         )
+    attempt = (
+        f"start {what} with the URL of a server that everyway.live did not start"
+        if page.refusal == Refusal.URL
+        else f"use {_SERVERS[page.refusal]} at {what}, which everyway.live did not start"
+    )
     paragraphs = [
-        f"{who} tried to use {_SERVERS[page.refusal]} at {what}, which everyway.live did not start. It was "
-        f"stopped before it sent anything. If the application reads DATABASE_URL, REDIS_URL or PGHOST on import, "
-        f"add this line to pytest's configuration, which sets them first:",
+        f"{who} tried to {attempt}. It was stopped before it sent anything. If the application reads DATABASE_URL, "
+        f"REDIS_URL or PGHOST on import, add this line to pytest's configuration, which sets them first:",
         "    everyway_live = postgres redis",
         "The application must prefer these variables to its .env and settings files. In Django's DATABASES, leave "
         "HOST and PORT empty.",

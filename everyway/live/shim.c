@@ -60,7 +60,7 @@
 
 enum role { NONE, SERVER, TEST, ACTOR, HELPER };
 enum guard { OFF, SOCKETS, SOCKETS_AND_PROGRAMS };
-enum refusal { ALLOWED, ADDRESS, PROGRAM, POSTGRES, REDIS, ENCRYPTED };
+enum refusal { ALLOWED, ADDRESS, PROGRAM, URL, POSTGRES, REDIS, ENCRYPTED };
 
 static volatile struct page {
   int64_t now;          /* nanoseconds since 1970; 0 selects the real time */
@@ -665,6 +665,24 @@ static int launch_as_given(struct launch how, char *const *variables) {
 
 static int starts_with(const char *text, const char *start) { return !strncmp(text, start, strlen(start)); }
 
+static int is_foreign_url(const char *text) {
+  if (!strstr(text, "postgres://") && !strstr(text, "postgresql://") && !strstr(text, "redis://") && !strstr(text, "rediss://"))
+    return 0;
+  for (int route = 0; route < page->route_count; route++)
+    if (strstr(text, (char *)page->routes[route].address)) return 0;
+  return !memmem(text, strlen(text), (char *)page->folder, strlen((char *)page->folder) - 1);
+}
+
+/* The test may run programs that cannot be guarded, such as docker, unless it points them to another server. */
+static int names_foreign_server(char *const *arguments, char *const *variables) {
+  for (; arguments && *arguments; arguments++)
+    if (is_foreign_url(*arguments)) return 1;
+  for (; variables && *variables; variables++)
+    if ((starts_with(*variables, "DATABASE_URL=") || starts_with(*variables, "REDIS_URL=")) && is_foreign_url(*variables))
+      return 1;
+  return 0;
+}
+
 static int launch(struct launch how, char *const *given) {
   if (role != ACTOR && role != HELPER && (role != TEST || page->guard != SOCKETS_AND_PROGRAMS))
     return launch_as_given(how, given);
@@ -673,8 +691,9 @@ static int launch(struct launch how, char *const *given) {
   const char *path = how.searches ? search_path(how.name, found) : how.name, *others = "";
   if (!is_hookable(path, 4)) {
     /* ctypes.util.find_library() runs ldconfig, which only lists files. */
-    if (role != ACTOR || !strcmp(path, "/sbin/ldconfig")) return launch_as_given(how, given);
-    return refuse(PROGRAM, path), how.pid ? EACCES : -1;
+    if (role == ACTOR ? !strcmp(path, "/sbin/ldconfig") : !names_foreign_server(how.arguments, given))
+      return launch_as_given(how, given);
+    return refuse(role == ACTOR ? PROGRAM : URL, path), how.pid ? EACCES : -1;
   }
   size_t count = 0, kept = 0;
   while (given && given[count]) count++;

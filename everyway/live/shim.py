@@ -47,9 +47,11 @@ class Refusal(IntEnum):
 
     ADDRESS = 1
     PROGRAM = 2
-    POSTGRES = 3
-    REDIS = 4
-    ENCRYPTED = 5
+    URL = 3
+    """A program that cannot be guarded was given the URL of another server."""
+    POSTGRES = 4
+    REDIS = 5
+    ENCRYPTED = 6
 
 
 class _Route(ctypes.Structure):

@@ -100,7 +100,14 @@ def test_a_static_program_is_refused_before_it_runs(live, tmp_path):
     for actor in [[program], [script], *(lambda start=start: start([program]) for start in STARTS.values())]:
         with pytest.raises(UnsupportedError, match=r"a tried to start .* It was not started"):
             live.verify({"a": actor}, on=1)
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        url = f"postgres://127.0.0.1:{other.getsockname()[1]}/shop"
+        for arguments, variables in (([f"--url={url}"], None), ([], {"DATABASE_URL": url})):
+            with pytest.raises(PermissionError):
+                subprocess.run([program, *arguments], env=variables, check=False)
+            assert "everyway_live = postgres redis" in live._session.take_refusal()[0]
     assert not (tmp_path / "ran").exists()
+    subprocess.run([program, live.redis_url], check=True)  # the test itself may run it on the private servers
 
 
 def test_the_kernel_refuses_a_connection_that_bypasses_the_hook(live):

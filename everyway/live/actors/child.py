@@ -15,12 +15,10 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, NoReturn
 
-from everyway.language import UsageError
-
 from .. import routes
 from ..postgres.libraries import find_open_pools, restart_pool
 from ..scenario import CHECK, Scenario
-from ..shim import LIBRARY_PATH, Callback, Page, Role, attach, load_shim, map_page, preload_environment
+from ..shim import Callback, Page, Role, attach, load_shim, map_page
 from . import checker, messages, source_lines
 from .endings import describe_error, run_to_end
 from .files import FileObserver
@@ -32,7 +30,7 @@ _EFFECTS = frozenset(
     | {"os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.link", "os.symlink", "os.truncate"}
 )
 """The audit events after which the actor's requests alone no longer describe what it did."""
-_THREAD_STARTS = ("_thread.start_new_thread", "_thread.start_joinable_thread")
+_CONCURRENCY = ("os.fork", "_thread.start_new_thread", "_thread.start_joinable_thread")
 MAX_OUTPUT_CHARACTERS = 2000
 is_actor = False
 """Whether this process is an actor."""
@@ -94,8 +92,6 @@ class Child:
         attach(launch.page, Role.ACTOR, launch.seed)
         shim.everyway_virtualize_pid()
         random.seed(launch.seed)
-        os.environ.update(preload_environment(LIBRARY_PATH, launch.page), EVERYWAY_LIVE_SEED=str(launch.seed))
-        os.environ.setdefault("PYTHONHASHSEED", "0")
         for descriptor, route, inode in self._adopted:
             shim.everyway_connect_to_proxy(descriptor, route, inode)
         if self._foreign:
@@ -147,10 +143,8 @@ class Child:
                 self._page.has_effects = True
         elif event in _EFFECTS:
             self._page.has_effects = True
-        elif event == "ctypes.dlsym":  # a library that was loaded by its bare name has no hooks yet
-            load_shim().everyway_patch()
-        elif event in _THREAD_STARTS:
-            # On one core and without preemption on wake-up, threads nearly always take turns in the same order.
+        elif event in _CONCURRENCY:
+            # On one core and without preemption on wake-up, threads and forks nearly always run in the same order.
             with suppress(OSError):
                 os.sched_setaffinity(0, [ctypes.CDLL(None).sched_getcpu()])
                 os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
@@ -197,10 +191,6 @@ class Child:
 
     def _run_command(self, command: Sequence[str | os.PathLike[str]]) -> str:
         done = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False)
-        if self._page.attached < 2:
-            raise UsageError(
-                f"{command[0]} is linked statically, so its clock and connections cannot be controlled."
-            )
         if done.returncode:
             raise CommandFailedError(
                 f"exit code {done.returncode}\n{done.stderr[-MAX_OUTPUT_CHARACTERS:]}".strip()
