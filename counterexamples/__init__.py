@@ -2,9 +2,10 @@
 
 ``replay.py`` runs a schedule under the reference semantics and builds a trace (``trace.py``, ``recording.py``).
 ``evidence.py`` finds the values that the property compared (``comparison.py``, ``invocation.py``, ``scope.py``),
-``blame.py`` and ``explanation.py`` find the cause of the violation; ``story.py`` and ``narration.py`` write the text.
+``causes/`` and ``explanation.py`` find the cause of the violation; ``labels.py``, ``story.py`` and ``narration.py``
+write the text.
 
-``layout.py`` positions the elements of a space-time diagram, and ``folding.py`` collapses parts of long runs.
+``layout.py`` positions the elements of a space-time diagram, and ``folding.py`` collapses unrelated steps.
 ``svg.py`` and ``terminal.py`` draw the diagram, ``render.py`` saves it, and ``page/`` is the interactive HTML page.
 ``stategraph.py`` and ``digraph.py`` draw graphs with Graphviz.
 """

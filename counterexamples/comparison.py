@@ -46,6 +46,8 @@ class Operand:
     """Returns its value in another state; None for a constant."""
     items: str = ""
     """For a sum or a similar function: the items of its argument."""
+    whole: Operand | None = None
+    """For a slice: the sequence that it is taken from."""
 
     def __str__(self) -> str:
         return f"{self.source} = {truncate(self.value)}" + (f" ({self.items})" if self.items else "")
@@ -281,6 +283,8 @@ def _operands(expression: ast.expr, scope: Scope) -> Iterator[Operand]:
     match expression:
         case ast.BinOp(left=left, right=right):
             parts = [left, right]
+        case ast.Subscript(value=whole, slice=ast.Slice()):
+            operand = evolve(operand, whole=next(_operands(whole, scope), None))
         case ast.Call(func=func, args=[argument]) if scope.evaluate(func) in _REDUCERS:
             items = sorted(map(format_value, scope.evaluate(argument)))
             more = [f"{len(items) - MAX_ITEMS} more"] if len(items) > MAX_ITEMS else []

@@ -12,7 +12,8 @@ _STYLE = """
 body { font: 15px/1.5 system-ui, sans-serif; color: var(--ink); background: var(--background); margin: 2rem auto;
   padding: 0 1rem; overflow-wrap: anywhere }
 .soft { color: var(--soft) } .bad { color: var(--fault) }
-summary { cursor: pointer } .picture { overflow-x: auto } img { margin: .6rem 0 }
+summary { cursor: pointer } .picture { overflow-x: auto }
+img { margin: .6rem 0; max-width: max(100%, 44rem); height: auto }
 """
 
 

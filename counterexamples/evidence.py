@@ -15,9 +15,11 @@ from everyway.invariants.state_constraint import stated_premise
 from everyway.invariants.temporal import held_predicate
 from everyway.language.world import World
 
+from .causes.dataflow import locations_read
 from .comparison import Comparison, Condition, Operand, compare
 from .expressions import format_value, truncate
 from .invocation import Query, invoke
+from .parts import Location
 from .scope import UnknownValue
 from .trace import Cause, TraceStep
 
@@ -40,6 +42,8 @@ class Evidence:
     """Sentences about the premise, the terms of sums, and the rows read from databases."""
     writes: tuple[Cause, ...] = ()
     """The step that last changed each compared value."""
+    read: frozenset[Location] = frozenset()
+    """The fields and variables that the predicate read."""
 
 
 def find_evidence(
@@ -79,8 +83,10 @@ def find_evidence(
         )
         later = states[position:]
     queries = tuple(_describe_queries(predicate, arguments))
+    calls = [(predicate, arguments), *((premise, where) for premise, where, _ in premises)]
+    read = frozenset(location for call in calls for location in locations_read(*call))
     if violation.reason:
-        return Evidence(notes=queries)
+        return Evidence(notes=queries, read=read)
     comparison = compare(predicate, arguments, later)
     headline, others = _split(comparison.conditions)
     operands = list({one.source: one for part in comparison.conditions for one in part.operands}.values())
@@ -92,11 +98,11 @@ def find_evidence(
             when = "" if at == len(steps) else f" after step {at}" if at else " at the start"
             notes.append(f"Premise{when}: {_join([one.text for one in premise.conditions])}.")
     found = []
-    for operand in operands[:MAX_OPERANDS]:
+    for operand in (one.whole or one for one in operands[:MAX_OPERANDS]):
         if write := _last_write(operand, states[: position + 1], steps):
             found.append(evolve(write, is_lasting=loop is not None and _lasts(operand, states[position:])))
     again = (_last_rewrite(one, steps[:position]) for one in found)
-    return Evidence(headline, (*notes, *queries), (*found, *filter(None, again)))
+    return Evidence(headline, (*notes, *queries), (*found, *filter(None, again)), read)
 
 
 def _split(conditions: Sequence[Condition]) -> tuple[str, str]:

@@ -15,6 +15,7 @@ MAX_CAUSES = 6
 """The maximum number of blamed steps that are listed; the last ones are kept."""
 HEADINGS = {
     "what broke it": "caused by",
+    "last writes": "last written by",
     "the mistake": "variant's bug",
     "the variant": "variant",
     "what it took": "needs",
@@ -68,8 +69,7 @@ class Explanation:
 
     def facts(self, trace: Trace) -> Iterator[tuple[str, list[str]]]:
         """Yield the name and the lines of each section of the explanation."""
-        if trace.blame:
-            yield "what broke it", describe_causes(trace)
+        yield from cause_sections(trace)
         if self.mistake:
             yield "the mistake" if self.is_wrong else "the variant", [self.mistake]
         if self.needs:
@@ -82,18 +82,48 @@ class Explanation:
             yield "last way out", ["not computed" if self.ways_out is None else none]
 
 
-def describe_causes(trace: Trace) -> list[str]:
-    """Return a line for each blamed step, e.g. "step 4: new = 0"."""
-    return [
-        f"step {number}: {text}" if number else f"at the start: {text}"
-        for number, text in blamed_steps(trace)
-    ]
+def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
+    """Yield the sections of ``Explanation.facts`` that need only the run, with lines such as "step 4: new = 0"."""
+    for name, steps in zip(("what broke it", "last writes"), causes_and_writes(trace), strict=True):
+        if steps:
+            yield (
+                name,
+                [f"{f'step {number}' if number else 'at the start'}: {text}" for number, text in steps],
+            )
+
+
+def causes_and_writes(trace: Trace) -> tuple[list[tuple[int, str]], list[tuple[int, str]]]:
+    """Return the steps that caused a violation, and the others that last wrote its values, each with its text.
+
+    The causes are the faults, the races and the steps that an observer recorded. Without a race, the change that
+    completes the violation is one too. In a run that has none of these, they are the but-for causes in ``blame``.
+    """
+    causes = {one.step: one.text for one in trace.root_causes}
+    certain = {cause.step for cause in trace.blame if cause.is_noted}
+    last, has_race = len(trace.steps), not all(one.is_fault for one in trace.root_causes)
+    if trace.loop is None and trace.blamed_edits(last):
+        certain |= set() if has_race else {last}
+    elif not causes:
+        certain |= {cause.step for cause in trace.blame if not cause.is_compared or cause.step == last}
+    writes = []
+    for number, text in blamed_steps(trace):
+        if number in certain and number not in causes:
+            edits = trace.blamed_edits(number)
+            causes[number] = f"{trace.steps[number - 1].description} ({', '.join(edits)})" if edits else text
+        elif number not in causes:
+            writes.append((number, text))
+    return sorted(causes.items()), writes
 
 
 def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
     """Yield the number of each blamed step, with the values that it wrote or else its description. 0 is the start."""
     steps = sorted({cause.step for cause in trace.blame})
     for number in steps[-MAX_CAUSES:]:
-        wrote = [describe_write(cause) for cause in trace.blame if cause.step == number and cause.value]
+        found = [cause for cause in trace.blame if cause.step == number and cause.value]
+        if (
+            number and trace.steps[number - 1].edits
+        ):  # a field says more than an expression that it is part of
+            found = [cause for cause in found if "(" not in cause.field] or found
+        wrote = [describe_write(cause) for cause in found]
         story = trace.steps[number - 1].description if number else ""
         yield number, enumerated(wrote) if wrote else story

@@ -8,6 +8,8 @@ from collections.abc import Mapping, MappingView
 from enum import Enum
 from typing import Any
 
+import attrs
+
 from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.world import World
@@ -32,7 +34,11 @@ def format_value(value: Any) -> str:
     if isinstance(value, (set, frozenset)):
         return f"{{{', '.join(map(format_value, sorted(value, key=order_key)))}}}"
     if isinstance(value, (list, MappingView)) or type(value) is tuple:
-        return f"({', '.join(map(format_value, value))})"  # type: ignore[arg-type]
+        items = list(map(format_value, value))  # type: ignore[arg-type]
+        return f"({', '.join(items)}{',' * (len(items) == 1)})"
+    if attrs.has(type(value)) and type(value).__str__ is object.__str__:
+        names = (field.name for field in attrs.fields(type(value)))
+        return f"({', '.join(f'{name}={format_value(getattr(value, name))}' for name in names)})"
     if value is ...:
         return "..."
     return value.__name__ if isinstance(value, type) else shown(value) or "''"

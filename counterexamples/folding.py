@@ -1,47 +1,88 @@
-"""Folding: collapses the steps of a long run that are not relevant to its violation."""
+"""Folding: collapses the steps of a run that are not relevant to its violation."""
 
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from .trace import Trace
+from everyway.support.naming import counted, enumerated
+
+from .parts import Location
+from .trace import Kind, Trace, TraceStep
 
 MAX_ROWS = 60
 """Longer runs are folded."""
 _MAX_KEPT_STEPS = 30
 """Maximum number of unfolded steps. With the folds between them they need at most ``MAX_ROWS`` rows."""
 _MIN_FOLD_STEPS = 3
-"""Fewer steps than this are not worth folding."""
+"""In a long run, fewer steps than this are not worth folding."""
+_REPAIRS = (Kind.RESTART, Kind.HEAL)
+
+
+def unrelated_steps(trace: Trace, read: Collection[Location], *, is_stuck: bool) -> frozenset[int]:
+    """Return the steps that a violation does not depend on: ignored deliveries, and those outside its causal past.
+
+    Args:
+        trace: the run, with its blamed steps and root causes.
+        read: the locations that the promise read.
+        is_stuck: whether the violation is that something never happens. Then any step may have prevented it.
+    """
+
+    def matters(step: TraceStep) -> bool:
+        is_read = any(one.where != step.node or (one.where, one.field) in read for one in step.changes)
+        return is_read or is_stuck or step.is_fault or bool(step.writes) or step.kind in _REPAIRS
+
+    blamed = {len(trace.steps), *trace.repeated, *trace.blamed}
+    active = [step.number for step in trace.steps if not step.is_ignored]
+    past = causal_past(trace.steps, [*blamed, *(one for one in active if matters(trace.steps[one - 1]))])
+    return frozenset(range(1, len(trace.steps) + 1)) - blamed - set(past).intersection(active)
 
 
 def folds(trace: Trace) -> tuple[range, ...]:
     """Return the ranges of step numbers that are collapsed into one row each.
 
-    The blamed steps stay visible, as do the last faults and the nearest predecessors of blamed steps in the
-    happened-before order.
+    These are the consecutive unrelated steps. Of a long run, only the blamed steps stay visible, with the last faults
+    and the nearest predecessors of blamed steps in the happened-before order.
     """
     steps = trace.steps
     if len(steps) <= MAX_ROWS:
-        return ()
-    blamed = {cause.step for cause in trace.blame if cause.step} or {len(steps)}
+        return _ranges(sorted(trace.unrelated), 2)
+    blamed = set(trace.blamed) - {0} or {len(steps)}
     kept = {1, len(steps), *blamed, *trace.repeated[:1], *trace.repeated[-1:]}
     faults = [step.number for step in steps if step.is_fault][-_MAX_KEPT_STEPS // 3 :]
-    for number in itertools.chain(faults, _before(trace, sorted(blamed, reverse=True))):
+    for number in itertools.chain(faults, causal_past(steps, sorted(blamed, reverse=True))):
         if len(kept) >= _MAX_KEPT_STEPS:
             break
-        kept.add(number)
-    groups = (list(same) for _, same in itertools.groupby(range(1, len(steps) + 1), kept.__contains__))
-    found = (range(one[0], one[-1] + 1) for one in groups if one[0] not in kept)
-    return tuple(one for one in found if len(one) >= _MIN_FOLD_STEPS)
+        kept |= {number} - trace.unrelated
+    return _ranges([step.number for step in steps if step.number not in kept], _MIN_FOLD_STEPS)
 
 
-def _before(trace: Trace, numbers: list[int]) -> Iterator[int]:
-    """Yield the happened-before predecessors of some steps, in breadth-first order."""
-    seen = set(numbers)
-    for number in numbers:  # the list is also the queue
-        for cause in trace.steps[number - 1].causes:
-            if cause and cause not in seen:
-                seen.add(cause)
-                numbers.append(cause)
-                yield cause
+def describe_fold(trace: Trace, fold: range) -> str:
+    """Return the text of a fold's row, e.g. "2 steps: S1 ignores vote"."""
+    steps = [trace.steps[number - 1] for number in fold]
+    if not trace.unrelated.issuperset(fold):
+        return counted(len(fold), "step")
+    ignored: dict[str, dict[str, None]] = {}
+    for message in (trace.messages[step.message or 0] for step in steps if step.is_ignored):
+        ignored.setdefault(message.to, {})[message.label.partition(" ")[0]] = None
+    parts = [f"{node} ignores {enumerated(list(names))}" for node, names in ignored.items()]
+    if all(step.is_ignored for step in steps):
+        return f"{counted(len(fold), 'step')}: {'; '.join(parts)}"
+    return "; ".join([counted(len(fold), "unrelated step"), *parts])
+
+
+def causal_past(steps: Sequence[TraceStep], numbers: Iterable[int]) -> Iterator[int]:
+    """Yield some steps, and then those that happened before them, in breadth-first order."""
+    queue = list(dict.fromkeys(filter(None, numbers)))
+    seen = set(queue)
+    for number in queue:  # the list grows
+        yield number
+        queue += [cause for cause in steps[number - 1].causes if cause and cause not in seen]
+        seen.update(steps[number - 1].causes)
+
+
+def _ranges(numbers: Sequence[int], min_length: int) -> tuple[range, ...]:
+    """Return the runs of at least ``min_length`` consecutive numbers in a sorted list."""
+    groups = itertools.groupby(enumerate(numbers), lambda pair: pair[1] - pair[0])
+    runs = ([number for _, number in group] for _, group in groups)
+    return tuple(range(run[0], run[-1] + 1) for run in runs if len(run) >= min_length)

@@ -11,17 +11,18 @@ JavaScript, because the reader of the run page can choose other runs.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Literal
 
 from attrs import evolve, field, frozen
 
 from everyway.support.duration import fitting_unit, format_time
-from everyway.support.naming import enumerated, shown
+from everyway.support.naming import enumerated
 
-from .explanation import describe_causes
+from .explanation import HEADINGS, cause_sections
 from .folding import folds
+from .labels import describe_change
 from .metrics import common_prefix, shorten, text_width, wrapped
 from .parts import parts_of
 from .story import calm
@@ -43,18 +44,16 @@ SPECIFICATION_WIDTH = 190.0
 """The width of the column of the specification's states."""
 CHANGES_WIDTH = 470.0
 """The width of the column of changed fields, in systems without nodes."""
-MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 170.0, 160.0
-MAX_WRITES_WIDTH = 220.0
-WRITES_HEADING = "shared variables"
+MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 170.0, 250.0
+MAX_WRITES_WIDTH = 300.0
+WRITES_HEADING, EDITS_HEADING = "shared variables", "what changed"
 MIN_COLUMN_GAP = 104.0
 MIN_WIDTH = 560.0
 """The minimum width of a picture, which leaves room for its headings."""
 LINE_HEIGHT = 14.0
 """The height of a line of small text."""
-_MAX_ROW_LINES = 3
-"""The number of text lines that fit into a row of the usual height."""
-_MAX_CODE_LINES = 6
-"""The maximum number of lines that describe a step of production code."""
+_MAX_ROW_LINES = 6
+"""The maximum number of lines that describe a step, or the initial state."""
 _MAX_UNDELIVERED = 6
 """The maximum number of undelivered messages that are listed; the rest are counted."""
 
@@ -155,7 +154,7 @@ class Layout:
     sources: tuple[tuple[str, ...], ...] = ()
     """The source line of each step of production code, in lines."""
     writes: tuple[tuple[str, ...], ...] = ()
-    """The shared variables that each step wrote, in lines."""
+    """The fields that each step changed and the shared variables that it wrote, in lines."""
     notes: tuple[str, ...] = ()
     """The causes and the trace's notes, in lines."""
     rows: tuple[int, ...] = field(init=False)
@@ -171,6 +170,7 @@ class Layout:
     def _edges(self) -> tuple[float, ...]:
         """The distance from the top to the upper edge of each row, from the start's to the one after the last."""
         heights = [ROW_HEIGHT]
+        is_spacious = any(self.sources) or any(step.edits for step in self.trace.steps)
         for step in self.shown():
             at = 0 if isinstance(step, range) else step.number
             lines = 0
@@ -181,7 +181,7 @@ class Layout:
                     *self.changes[at : at + 1],
                 )
                 lines = max(map(len, texts))
-            heights.append(max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if any(self.sources) else 2)))
+            heights.append(max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if is_spacious else 2)))
         first = 0.0 if self.has_start else -ROW_HEIGHT
         return tuple(itertools.accumulate([*heights, ROW_HEIGHT], initial=first))
 
@@ -247,7 +247,7 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
     columns, right = _columns(trace, nodes, marks, found)
     width = right + (0 if nodes else CHANGES_WIDTH) + (SPECIFICATION_WIDTH + PAD if trace.shadow else 0) + PAD
     writes = tuple(
-        tuple(line for one in step.writes for line in wrapped(one, STORY_SIZE, MAX_WRITES_WIDTH, bold=True))
+        tuple(line for one in (*step.edits, *step.writes) if nodes for line in write_lines(one))
         for step in trace.steps
     )
     width = max(width + _writes_width(writes), MIN_WIDTH)
@@ -260,14 +260,7 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
         found,
         tuple(_segments(trace, marks)),
         tuple(_partition_sides(trace, nodes)),
-        tuple(
-            _lines(
-                step.description,
-                STORY_WIDTH - 46,
-                _MAX_ROW_LINES if step.mark is None else _MAX_CODE_LINES,
-            )
-            for step in trace.steps
-        ),
+        tuple(_lines(step.description, STORY_WIDTH - 46) for step in trace.steps),
         tuple(_times(trace)),
         () if nodes else tuple(_changes(trace)),
         tuple(wrapped(trace.title, 19, width - 2 * PAD - 30, bold=True)),
@@ -289,9 +282,21 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
 
 
 def _describe_causes(trace: Trace) -> Iterator[str]:
-    """Yield a sentence with the steps that wrote the wrong values, if these are known."""
-    if any(cause.field for cause in trace.blame):
-        yield f"Caused by {'; '.join(describe_causes(trace)).removeprefix('at ')}."
+    """Yield sentences with the causes and the last writes of the wrong values, unless the rings say as much."""
+    if any(cause.field for cause in trace.blame) or any(step.edits for step in trace.steps):
+        for name, lines in cause_sections(trace):
+            for text in lines if name == "what broke it" else ["; ".join(lines)]:
+                yield f"{HEADINGS[name].capitalize()} {text.removeprefix('at ')}."
+
+
+def write_lines(text: str) -> list[str]:
+    """Return a change or a write as the lines of its column."""
+    return wrapped(text, STORY_SIZE, MAX_WRITES_WIDTH, bold=True)
+
+
+def writes_heading(traces: Iterable[Trace]) -> str:
+    """Return the heading of the column to the right of the nodes."""
+    return EDITS_HEADING if any(step.edits for trace in traces for step in trace.steps) else WRITES_HEADING
 
 
 def _writes_width(writes: Sequence[Sequence[str]]) -> float:
@@ -340,7 +345,7 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
 def _marks(trace: Trace) -> list[Mark]:
     """Return a mark for each step of a node, and for initial states that are blamed or are all there is to show."""
     blamed = trace.rings - trace.variable_rings
-    chips = {step.node for step in trace.steps if step.chip or step.crashed}
+    chips = {step.node for step in trace.steps if step.label or step.chip or step.crashed}
     marks = []
     word = dict(trace.initial)
     for lifeline in trace.lifelines:
@@ -480,11 +485,17 @@ def _times(trace: Trace) -> Iterator[str]:
 
 
 def _changes(trace: Trace) -> Iterator[tuple[str, ...]]:
-    start = ", ".join(f"{name} {value}".strip() for name, value in parts_of(trace.states[0]))
+    parts = sorted(parts_of(trace.states[0]), key=lambda part: part[0] not in trace.read)
+    start = ", ".join(f"{name} {value}".strip() for name, value in parts)
     yield _lines(start, CHANGES_WIDTH - 10)
     for step in trace.steps:
-        words = (f"{change.field} {shown(change.before)} → {shown(change.after)}" for change in step.changes)
-        yield _lines(", ".join(words) or "nothing changes", CHANGES_WIDTH - 10)
+        words = step.edits or [describe_change(one.field, one.before, one.after) for one in step.changes]
+        lines = wrapped(", ".join(words) or "nothing changes", STORY_SIZE, CHANGES_WIDTH - 10, bold=True)
+        if len(lines) > 1:  # one change in each line
+            lines = [
+                line for one in words for line in wrapped(one, STORY_SIZE, CHANGES_WIDTH - 10, bold=True)
+            ]
+        yield tuple(lines)
 
 
 def _lines(words: str, width: float, count: int = _MAX_ROW_LINES) -> tuple[str, ...]:

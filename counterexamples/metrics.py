@@ -25,6 +25,7 @@ _BOLD_WIDTHS = (
 _SYMBOL_WIDTHS = {"…": 1000, "→": 1000, "·": 278, "’": 222, "\N{NO-BREAK SPACE}": 278}
 _DEFAULT_WIDTH = 600
 _EAST_ASIAN_WIDTH = 1000
+MAX_WORD_LINES = 3
 
 
 def text_width(text: str, size: float, *, bold: bool = False) -> float:
@@ -80,11 +81,25 @@ def common_prefix(text: str, other: str) -> str:
 
 def wrapped(text: str, size: float, width: float, *, bold: bool = False) -> list[str]:
     """Return the text broken into lines that fit into a width."""
+
+    def fits(line: str) -> bool:
+        return text_width(line, size, bold=bold) <= width
+
     lines: list[str] = [""]
-    for word in printable_lines(text).split():
+    for word in (piece for whole in printable_lines(text).split() for piece in pieces(whole, fits)):
         longer = f"{lines[-1]} {word}".strip()
-        if lines[-1] and text_width(longer, size, bold=bold) > width:
+        if lines[-1] and not fits(longer):
             lines.append(word)
         else:
             lines[-1] = longer
     return [shorten(line, size, width, bold=bold) for line in lines]
+
+
+def pieces(word: str, fits: Callable[[str], bool]) -> list[str]:
+    """Split a word that is too long for a line. The last of ``MAX_WORD_LINES`` pieces may still be too long."""
+    found: list[str] = []
+    while not fits(word) and len(found) < MAX_WORD_LINES - 1:
+        end = max(next(size for size in itertools.count(1) if not fits(word[:size])) - 1, 1)
+        found.append(word[:end])
+        word = word[end:]
+    return [*found, word]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Sequence
 from typing import Any
 
@@ -26,6 +27,15 @@ def headline(prop: Property, is_violation: bool) -> str:
         return "Deadlock"
     name = capitalized(prop.name)
     return f"{name} violated" if is_violation else name
+
+
+def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], comparison: str) -> str:
+    """Return ``Trace.lead``: the start of a headline that would otherwise only list values."""
+    has_values = comparison or any(cause.field for cause in blame)
+    if violation is None or violation.reason or not has_values or prop.kind is PropertyKind.NO_DEADLOCK:
+        return ""
+    is_source = not re.fullmatch(r"[\w '’,:-]+", prop.name)  # a lambda without a name
+    return "The promise is violated" if is_source else f"“{capitalized(prop.name)}” is violated"
 
 
 def subject(system: Any) -> str:

@@ -1,4 +1,4 @@
-"""Splits a state of any type into named components, as text."""
+"""Splits a state of any type into named components."""
 
 from __future__ import annotations
 
@@ -6,18 +6,61 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 import attrs
+from attrs import evolve
 
+from everyway.language.node import Node, is_managed_field
+from everyway.language.shared import State
 from everyway.language.world import World
 from everyway.support.naming import shown
 
+from .expressions import format_value
+
 Parts = tuple[tuple[str, str], ...]
 """The name and the value of each component, as text."""
+Location = tuple[str, str]
+"""A node's id and the name of one of its fields. For a variable, or a field of a plain state, the id is empty."""
+
+
+def values_of(state: Any, only: str | None = None) -> dict[Location, Any]:
+    """Return the value of each location of a state or a node; in a world, optionally ``only`` those of one node."""
+    if isinstance(state, World):
+        if only:
+            return values_of(state[only])
+        cells = {
+            ("", name): value for name, value in zip(state.roster.layout.names, state.cells, strict=True)
+        }
+        return {location: value for node in state for location, value in values_of(node).items()} | cells
+    if isinstance(state, Mapping):
+        return {("", str(key)): value for key, value in state.items()}
+    if attrs.has(type(state)):
+        owner = state.id if isinstance(state, Node) else ""
+        fields = (one.name for one in attrs.fields(type(state)) if not is_managed_field(one))
+        return {(owner, name): getattr(state, name) for name in fields}
+    if isinstance(state, tuple):
+        names = getattr(state, "_fields", range(len(state)))
+        return {("", str(name)): value for name, value in zip(names, state, strict=True)}
+    return {("", ""): state}
+
+
+def with_value(state: Any, location: Location, value: Any) -> Any:
+    """Return a world, a ``Shared`` state or an attrs instance with another value in one location."""
+    owner, name = location
+    if isinstance(state, State):
+        return state.after({list(state).index(name): value})
+    if not isinstance(state, World):
+        return evolve(state, **{attrs.fields_dict(type(state))[name].alias or name: value})
+    if owner:
+        changed = with_value(state[owner], location, value)
+        return evolve(state, states=tuple(changed if node.id == owner else node for node in state))
+    cells = zip(state.roster.layout.names, state.cells, strict=True)
+    return evolve(state, cells=tuple(value if one == name else old for one, old in cells))
 
 
 def variables_of(world: World) -> Parts:
     """Return the shared variables of a world."""
     return tuple(
-        (name, shown(value)) for name, value in zip(world.roster.layout.names, world.cells, strict=True)
+        (name, format_value(value))
+        for name, value in zip(world.roster.layout.names, world.cells, strict=True)
     )
 
 
@@ -27,10 +70,12 @@ def parts_of(state: Any) -> Parts:
         nodes = ((node.id, f"{node}{'' if state.is_up(node) else ' (down)'}") for node in state)
         return (*nodes, *variables_of(state))
     if isinstance(state, Mapping):
-        return tuple((str(key), shown(value)) for key, value in state.items())
+        return tuple((str(key), format_value(value)) for key, value in state.items())
     if attrs.has(type(state)):
-        return tuple((field.name, shown(getattr(state, field.name))) for field in attrs.fields(type(state)))
-    return (("", shown(state)),)
+        return tuple(
+            (field.name, format_value(getattr(state, field.name))) for field in attrs.fields(type(state))
+        )
+    return (("", format_value(state)),)
 
 
 def distinguishing_parts(start: Any, initial: Iterable[Any]) -> Parts:

@@ -14,11 +14,13 @@ from attrs import define, evolve, field, frozen
 from everyway.language.action import Action, Kind
 from everyway.language.message import Call, Envelope
 from everyway.language.node import Server
+from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.world import World
 from everyway.support.naming import spaced
 
 from .abbreviations import Abbreviations, abbreviate
+from .labels import message_label, node_label, with_labels
 from .story import capitalized, told
 from .trace import Change, Fate, Lifeline, Tone, TraceMessage, TraceStep
 
@@ -63,14 +65,16 @@ def record(system: Any, run: Sequence[tuple[Any, Any]]) -> Recording:
         if step.node:
             last[step.node] = number
         before = after
-    words = [*initial.values(), *(step.chip for step in steps if step.chip)]
+    first = {*initial.values(), *map(node_label, run[0][1])} - {""}
+    words = [*initial.values(), *(step.label for step in steps if step.label and step.mark is None)]
+    words += [step.chip for step in steps if step.chip]
     marks: dict[str, Tone] = {step.mark: mark_tone(step.source) for step in steps if step.mark}
     return Recording(
         tuple(Lifeline(name, system.roles[name]) for name in system.roster.names),
         initial,
         tuple(steps),
         log.final_messages(before),
-        _tones(words, set(initial.values()), system.protocol.tones) | marks,
+        _tones(words, first, system.protocol.tones) | marks,
     )
 
 
@@ -95,7 +99,7 @@ class _MessageLog:
     ) -> int:
         number = len(self.messages)
         sent_by = step if copy_of is None else self.messages[copy_of].sent_by
-        label = str(envelope.message)
+        label, short = str(envelope.message), self.shorten(message_label(envelope.message))
         self.messages.append(
             TraceMessage(
                 number,
@@ -106,7 +110,7 @@ class _MessageLog:
                 Fate.IN_FLIGHT,
                 copy_of=copy_of,
                 copied_by=copied_by,
-                short_label="" if self.shorten(label) == label else self.shorten(label),
+                short_label="" if short == label else short,
             )
         )
         self._equal(envelope).append(number)
@@ -206,16 +210,19 @@ def _step(
         note=_note(explained, chip),
         message=message,
         sent=tuple(log.send(envelope, number) for envelope in action.sent),
-        crashed_before_sending=tuple(log.shorten(f"{one.message} to {one.to}") for one in action.unsent),
+        crashed_before_sending=tuple(
+            log.shorten(f"{one.message} to {one.to}") for one in with_labels(action).unsent
+        ),
         crashed=action.crashed or action.kind is Kind.CRASH,
         sides=action.sides,
         link=action.link,
         is_fault=action.is_fault,
         changes=tuple(_changes(before, after)),
         causes=tuple(sorted(causes)),
-        story=told(explained),
-        short_story=log.shorten(diagram_story(explained, mark)),
+        story=told(explained, system),
+        short_story=log.shorten(diagram_story(system, explained, mark)),
         writes=tuple(map(str, action.writes)),
+        short_chip=_short_chip(action, before, after),
         mark=mark and log.shorten(mark),
         source=source,
     )
@@ -235,9 +242,9 @@ def caption(action: Action, before: World, after: World) -> tuple[str | None, st
     return found or (None, "")
 
 
-def diagram_story(action: Action, mark: str | None) -> str:
+def diagram_story(system: Any, action: Action, mark: str | None) -> str:
     """Return a step's description for diagrams. A crash takes the place of its ``mark``, which is added here."""
-    story = told(action, with_writes=False)
+    story = told(action, system, with_writes=False)
     return f"{story} (after writing {mark})" if mark and action.crashed else story
 
 
@@ -265,6 +272,15 @@ def _chip(system: System, action: Action, before: World, after: World) -> str | 
         )
     is_fresh = action.kind is Kind.RESTART or (action.resets_node and not action.crashed)
     return now if is_fresh or now != str(before[action.node]) else None
+
+
+def _short_chip(action: Action, before: World, after: World) -> str | None:
+    """Return ``TraceStep.short_chip``."""
+    if action.node is None or (label := node_label(after[action.node])) == str(after[action.node]):
+        return None
+    if action.kind is Kind.RESTART:
+        return label or "restarted"
+    return "" if label == node_label(before[action.node]) or action.crashed else label
 
 
 def _with_timeout_reason(system: System, action: Action, before: World) -> Action:
@@ -344,7 +360,7 @@ def _record_transition_system(run: Sequence[tuple[Any, Any]]) -> Recording:
                 is_fault=getattr(action, "is_fault", False),
                 changes=changes,
                 causes=(number - 1,) if number > 1 else (),
-                story=capitalized(text),
+                story=told(action) if isinstance(action, Act) else capitalized(text),
             )
         )
     return Recording((), {}, tuple(steps), (), {})

@@ -22,9 +22,12 @@ from everyway.language.time.timing import Timing
 from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError
 
-from .blame import causes, merge_causes
+from .causes.blame import causes, merge_causes
+from .causes.root_causes import root_causes
 from .evidence import Evidence, find_evidence
-from .narration import headline, promise, sentence, subject, summary
+from .folding import unrelated_steps
+from .labels import is_built_in, with_edits
+from .narration import headline, lead, promise, sentence, subject, summary
 from .parts import distinguishing_parts
 from .recording import record
 from .trace import Cause, Trace
@@ -36,6 +39,9 @@ MAX_FORWARD_STATES = 200_000
 """Maximum number of states visited to confirm that the goal of ``recoverable`` is unreachable."""
 MAX_LATER_STATES = 200
 """The number of those states that are used to find the part of the goal that stays false."""
+MAX_UNFOLDED_STEPS = 20
+"""Shorter runs of the library's protocols are shown whole, as in a textbook."""
+_PROGRESS_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
 
 
 class ReplayError(EverywayError):
@@ -90,9 +96,11 @@ def replayed(
     evidence = Evidence()
     if is_violation and violation is not None:
         evidence = find_evidence(prop, violation, states, recording.steps, loop, later)
-        blame = merge_causes(causes(prop, violation, states, recording.steps), evidence.writes)
+        blame = merge_causes(
+            causes(prop, violation, states, recording.steps), evidence.writes, recording.steps
+        )
     story = recording.steps[-1].story if recording.steps else ""
-    return Trace(
+    trace = Trace(
         headline=headline(prop, is_violation),
         subject=subject(fresh),
         summary=summary(fresh, recording, is_shortest, loop, timing),
@@ -121,7 +129,19 @@ def replayed(
         is_violation=is_violation,
         start=distinguishing_parts(states[0], fresh.initial()),
         evidence=evidence.notes,
+        read=frozenset(name for _, name in evidence.read),
+        lead=lead(prop, violation, blame, evidence.headline),
     )
+    if is_violation:
+        is_stuck = prop.kind in _PROGRESS_KINDS
+        roots = root_causes(
+            fresh, states, recording, blame, evidence.read, is_stuck=is_stuck, is_shortest=is_shortest
+        )
+        trace = evolve(trace, root_causes=roots)
+        is_short = is_built_in(type(getattr(fresh, "protocol", fresh))) and len(states) <= MAX_UNFOLDED_STEPS
+        if trace.lifelines and not (is_short or shadow or timing):
+            trace = evolve(trace, unrelated=unrelated_steps(trace, evidence.read, is_stuck=is_stuck))
+    return evolve(trace, steps=with_edits(trace))
 
 
 def _check_timing(system: System, timing: Timing, run: Schedule, times: Sequence[Fraction]) -> None:

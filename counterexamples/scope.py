@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache, partial
 from types import CodeType
 from typing import Any
@@ -36,12 +37,28 @@ class Scope:
 
     def origin(self, expression: ast.expr) -> Origin | None:
         """Return a function that evaluates an expression in another state; None if it does not depend on the state."""
-        code, names = _compile(ast.unparse(expression))
+        code, names = _compile(ast.unparse(self._with_fixed_nodes(expression)))
         values = {name: self.values[name] for name in names if name in self.values}
         origins = {name: origin for name in values if (origin := self._origin_of(name))}
         if not origins:
             return None
         return lambda state: eval(code, values | {name: origin(state) for name, origin in origins.items()})
+
+    def _with_fixed_nodes(self, expression: ast.expr) -> ast.expr:
+        """Replace each ``world[node.leader]`` by the node that it is now, so that other states yield the same node."""
+        if not any(isinstance(one, ast.Subscript) for one in ast.walk(expression)):
+            return expression
+        copy = ast.parse(ast.unparse(expression), mode="eval").body
+        bound = set(stored_names(copy))
+        for one in ast.walk(copy):
+            match one:
+                case ast.Subscript(value=ast.Name(id=name), slice=key) if isinstance(
+                    self.values.get(name), World
+                ):
+                    if not any(isinstance(part, ast.Name) and part.id in bound for part in ast.walk(key)):
+                        with suppress(Exception):  # a condition may guard it
+                            one.slice = ast.Constant(str(self.evaluate(one).id))
+        return copy
 
     def _origin_of(self, name: str) -> Origin | None:
         value = self.values[name]

@@ -7,34 +7,46 @@ from collections.abc import Collection
 from typing import Any
 
 from everyway.language.action import Action, Kind
+from everyway.language.shared import Act
+from everyway.language.system import System
 from everyway.support.naming import enumerated, spaced
 
+from .expressions import format_value
+from .labels import is_built_in, with_labels
 from .trace import Cause
 
 _NO_VERBS = re.compile(
-    r"(an?|all|as|at|by|for|from|in|is|it|no|nobody|not|nothing|of|on|the|they|to|was|with)\b"
+    r"(an?|all|as|at|by|for|from|in|is|it|no|nobody|not|nothing|of|on|the|they|to|was|with"
+    r"|first|second|third|last|next|[a-z]{3,}tion)\b"
 )
 
 
-def told(action: Any, *, with_writes: bool = True) -> str:
+def told(action: Any, system: Any = None, *, with_writes: bool = True) -> str:
     """Return an action as a sentence without its full stop: the node, its trigger, and its reaction.
 
-    For example "P1 receives prepare from C and votes yes". The action of a plain transition system is converted with
-    ``str``. Diagrams pass ``with_writes=False``, because shared variables have their own column.
+    For example "P1 receives prepare from C and votes yes". The handlers of a ``system`` from the library are named in
+    prose, and others by their identifiers. Diagrams pass ``with_writes=False``, because they show writes in a column.
     """
+    if isinstance(action, Act):
+        return action.name + (
+            f"({', '.join(map(format_value, action.arguments))})" if action.arguments else ""
+        )
     if not isinstance(action, Action):
         return capitalized(str(action))
+    action = with_labels(action)
     words = action.describe_event(in_prose=True)
     if action.kind is not Kind.OTHER:
-        words += _verb_phrase(action.label, first=action.kind is Kind.CHOICE)
+        words += _reaction(action, system)
     reason = action.note.removeprefix("timeout: ")
-    because = [reason] if reason and reason not in (action.label, "timeout") and reason not in words else []
-    writes = [", ".join(map(str, action.writes))] if action.writes and with_writes else []
+    is_new = reason not in (action.label, "timeout", "") and reason not in words
+    details = [reason] if is_new else []
+    if action.writes and with_writes:
+        details.append(", ".join(map(str, action.writes)))
     if action.outcome and action.sent and action.label == spaced(action.handler):
         # The handler's alternative steps share one label, so distinguish them by what they send.
-        writes.append(f"sends {enumerated(list(dict.fromkeys(str(one.message) for one in action.sent)))}")
-    if because or writes:
-        words += f" ({'; '.join(because + writes)})"
+        details.append(f"sends {enumerated(list(dict.fromkeys(one.message for one in action.sent)))}")
+    if details:
+        words += f" ({'; '.join(details)})"
     if action.crashed:
         words += (
             f", but crashes before sending {action.unsent_description}" if action.unsent else ", and crashes"
@@ -42,12 +54,23 @@ def told(action: Any, *, with_writes: bool = True) -> str:
     return words
 
 
-def _verb_phrase(label: str, *, first: bool = False) -> str:
-    """Return a step's label as the predicate of a sentence. Handler names usually start with a verb."""
-    phrase = conjugate(label)
+def _reaction(action: Action, system: Any) -> str:
+    """Return a step's label as the predicate of a sentence, or else after a colon."""
+    label, phrase = action.label, conjugate(action.label)
+    is_handler_name = action.handler and label == spaced(action.handler)
+    if is_handler_name and not phrase.startswith(action.handler) and not _is_prose(action, system):
+        return f": {action.handler}"
     if not phrase:
         return ""
-    return f": {label}" if phrase == label else f" {phrase}" if first else f" and {phrase}"
+    return (
+        f": {label}" if phrase == label else f" {phrase}" if action.kind is Kind.CHOICE else f" and {phrase}"
+    )
+
+
+def _is_prose(action: Action, system: Any) -> bool:
+    if not isinstance(system, System) or action.node is None:
+        return False
+    return is_built_in(getattr(system.start[action.node], action.handler, None))
 
 
 def conjugate(phrase: str) -> str:
@@ -106,7 +129,6 @@ def describe_write(cause: Cause) -> str:
         return f"{field} = {value}"
     if value in ("yes", "no"):
         return f"{node}: {field} = {value}"
-    held = re.fullmatch(r"\{([^:]+)\}|\(([^,:]+)\)", value)
-    if held:
-        return f"{node}'s {field} holds {held[1] or held[2]}"
+    if held := re.fullmatch(r"\{([^:]+)\}", value):
+        return f"{node}'s {field} holds {held[1]}"
     return f"{node}'s {field} {'=' if value.isdecimal() else 'is'} {value}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 
 from .canvas import Canvas, escaped
+from .folding import describe_fold
 from .layout import (
     CHIP_HEIGHT,
     CHIP_SIZE,
@@ -17,11 +18,12 @@ from .layout import (
     SPECIFICATION_WIDTH,
     STORY_SIZE,
     STORY_WIDTH,
-    WRITES_HEADING,
     Layout,
     Mark,
     Route,
     lay_out,
+    write_lines,
+    writes_heading,
 )
 from .metrics import text_width, wrapped
 from .theme import THEMES, ThemeName
@@ -120,7 +122,8 @@ class _Painter:
             self._lines(PAD + STORY_WIDTH, layout.y(0), layout.changes[0], theme.soft)
         for step in layout.shown():
             if isinstance(step, range):
-                self._lines(PAD + 34, layout.y(step[0]), (f"{len(step)} steps",), theme.soft)
+                words = wrapped(describe_fold(self.trace, step), STORY_SIZE, STORY_WIDTH - 46)
+                self._lines(PAD + 34, layout.y(step[0]), tuple(words[:3]), theme.soft)
                 continue
             lines, time = layout.story[step.number - 1], layout.times[step.number - 1]
             y, colour = layout.y(step.number), theme.fault if step.is_fault else theme.soft
@@ -138,7 +141,7 @@ class _Painter:
                 below = y + 4.3 + LINE_HEIGHT * (number + (len(lines) - len(source) + 1) / 2)
                 canvas.text(PAD + 34, below, line, SMALL_SIZE, theme.tones["wait"].ink, "start")
             if layout.changes:
-                is_blamed = any(cause.step == step.number for cause in self.trace.blame)
+                is_blamed = step.number in self.trace.blamed
                 ink = theme.fault if is_blamed else theme.ink
                 self._lines(PAD + STORY_WIDTH, y, layout.changes[step.number], ink, bold=True)
 
@@ -148,26 +151,27 @@ class _Painter:
         """Write lines centred vertically on ``y``. A leading node name ``who`` is set in bold."""
         y += 4.3 - (len(lines) - 1) * LINE_HEIGHT / 2
         for number, line in enumerate(lines):
-            lead = who if not number and line.startswith(f"{who} ") else ""
+            lead = who if not number and line.startswith((f"{who} ", f"{who}: ")) else ""
             self.canvas.text(
                 x, y + LINE_HEIGHT * number, line, STORY_SIZE, colour, "start", bold=bold, lead=lead
             )
 
     def _variables(self) -> None:
-        """Paint the writes to shared variables, in a column of their own."""
+        """Paint the changed fields and the writes to shared variables, in a column of their own."""
         canvas, theme, layout = self.canvas, self.theme, self.layout
         if not any(layout.writes):
             return
         x = layout.lanes[1] + PAD + 10
-        canvas.text(x, layout.top - 27, WRITES_HEADING, 13, theme.soft, "start", bold=True)
+        canvas.text(x, layout.top - 27, writes_heading([self.trace]), 13, theme.soft, "start", bold=True)
         canvas.line(x - 14, layout.top + 4, x - 14, layout.end, theme.line, 1)
         for step in layout.shown():
             if isinstance(step, range):
                 continue
-            lines, blamed = layout.writes[step.number - 1], self.trace.blamed_writes(step.number)
+            lines = layout.writes[step.number - 1]
+            blamed = (*self.trace.blamed_edits(step.number), *self.trace.blamed_writes(step.number))
             for number, line in enumerate(lines):
                 y = layout.y(step.number) + 4.3 + LINE_HEIGHT * (number - (len(lines) - 1) / 2)
-                is_blamed = any(line in one for one in blamed)
+                is_blamed = any(line in write_lines(one) for one in blamed)
                 ink, plate = (theme.fault, theme.glow) if is_blamed else (theme.ink, None)
                 canvas.text(x, y, line, STORY_SIZE, ink, "start", bold=is_blamed, plate=plate)
 

@@ -1,7 +1,8 @@
 """Draws a trace as terminal text, from the same layout as the SVG picture.
 
 Each step takes one line, and arrows carry their labels. A wide terminal also shows the step descriptions on the left.
-If the columns would be too narrow, or there are no nodes, the output is a list of steps.
+If steps list the fields that they changed, or the arrows are too short for their labels, the diagram is *compact*: bare
+lifelines and arrows on the left, and all text on the right. Without room for that, or without nodes, it is a list.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 import io
 import itertools
 import unicodedata
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from attrs import define, field, frozen
@@ -20,9 +21,11 @@ from everyway.support.deprecation import accept_old_keywords, alias_attribute, d
 from everyway.support.naming import enumerated
 from everyway.support.printable import printable
 
-from .explanation import HEADINGS, Explanation
+from .explanation import HEADINGS, Explanation, cause_sections
+from .folding import describe_fold
+from .labels import repeats_label
 from .layout import WRITES_HEADING, Mark, Route, lay_out
-from .metrics import cut
+from .metrics import cut, pieces
 from .narration import format_steps
 from .story import calm
 from .trace import Kind, Tone, Trace, TraceStep
@@ -40,6 +43,13 @@ _MIN_STORY_WIDTH = 34
 """The minimum width of the column of step descriptions, in cells."""
 _CODE_MARGIN = 8
 """Room left of the first lifeline in a diagram of production code."""
+_MIN_COMPACT_GAP = 4
+"""The minimum distance between two lifelines of a compact diagram, in cells."""
+_MAX_COMPACT_TRACKS = 3
+"""Further messages on one side of a lifeline share the last track."""
+_MAX_COMPACT_SHARE = 0.4
+"""The largest share of the width that the lifelines of a compact diagram take."""
+_BLAMED_STYLE = "bold reverse red"
 _SOURCE_STYLE = "cyan"
 _STYLES: dict[Tone, str] = {
     "idle": "",
@@ -93,11 +103,13 @@ class Glyphs:
         )
 
     def wrapped(self, words: str, width: int, indent: str = "", hanging: str = "") -> Iterator[str]:
-        """Yield text as ``written`` does, wrapped to ``width`` cells. A word wider than a line is shortened."""
+        """Yield text as ``written`` does, wrapped to ``width`` cells. A word wider than a line is split."""
         line = indent
         is_empty = True
-        for word in filter(None, words.replace("\n", " ").split(" ")):
-            word = self.cut(word, width - max(cell_len(indent), cell_len(hanging)))
+        room = width - max(cell_len(indent), cell_len(hanging))
+        whole = (self.written(one) for one in words.replace("\n", " ").split(" ") if one)
+        for piece in (piece for one in whole for piece in pieces(one, lambda text: cell_len(text) <= room)):
+            word = self.cut(piece, room)
             if not is_empty and cell_len(line) + 1 + cell_len(word) > width:
                 yield line
                 line, is_empty = hanging, True
@@ -242,6 +254,7 @@ class _Painter:
         self.trace, self.glyphs, self.explanation = trace, glyphs, explanation
         self.layout = layout = lay_out(trace)
         self.page = max(width, 20)
+        self.is_compact = False
         times = max((cell_len(glyphs.written(time)) for time in layout.times), default=0)
         self.margin = _MARGIN + (times + 1 if times else 0)
         written = [cell_len(glyphs.written(one)) for step in trace.steps for one in step.writes]
@@ -264,10 +277,47 @@ class _Painter:
             gaps = [gaps[0] - spare, *(gap + spare // (len(gaps) - 2) for gap in gaps[1:-1]), gaps[-1]]
         self.x = dict(zip(layout.columns, itertools.accumulate(gaps), strict=False))
         self.is_diagram = bool(self.x) and all(gap >= MIN_COLUMN_GAP for gap in gaps[1:-1])
+        if self.x and not any(step.mark is not None for step in trace.steps) and self._needs_more_room():
+            self._make_compact()
+
+    def _needs_more_room(self) -> bool:
+        """Return whether the usual diagram would leave out changed fields, or shorten the label of a message."""
+        if any(step.edits for step in self.trace.steps):
+            return True
+        if self.story or not self.is_diagram:
+            return False
+        for route in self.layout.routes:
+            text = self.glyphs.written(route.message.short_label or route.message.label)
+            if text not in self._lanes(route.end)[0].as_text().plain:
+                return True
+        return False
+
+    def _make_compact(self) -> None:
+        """Move the lifelines close together, with room for the names if possible; else prepare for a list."""
+        nodes = list(self.x)
+        tracks = dict.fromkeys(itertools.product(nodes, (-1, 1)), 0)
+        for route in self.layout.routes:
+            key = route.message.sender, route.side
+            tracks[key] = max(tracks[key], min(route.track + 1, _MAX_COMPACT_TRACKS))
+        least = [
+            max(tracks[a, 1] + tracks[b, -1] + 3, _MIN_COMPACT_GAP) for a, b in itertools.pairwise(nodes)
+        ]
+        named = [
+            max(gap, cell_len(self.glyphs.written(node)) + 1) for gap, node in zip(least, nodes, strict=False)
+        ]
+        last = 3 + (tracks[nodes[-1], 1] + 1 if tracks[nodes[-1], 1] else 0)
+        room = (self.page - self.margin) * _MAX_COMPACT_SHARE
+        gaps = named if sum(named) + last <= 0.75 * room else least
+        self.story = self.variables = 0
+        self.x = dict(zip(nodes, itertools.accumulate(gaps, initial=0), strict=True))
+        self.width = sum(gaps) + last
+        self.is_compact, self.is_diagram = True, self.width <= room
 
     def lines(self) -> Iterator[Text]:
         yield from self._header()
-        yield from self._diagram() if self.is_diagram else self._list()
+        yield from (
+            self._compact() if self.is_compact else self._diagram() if self.is_diagram else self._list()
+        )
         if self.layout.undelivered:
             yield Text("\n", end="")
             yield from self._lines_of(" ".join(self.layout.undelivered), "dim", " " * _MARGIN, " " * _MARGIN)
@@ -292,6 +342,9 @@ class _Painter:
     def _footer(self) -> Iterator[Text]:
         """Yield the explanation, with each section's heading on the left."""
         sections = self.explanation.facts(self.trace) if self.explanation is not None else ()
+        is_analysed = self.trace.read or self.trace.root_causes
+        if self.explanation is None and is_analysed:
+            sections = cause_sections(self.trace)
         facts = [(HEADINGS[name], lines) for name, lines in sections]
         if facts:
             yield Text("\n", end="")
@@ -329,7 +382,7 @@ class _Painter:
             return
         blamed = self.trace.blamed_writes(number)
         writes = [
-            (line, "bold reverse red" if one in blamed else "" if number else "dim")
+            (line, _BLAMED_STYLE if one in blamed else "" if number else "dim")
             for one in (self.trace.steps[number - 1].writes if number else [WRITES_HEADING])
             for line in self.glyphs.wrapped(one, self.variables - 2)
         ]
@@ -359,7 +412,7 @@ class _Painter:
         yield from self._row(0, (Text.assemble(" " * self.story, line.as_text(), end="") for line in heads))
         for step in self.layout.shown():
             if isinstance(step, range):
-                yield self._rule(f"{len(step)} steps")
+                yield self._rule(describe_fold(self.trace, step))
             else:
                 yield from self._row(step.number, self._step(step))
 
@@ -446,6 +499,10 @@ class _Painter:
     def _mark(self, line: _Line, mark: Mark) -> tuple[int, int]:
         colour = "red" if mark.is_crash else _STYLES[mark.tone]
         style = f"bold reverse {colour or 'red'}" if mark.is_blamed else f"bold {colour}".strip()
+        if self.is_compact:
+            return line.put(
+                self.x[mark.node], self.glyphs.cross if mark.is_crash else self.glyphs.circle, style
+            )
         if not mark.text:
             return self._centred(line, mark.node, self.glyphs.circle, style)
         earlier = (one for one in self.layout.marks if one.node == mark.node and one.row < mark.row)
@@ -457,6 +514,9 @@ class _Painter:
     def _track(self, route: Route) -> int:
         """Return the cell of a message's track. A message to its own sender is routed around the state labels."""
         node, room = route.message.sender, self._max_state_width(route.message.sender)
+        if self.is_compact:
+            track = min(route.track, _MAX_COMPACT_TRACKS - 1)
+            return self.x[node] + route.side * (1 + (node == route.message.to) + track)
         if node == route.message.to:
             widest = max((cell_len(mark.text) for mark in self.layout.marks if mark.node == node), default=0)
             return self.x[node] + min(widest + 2, room) // 2 + 2 + route.track
@@ -470,13 +530,14 @@ class _Painter:
             low, high = self.x[route.message.to], self.x[route.message.to] + 1
         if route.message.sender == route.message.to:
             head = glyphs.cross if route.is_lost else glyphs.left
-            words = f"{head}{glyphs.dash * (track - high - 1)}{glyphs.left_turn} {route.label}"
+            words = f"{head}{glyphs.dash * (track - high - 1)}{glyphs.left_turn}"
+            words += "" if self.is_compact else f" {route.label}"
             return low, line.put(high, glyphs.cut(words, self.width - high), style)[1]
         size = (low - track if route.side > 0 else track + 1 - high) - 2  # without the turn and the head
         if route.is_lost and self.trace.steps[route.end - 1].kind is Kind.LOSS:
             size -= min(4, size // 4)
-        words = glyphs.cut(route.label, size, route.shared_prefix)
-        words = f" {words} " if cell_len(words) + 2 <= size else words
+        words = "" if self.is_compact else glyphs.cut(route.label, size, route.shared_prefix)
+        words = f" {words} " if words and cell_len(words) + 2 <= size else words
         dashes = (glyphs.lost if route.is_lost else glyphs.dash) * (size - cell_len(words))
         near, far = dashes[:1], dashes[1:]
         if route.side > 0:
@@ -512,6 +573,70 @@ class _Painter:
             return False
         return True
 
+    # The compact diagram.
+
+    def _compact(self) -> Iterator[Text]:
+        if self.is_diagram:
+            yield from self._row(0, self._names())
+        for step in self.layout.shown():
+            if isinstance(step, range):
+                yield self._rule(describe_fold(self.trace, step))
+            else:
+                yield from self._row(step.number, self._compact_step(step))
+
+    def _names(self) -> Iterator[Text]:
+        """Yield the nodes' names above their lifelines: in one line if they fit, or else one below the other."""
+        names = {x: self.glyphs.written(node) for node, x in self.x.items()}
+        is_one_line = all(x + cell_len(names[x]) < after for x, after in itertools.pairwise(names))
+        for group in [list(names)] if is_one_line else [[x] for x in names]:
+            line = _Line(self.page - self.margin)
+            for x in names:
+                if x in group:
+                    line.put(x, self.glyphs.cut(names[x], line.width - x), "bold")
+                elif x < group[0]:
+                    line.put(x, self.glyphs.lifeline, "dim")
+            yield line.as_text()
+
+    def _compact_step(self, step: TraceStep) -> Iterator[Text]:
+        """Yield a step's sentence and its changes beside the lifelines. A change starts a new line unless it fits."""
+        lanes = self.width if self.is_diagram else 0
+        room = self.page - self.margin - lanes
+        is_unrelated = step.number in self.trace.unrelated
+        style = "red" if step.is_fault else "dim" if is_unrelated else ""
+        texts = [Text(line, style) for line in self.glyphs.wrapped(step.description, room, "", "  ")]
+        blamed = (*self.trace.blamed_edits(step.number), *self.trace.blamed_writes(step.number))
+        is_new = step.label and not (step.crashed or step.kind is Kind.RESTART or repeats_label(step))
+        changes = [
+            *step.edits,
+            *step.writes,
+            *([f"[{calm(step.label, self.trace.initial)}]"] if is_new else []),
+        ]
+        styled = [
+            (one, _BLAMED_STYLE if one in blamed else "dim" if is_unrelated else "cyan") for one in changes
+        ]
+        whole = Text(", ").join(Text(self.glyphs.written(one), style) for one, style in styled)
+        if len(texts) == 1 and texts[0].cell_len + 3 + whole.cell_len <= room:
+            texts[0] = Text.assemble(texts[0], "   ", whole)
+        else:
+            texts += [Text.assemble("    ", line) for line in self._filled(styled, room - 4)]
+        for number, text in enumerate(texts):
+            left = self._lanes(step.number + number / len(texts))[0].as_text() if lanes else ""
+            yield Text.assemble(left, text, end="")
+
+    def _filled(self, items: Sequence[tuple[str, str]], room: int) -> list[Text]:
+        """Return styled items as lines, separated by commas. An item is broken only if it is longer than a line."""
+        lines: list[Text] = []
+        is_open = False
+        for number, (words, style) in enumerate(items, 1):
+            parts = [Text(part, style) for part in self.glyphs.wrapped(words, room - 1, "", "  ")] or [Text()]
+            if is_open and len(parts) == 1 and lines[-1].cell_len + parts[0].cell_len + 2 <= room:
+                lines[-1] = Text.assemble(lines[-1], " ", parts[0])
+            else:
+                lines += parts
+            lines[-1].append("," * (number < len(items)))
+            is_open = len(parts) == 1
+        return lines
+
     # The list of steps.
 
     def _list(self) -> Iterator[Text]:
@@ -520,9 +645,9 @@ class _Painter:
         rows = {0: ("start", changes[0], "bold")} if changes else {}
         for step in self.trace.steps:
             chip = f"[{step.mark or calm(step.label, self.trace.initial)}]" if step.label else ""
-            blamed = any(cause.step == step.number for cause in self.trace.blame)
+            blamed = step.number in self.trace.blamed
             beside = changes[step.number] if changes else chip
-            style = "bold reverse red" if blamed and beside else "bold"
+            style = _BLAMED_STYLE if blamed and beside else "bold"
             source = f" ({step.source})" if step.source else ""
             rows[step.number] = (f"{step.description}{source}", beside, style)
         width = self.page - self.margin - self.variables
@@ -533,10 +658,12 @@ class _Painter:
         right = min(right, max(width // 2, width - left - 2))
         left = min(left, width - right - 2)
 
-        def lines(story: str, beside: str, style: str) -> Iterator[Text]:
-            columns = self.glyphs.wrapped(story, left), self.glyphs.wrapped(beside, right)
-            for a, b in itertools.zip_longest(*columns, fillvalue=""):
-                yield Text.assemble(a + " " * (left + 2 - cell_len(a)), (b, style), end="")
+        def lines(story: str, beside: str, style: str, edits: Sequence[str] = ()) -> Iterator[Text]:
+            texts = [Text(line, style) for line in self.glyphs.wrapped(beside, right)]
+            if edits and len(texts) > 1:
+                texts = self._filled([(one, style) for one in edits], right)
+            for a, b in itertools.zip_longest(self.glyphs.wrapped(story, left), texts):
+                yield Text.assemble((a or "") + " " * (left + 2 - cell_len(a or "")), b or "", end="")
 
         if changes:
             yield from self._row(0, lines(*rows[0]))
@@ -544,6 +671,6 @@ class _Painter:
             yield from self._row(0, iter(()))
         for shown in self.layout.shown():
             if isinstance(shown, range):
-                yield self._rule(f"{len(shown)} steps")
+                yield self._rule(describe_fold(self.trace, shown))
             else:
-                yield from self._row(shown.number, lines(*rows[shown.number]))
+                yield from self._row(shown.number, lines(*rows[shown.number], shown.edits))

@@ -7,7 +7,8 @@ schedule again under the reference semantics.
 from __future__ import annotations
 
 import builtins
-from collections.abc import Mapping
+import re
+from collections.abc import Iterable, Mapping
 from enum import Enum
 from fractions import Fraction
 from typing import Any
@@ -25,6 +26,7 @@ __all__ = [
     "Guilt",
     "Kind",
     "Lifeline",
+    "RootCause",
     "Tone",
     "Trace",
     "TraceMessage",
@@ -74,7 +76,7 @@ class TraceMessage:
     copied_by: int | None = None
     """The step in which the network made the copy; None on a ``set`` network, where duplication takes no step."""
     short_label: str = field(default="", kw_only=True)
-    """For a call with long arguments: the label without those that other calls share."""
+    """The label for pictures, if it differs: with the names of the fields, or without arguments that calls share."""
 
 
 @frozen
@@ -129,6 +131,10 @@ class TraceStep:
     """The sentence for diagrams: without ``writes``, and with long calls shortened."""
     writes: tuple[str, ...] = field(default=(), kw_only=True)
     """The shared variables that it wrote, e.g. "owner = P1"."""
+    edits: tuple[str, ...] = field(default=(), kw_only=True)
+    """The fields that it changed, e.g. "epoch 0 → 2"; first those that the promise reads. Empty if labels suffice."""
+    short_chip: str | None = field(default=None, kw_only=True)
+    """What pictures show in place of a ``chip`` that only lists fields: the node's phase, or nothing."""
     mark: str | None = field(default=None, kw_only=True)
     """For production code: what pictures show in place of ``chip``; the task that ran, or the data that changed."""
     source: str = field(default="", kw_only=True)
@@ -144,7 +150,12 @@ class TraceStep:
     @property
     def label(self) -> str:
         """The text on its node's lifeline; empty for a dot."""
-        return (self.chip or "") if self.mark is None else self.mark
+        return next((one for one in (self.mark, self.short_chip, self.chip) if one is not None), "")
+
+    @property
+    def is_ignored(self) -> bool:
+        """Whether it delivered a message to which no handler reacted."""
+        return self.kind is Kind.DELIVERY and self.note == "ignored"
 
     @property
     @deprecated("TraceStep.is_barrier is deprecated: use step.kind and step.action.is_late.")
@@ -187,7 +198,7 @@ class Guilt(str):
 
 @frozen
 class Cause:
-    """A step that is blamed for a violation; see ``blame.py``."""
+    """A step that is blamed for a violation; see ``causes/blame.py``."""
 
     step: int
     """The step's number; 0 for the initial state."""
@@ -203,6 +214,21 @@ class Cause:
     """Whether ``field`` is the source of an expression that the property compared."""
     is_lasting: bool = False
     """For a liveness property: whether the compared value stays for the rest of the run."""
+
+
+@frozen
+class RootCause:
+    """A fault or a race that led to a violation; see ``causes/root_causes.py``."""
+
+    step: int
+    text: str
+    """E.g. "S2 crashes, which erases voted_for = S1"."""
+    is_fault: bool = False
+    """Whether it is a fault or an early timeout, as opposed to a race."""
+    fields: tuple[str, ...] = ()
+    """The fields or variables whose change in this step is at fault."""
+    rewrite: str = ""
+    """If the step wrote a value that was there already: that write, in the form of ``TraceStep.edits``."""
 
 
 @frozen
@@ -242,6 +268,14 @@ class Trace:
     """If there are several initial states: the names and values that distinguish this one, as text."""
     evidence: tuple[str, ...] = field(default=(), kw_only=True)
     """Sentences about further values that the property read, such as its premise and the rows of its queries."""
+    root_causes: tuple[RootCause, ...] = field(default=(), kw_only=True)
+    """The faults and races that the writes in ``blame`` go back to, in order."""
+    unrelated: frozenset[int] = field(default=frozenset(), kw_only=True)
+    """The steps that the violation does not depend on."""
+    read: frozenset[str] = field(default=frozenset(), kw_only=True)
+    """The names of the fields and variables that the property read."""
+    lead: str = field(default="", kw_only=True)
+    """If ``sentence`` only lists values: the words that make it a sentence, e.g. "Agreement is violated"."""
 
     @builtins.property
     def notes(self) -> tuple[str, ...]:
@@ -252,33 +286,60 @@ class Trace:
     @builtins.property
     def title(self) -> str:
         """The headline: what went wrong, or which goal was reached."""
-        return self.sentence if self.is_violation else self.headline
+        if not self.is_violation:
+            return self.headline
+        return f"{self.lead}: {self.sentence}" if self.lead else self.sentence
 
     @builtins.property
     def guilty(self) -> tuple[Guilt, ...]:
         """The names of the nodes that broke the promise."""
         last = dict(self.initial) | {step.node: step.chip for step in self.steps if step.node and step.chip}
-        nodes = dict.fromkeys(node for _, node in sorted(self.rings) if node)
+        nodes = dict.fromkeys(node for _, node in sorted(self._rings(self.blame)) if node)
         return tuple(Guilt._of(node, last.get(node, "")) for node in nodes)
 
     @builtins.property
     def rings(self) -> frozenset[tuple[int, str]]:
-        """The blamed steps, each with the node in whose column pictures mark it."""
+        """The steps that pictures mark, each with the node in whose column they do.
+
+        Where steps list their changes, the last writes are marked there, and only the causes get rings.
+        """
+        roots = [Cause(one.step) for one in self.root_causes]
+        causes = [*roots, *(one for one in self.blame if one.is_noted or one.step == len(self.steps))]
+        has_edits = self.lifelines and any(step.edits for step in self.steps)
+        return self._rings(causes if causes and has_edits else [*self.blame, *roots])
+
+    @builtins.property
+    def blamed(self) -> frozenset[int]:
+        """The numbers of the steps in ``blame`` and ``root_causes``; 0 is the start."""
+        return frozenset(one.step for one in self.blame) | {one.step for one in self.root_causes}
+
+    def _rings(self, causes: Iterable[Cause]) -> frozenset[tuple[int, str]]:
         actors = ["", *(step.node or "" for step in self.steps)]
-        return frozenset((cause.step, cause.node or actors[cause.step]) for cause in self.blame)
+        return frozenset((cause.step, cause.node or actors[cause.step]) for cause in causes)
 
     @builtins.property
     def variable_rings(self) -> frozenset[tuple[int, str]]:
         """The ``rings`` that are due only to shared variables. Pictures mark these in the variables' column."""
-        own = {cause.step for cause in self.blame if cause.node}
+        own = {cause.step for cause in self.blame if cause.node} | {one.step for one in self.root_causes}
         return frozenset(ring for ring in self.rings if ring[0] not in own and self.blamed_writes(ring[0]))
 
     def blamed_writes(self, number: int) -> tuple[str, ...]:
         """Return those of a step's ``writes`` that are blamed for the violation."""
         causes = [cause for cause in self.blame if cause.step == number and cause.field and not cause.node]
         writes = self.steps[number - 1].writes if number and causes else ()
-        names = {cause.field.replace(" ", "_").replace("'", "") for cause in causes}
+        names = {cause.field.replace("'", "") for cause in causes}
         return tuple(one for one in writes if one.partition(" = ")[0] in names) or writes
+
+    def blamed_edits(self, number: int) -> tuple[str, ...]:
+        """Return those of a step's ``edits`` that are blamed for the violation."""
+        fields = [cause.field for cause in self.blame if cause.step == number]
+        fields += [name for one in self.root_causes if one.step == number for name in one.fields]
+        names = {word for one in fields for word in re.findall(r"\w+", one)}
+        read = {re.split(r"\W", one)[0] for one in self.read}
+        if names.isdisjoint(read) and any(cause.step == number for cause in self.blame):
+            names |= read  # the cause is a node, or an expression over local variables
+        edits = self.steps[number - 1].edits if number else ()
+        return tuple(one for one in edits if re.split(r"\W", one)[0] in names)
 
     @builtins.property
     def repeated(self) -> range:

@@ -32,6 +32,7 @@ AT_LEAST_ONCE_ADVICE = (
 NOTHING_PROMISED = Finding(
     "nothing-promised", "nothing was promised: list the properties to check in promises()"
 )
+SEARCH_PRUNED = "search-pruned"
 START_OUTSIDE_BOUNDARY = Finding(
     "start-outside-boundary", "within_boundary excludes every initial state, so no step was taken"
 )
@@ -265,7 +266,7 @@ def _assumptions(system: Any, statistics: Statistics) -> Iterator[Finding]:
     if statistics.pruned:
         states = counted(statistics.pruned, "state")
         yield Finding(
-            "search-pruned",
+            SEARCH_PRUNED,
             f"within_boundary pruned the search at {states}: nothing beyond the boundary was checked, and runs that "
             f"leave it count as recoverable and live",
             is_assumption=True,

@@ -21,6 +21,7 @@ from typing import Any, ClassVar
 from attrs import frozen
 
 from everyway.invariants import (
+    Broken,
     Property,
     always,
     broken,
@@ -211,7 +212,7 @@ def replicas_agree(world: World) -> Any:
         both_lost = one.seen != other.seen and one.id in other.informed and other.id in one.informed
         are_connected = world.can_reach(one.id, other.id) and world.can_reach(other.id, one.id)
         if one.shown != other.shown and are_connected and not both_lost:
-            return False
+            return broken(f"{one.id} and {other.id} never show the same value", [one, other])
     return True
 
 
@@ -413,10 +414,10 @@ def copies_differ(world: World) -> bool:
     return not copies_agree(world)
 
 
-def copies_agree(world: World) -> bool:
+def copies_agree(world: World) -> bool | Broken:
     """The copy's value equals the source's."""
     (source,), (copy,) = world.nodes(Source), world.nodes(Copy)
-    return source.shown == copy.shown
+    return source.shown == copy.shown or broken("the copy differs from the source")
 
 
 no_quiescence: Property = leads_to(copies_differ, copies_agree, name="no quiescence")
@@ -647,9 +648,11 @@ def sessions_end(world: World) -> bool:
 
 
 @recoverable
-def every_read_is_answered(world: World) -> bool:
+def every_read_is_answered(world: World) -> bool | Broken:
     """No session waits forever: a version that it has seen at one replica can still reach the others."""
-    return not any(client.question for client in world.live(Client))
+    return not any(client.question for client in world.live(Client)) or broken(
+        "a client waits for ever for the answer to its read"
+    )
 
 
 @frozen

@@ -18,7 +18,15 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, always, broken, eventually, eventually_always, possible
+from everyway.invariants import (
+    Broken,
+    Property,
+    always,
+    broken,
+    eventually,
+    eventually_always,
+    possible,
+)
 from everyway.language import (
     REMOVED,
     Message,
@@ -160,9 +168,9 @@ def replication_masks_crashes(world: World) -> Any:
 
 
 @eventually
-def every_call_is_answered(world: World) -> bool:
+def every_call_is_answered(world: World) -> bool | Broken:
     """The client gets an answer to every call."""
-    return not any(client.left for client in world.live(Client))
+    return not any(client.left for client in world.live(Client)) or broken("a call is never answered")
 
 
 @possible

@@ -16,7 +16,7 @@ from typing import ClassVar
 
 from attrs import frozen
 
-from everyway.invariants import Property, always, possible
+from everyway.invariants import Broken, Property, always, broken, possible
 from everyway.language import (
     Message,
     Network,
@@ -123,9 +123,11 @@ def as_transaction_commit(world: World) -> tuple[str, ...]:
 
 
 @always
-def consistency(world: World) -> bool:
+def consistency(world: World) -> bool | Broken:
     """No resource manager has committed while another has aborted (TCConsistent)."""
-    return not {RM.COMMITTED, RM.ABORTED} <= states(world)
+    return not {RM.COMMITTED, RM.ABORTED} <= states(world) or broken(
+        "one resource manager committed, and another aborted"
+    )
 
 
 @possible

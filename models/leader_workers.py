@@ -21,7 +21,16 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, always, broken, eventually, every_step, leads_to, possible
+from everyway.invariants import (
+    Broken,
+    Property,
+    always,
+    broken,
+    eventually,
+    every_step,
+    leads_to,
+    possible,
+)
 from everyway.language import (
     Action,
     Message,
@@ -246,7 +255,11 @@ def only_a_leader_assigns(before: World, action: Action, after: World) -> Any:
 @every_step
 def no_leader_no_assignment(before: World, action: Action, after: World) -> Any:
     """While no leader is up, nothing is assigned."""
-    return bool(before.live(Leader)) or not any(isinstance(one.message, Assign) for one in action.sent)
+    return (
+        bool(before.live(Leader))
+        or not any(isinstance(one.message, Assign) for one in action.sent)
+        or broken("a task is assigned while no leader is up")
+    )
 
 
 @every_step
@@ -270,9 +283,9 @@ def exactly_once(world: World) -> Any:
 
 
 @eventually
-def at_least_once(world: World) -> bool:
+def at_least_once(world: World) -> bool | Broken:
     """Every task takes effect."""
-    return {write.task for write in effects(world)} == all_tasks(world)
+    return {write.task for write in effects(world)} == all_tasks(world) or broken("a task never takes effect")
 
 
 def a_crashed_worker_has_a_task(world: World) -> bool:
@@ -287,7 +300,10 @@ def a_crashed_worker_has_a_task(world: World) -> bool:
 
 reassign: Property = leads_to(
     a_crashed_worker_has_a_task,
-    lambda world: {write.task for write in effects(world)} == all_tasks(world),
+    lambda world: (
+        {write.task for write in effects(world)} == all_tasks(world)
+        or broken("a crashed worker's task is never executed")
+    ),
     name="reassign",
 )
 """The tasks of a crashed worker are eventually executed by another."""

@@ -286,7 +286,7 @@ def a_value_is_chosen(world: World) -> bool:
 @recoverable
 def can_finish(world: World) -> Any:
     """As long as an unused proposal number remains, a value can still be chosen."""
-    return bool(chosen(world))
+    return bool(chosen(world)) or broken("no value can be chosen any more")
 
 
 @frozen

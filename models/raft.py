@@ -15,7 +15,16 @@ from typing import Any, ClassVar, TypeVar
 
 from attrs import Attribute, evolve, frozen
 
-from everyway.invariants import Property, always, broken, every_step, leads_to, possible, recoverable
+from everyway.invariants import (
+    Broken,
+    Property,
+    always,
+    broken,
+    every_step,
+    leads_to,
+    possible,
+    recoverable,
+)
 from everyway.invariants.consistency import EverSeen
 from everyway.language import (
     REMOVED,
@@ -183,7 +192,7 @@ def role_transitions(before: World, action: Action, after: World) -> Any:
 @possible
 def a_leader_is_elected(world: World) -> bool:
     """A leader can be elected."""
-    return bool(leaders(world))
+    return bool(leaders(world)) or broken("no leader can be elected any more")
 
 
 @possible
@@ -193,7 +202,7 @@ def an_entry_is_applied_everywhere(world: World) -> bool:
 
 
 @recoverable
-def can_elect(world: World) -> bool:
+def can_elect(world: World) -> bool | Broken:
     """As long as an unused term remains, a leader can be elected."""
     return bool(leaders(world))
 
@@ -204,15 +213,17 @@ def logs_have_room(world: World) -> bool:
 
 
 @recoverable(when=logs_have_room)
-def can_commit(world: World) -> bool:
+def can_commit(world: World) -> bool | Broken:
     """As long as an unused term remains and the logs have room, an entry can be committed."""
-    return bool(committed(world))
+    return bool(committed(world)) or broken("no entry can be committed any more")
 
 
 @recoverable
-def everybody_can_catch_up(world: World) -> bool:
+def everybody_can_catch_up(world: World) -> bool | Broken:
     """As long as there is a leader or an unused term, every live server can still get the leader's whole log."""
-    return bool(leaders(world)) and len({one.log for one in world.live(Server)}) == 1
+    return (bool(leaders(world)) and len({one.log for one in world.live(Server)}) == 1) or broken(
+        "a live server can never get the whole log of a leader"
+    )
 
 
 # Properties that are often attributed to Raft, but that it does not guarantee.
@@ -261,11 +272,13 @@ def elections_are_over(world: World) -> bool:
     return any(leader.term == last for leader in leaders(world))
 
 
-def all_are_alike(world: World) -> bool:
+def all_are_alike(world: World) -> bool | Broken:
     """All logs are equal, and every server has applied as many entries as the newest leader."""
     servers = world.nodes(Server)
     _, applied = max(((leader.term, leader.commit) for leader in leaders(world)), default=(0, 0))
-    return len({server.log for server in servers}) == 1 and all(one.commit >= applied for one in servers)
+    return (
+        len({server.log for server in servers}) == 1 and all(one.commit >= applied for one in servers)
+    ) or broken("the servers never get the same log and commit index")
 
 
 eventual_equality = leads_to(elections_are_over, all_are_alike, name="eventual equality")

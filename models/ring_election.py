@@ -18,7 +18,7 @@ from typing import Any, ClassVar
 
 from attrs import frozen
 
-from everyway.invariants import Property, always, broken, eventually, every_step, possible
+from everyway.invariants import Broken, Property, always, broken, eventually, every_step, possible
 from everyway.language import (
     Action,
     Event,
@@ -121,12 +121,12 @@ def the_greatest_leads(world: World) -> Any:
 
 
 @every_step
-def a_leader_stays(before: World, action: Action, after: World) -> bool:
+def a_leader_stays(before: World, action: Action, after: World) -> bool | Broken:
     """Once a process knows a leader, that leader never changes."""
     return all(
         was.leader in (0, now.leader)
         for was, now in zip(before.nodes(Process), after.nodes(Process), strict=True)
-    )
+    ) or broken("a process replaces the leader that it knew")
 
 
 @possible

@@ -19,7 +19,16 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, always, broken, eventually, never, possible, recoverable
+from everyway.invariants import (
+    Broken,
+    Property,
+    always,
+    broken,
+    eventually,
+    never,
+    possible,
+    recoverable,
+)
 from everyway.language import (
     REMOVED,
     Message,
@@ -283,9 +292,11 @@ def a_majority_is_up(world: World) -> bool:
 
 
 @recoverable(when=a_majority_is_up)
-def heal_recovers(world: World) -> bool:
+def heal_recovers(world: World) -> bool | Broken:
     """As long as a majority is up, the network can heal and end up with exactly one leader."""
-    return len(wiring(world).pieces) == 1 and has_settled(world) and len(leaders(world)) == 1
+    return (len(wiring(world).pieces) == 1 and has_settled(world) and len(leaders(world)) == 1) or broken(
+        "the healed network can never settle on exactly one leader"
+    )
 
 
 @frozen
@@ -494,15 +505,15 @@ class AnonymousElection:
 
 
 @always
-def all_stay_alike(state: tuple[int, ...]) -> bool:
+def all_stay_alike(state: tuple[int, ...]) -> bool | Broken:
     """All nodes are in the same state."""
-    return len(set(state)) == 1
+    return len(set(state)) == 1 or broken("the nodes are in different states")
 
 
 @eventually
-def anonymous_election(state: tuple[int, ...]) -> bool:
+def anonymous_election(state: tuple[int, ...]) -> bool | Broken:
     """Exactly one node leads."""
-    return state.count(LEADER) == 1
+    return state.count(LEADER) == 1 or broken("there is never exactly one leader")
 
 
 class Ask(Message):
@@ -624,15 +635,15 @@ def a_majority_was_never_down(world: World) -> bool:
     return 2 * sum(world.is_up(one) and one.state is not Stand.OUT for one in voters) > len(voters)
 
 
-def somebody_leads(world: World) -> bool:
+def somebody_leads(world: World) -> bool | Broken:
     """A node has been elected."""
-    return any(voter.state is Stand.LEADS for voter in world.nodes(Voter))
+    return any(voter.state is Stand.LEADS for voter in world.nodes(Voter)) or broken("nobody is ever elected")
 
 
 @never
 def two_are_elected(world: World) -> Any:
     """Two nodes are never elected."""
-    return sum(voter.state is Stand.LEADS for voter in world.nodes(Voter)) > 1
+    return sum(voter.state is Stand.LEADS for voter in world.nodes(Voter)) > 1 and "two nodes are elected"
 
 
 somebody_is_elected: Property = possible(somebody_leads, name="somebody is elected")

@@ -17,7 +17,7 @@ from typing import ClassVar
 
 from attrs import frozen
 
-from everyway.invariants import Property, eventually, possible
+from everyway.invariants import Broken, Property, broken, eventually, possible
 from everyway.language import (
     Node,
     NodeId,
@@ -98,9 +98,9 @@ def is_split(world: World) -> bool:
 
 
 @possible
-def a_leader_is_elected(world: World) -> bool:
+def a_leader_is_elected(world: World) -> bool | Broken:
     """A round can elect a leader."""
-    return the_round(world).is_over and the_round(world).has_winner
+    return (the_round(world).is_over and the_round(world).has_winner) or broken("no round elects a leader")
 
 
 @eventually

@@ -176,7 +176,9 @@ def test_no_folder_but_the_library_has_more_than_thirty_modules() -> None:
 
 
 def test_importing_everyway_is_light() -> None:
-    script = "import sys; from everyway import *; print(*sorted({name.partition('.')[0] for name in sys.modules}))"
+    script = (
+        "import sys; from everyway import *; print(*sorted({name.partition('.')[0] for name in sys.modules}))"
+    )
     # -P: in the root of the repository Python would otherwise take the folder everyway/ for the package.
     done = subprocess.run([sys.executable, "-P", "-c", script], capture_output=True, text=True, check=True)
     loaded = set(done.stdout.split())

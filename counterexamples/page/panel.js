@@ -3,7 +3,7 @@
 /** Return a step as a sentence, the node's name in bold type. */
 function storyOf(step) {
   const { node, story } = step
-  return node && story.startsWith(`${node} `) ? [el('b', {}, node), story.slice(node.length)] : [story]
+  return node && [' ', ':'].some((after) => story.startsWith(node + after)) ? [el('b', {}, node), story.slice(node.length)] : [story]
 }
 
 const counted = (number, noun) => `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`
@@ -21,19 +21,22 @@ function changesOf(step) {
 }
 
 function drawStory(visited, steps) {
-  const { exit, times, specification } = promise()
+  const { exit, times, specification, read = [] } = promise()
   const isFound = !isOffTrace()
   $('story').replaceChildren(...steps.map((step, at) => {
     const fold = foldAt(step.number)
     if (fold) return fold[0] === step.number ? foldedRow(...fold) : ''
     const ways = waysOut(visited, at).length, isNow = step.number === position
-    const changes = names.length ? [] : changesOf(step)
+    const changes = names.length ? [] : changesOf(step).sort((a, b) => read.includes(b[1]) - read.includes(a[1]))
+    // A write of the value that was there already is listed only where it is blamed.
+    const blamed = (isFound && promise().blamedWrites[at]) || []
+    const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
     const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault', step.source && 'code', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' ') },
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),
         el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), step.source !== '' && el('code', { class: 'source' }, step.source)),
-        step.writes.length > 0 && el('span', { class: 'writes' }, step.writes.map((write) => el('span', { class: isFound && promise().blamedWrites[at].includes(write) && 'blamed' }, write))),
+        writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && 'blamed' }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now))))),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),
@@ -45,11 +48,11 @@ function drawStory(visited, steps) {
 }
 
 /** Return the row of a fold, which opens on a click. */
-function foldedRow(first, last) {
+function foldedRow(first, last, words) {
   const open = () => { unfolded.add(first); go(first) }
   const classes = ['row', position === last && 'now', first > position && 'later'].filter(Boolean)
   return el('li', { class: classes.join(' ') }, el('button', { class: 'pick fold', 'aria-expanded': 'false', onclick: open },
-    el('span', { class: 'number' }, '+'), el('span', { class: 'text' }, el('span', { class: 'say' }, counted(last - first + 1, 'step')))))
+    el('span', { class: 'number' }, '+'), el('span', { class: 'text' }, el('span', { class: 'say' }, words))))
 }
 
 function verdictOn(end) {

@@ -80,7 +80,7 @@ function drawPicture(visited, steps, grid) {
   $('lanes').hidden = !names.length
   $('lanes').replaceChildren(
     ...data.nodes.map((node, at) => el('div', { class: 'lane', style: `left:${grid.x(at)}px;width:${grid.column - 4}px` }, el('b', {}, node.id), el('span', {}, node.role))),
-    ...(grid.variables ? [el('div', { class: 'writes-head' }, 'shared variables')] : []),
+    ...(grid.variables ? [el('div', { class: 'writes-head' }, data.writesHeading)] : []),
     ...(grid.hasWaysOut ? [el('div', { class: 'ways-head' }, 'safe', el('br'), 'steps')] : []))
   if (!names.length) return $('picture').replaceChildren()
 
@@ -178,7 +178,7 @@ function marksOf(steps, grid, reach) {
     if (node === undefined) continue
     const then = localOf(step.before, node), now = step.code ?? localOf(step.after, node)
     const y = grid.y(step.number), isRinged = isBlamed(step)
-    if (!step.crashed && (step.code ? !now.word : now.word === then.word && step.kind !== 'restart')) {
+    if (!step.crashed && (step.code ? !now.word : (!now.word || now.word === then.word) && step.kind !== 'restart')) {
       reach[step.number] = isRinged ? 11 : 6
       found.push(el('circle', { class: 'dot', cx: grid.x(node), cy: y, r: 5 }))
       if (isRinged) found.push(el('circle', { class: 'ring', cx: grid.x(node), cy: y, r: 9 }))
@@ -186,7 +186,7 @@ function marksOf(steps, grid, reach) {
     }
     const around = grid.narrow ? 12 : 20
     const room = Math.min(grid.column * (grid.narrow ? 1.35 : 1.25), grid.width - grid.right - grid.text - 8)
-    const label = shorten(step.crashed ? '✕ crashed' : now.word, Math.max(room, 68) - around, grid.size, 650)
+    const label = shorten(step.crashed ? '✕ crashed' : now.word || 'restarted', Math.max(room, 68) - around, grid.size, 650)
     const width = widthOf(label, grid.size, 650) + around
     const x = within(grid, grid.x(node), width + 8)
     const box = (more, attributes) => el('rect', { x: x - width / 2 - more, y: y - 12 - more, width: width + 2 * more, height: 24 + 2 * more, rx: 7 + more, ...attributes })

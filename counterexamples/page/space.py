@@ -7,18 +7,19 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
 
 import attrs
 
 from everyway.counterexamples.abbreviations import Abbreviations
+from everyway.counterexamples.expressions import format_value
+from everyway.counterexamples.labels import describe_changes, message_label, node_label
 from everyway.counterexamples.parts import parts_of
 from everyway.counterexamples.recording import caption, diagram_story, mark_tone
 from everyway.counterexamples.story import calm, told
 from everyway.language.action import Action
 from everyway.language.world import World
-from everyway.support.naming import shown
 
 Distances = Callable[[Sequence[Any]], Sequence[tuple[int, ...]]]
 """Returns, for each given state, its distance to a violation of each property."""
@@ -48,6 +49,8 @@ class Space:
         breaks: returns the properties that a step violates.
         tones: the colour class of each state label.
         shorten: the short forms of long messages.
+        system: the system, for the wording of its steps.
+        read: the fields that the promises read; None if steps do not list the fields that they change.
     """
 
     TABLES = ("strings", "messages", "actions", "distances")
@@ -60,9 +63,11 @@ class Space:
         breaks: Breaks,
         tones: dict[str, str],
         shorten: Abbreviations,
+        system: Any = None,
+        read: Collection[str] | None = None,
     ) -> None:
         self._steps, self._distances, self._reasons, self._breaks = steps, distances, reasons, breaks
-        self._tones, self._shorten = tones, shorten
+        self._tones, self._shorten, self._system, self._read = tones, shorten, system, read
         self.states: list[Any] = []
         self.edges: dict[int, list[tuple[Any, int]]] = {}
         """For each expanded state, its steps as pairs of an action and the index of the next state."""
@@ -159,14 +164,14 @@ class Space:
 
     def _local(self, one: Any) -> list[Any]:
         if isinstance(one, tuple) and isinstance(self.states[0], World):
-            return ["", "idle", [shown(value) for value in one]]
+            return ["", "idle", [format_value(value) for value in one]]
         if isinstance(self.states[0], World):
             fields = [field.name for field in attrs.fields(type(one)) if field.name != "id"]
-            word = str(one)
+            word = node_label(one)
             return [
                 calm(word, self.states[0].roster.names),
                 self._tones.get(word, "idle"),
-                [shown(getattr(one, name)) for name in fields],
+                [format_value(getattr(one, name)) for name in fields],
             ]
         return ["", "idle", [value for _, value in parts_of(one)]]
 
@@ -175,11 +180,11 @@ class Space:
         if isinstance(first, tuple) and isinstance(self.states[0], World):
             return list(self.states[0].roster.layout.names)
         if isinstance(self.states[0], World):
-            return [field.name.replace("_", " ") for field in attrs.fields(type(first)) if field.name != "id"]
+            return [field.name for field in attrs.fields(type(first)) if field.name != "id"]
         return [name or "state" for name, _ in parts_of(first)]
 
     def _message(self, envelope: Any) -> int:
-        label = str(envelope.message)
+        label = message_label(envelope.message)
         return self.messages((envelope.sender, envelope.to, label, self._shorten(label)))
 
     def _action(self, action: Any, before: Any, after: Any) -> int:
@@ -196,17 +201,18 @@ class Space:
         # A step of the network has no mark on a lifeline, so its note is the full description.
         note = action.note.removeprefix("timeout: ") or action.label if action.node else told(action)
         mark, source = caption(action, before, after)
+        edits = () if self._read is None else describe_changes(action, before, after, self._read)
         return self.actions(
             (
                 action.kind.value,
                 action.node,
-                self._shorten(diagram_story(action, mark)),
+                self._shorten(diagram_story(self._system, action, mark)),
                 self._shorten(note),
                 int(action.is_fault),
                 -1 if action.envelope is None else self._message(action.envelope),
                 tuple(self._message(envelope) for envelope in action.sent),
                 int(action.crashed or action.kind.value == "crash"),
-                tuple(map(str, action.writes)),
+                (*edits, *map(str, action.writes)),
                 None if mark is None else (self._shorten(mark), mark_tone(source), source),
                 *([action.link] if action.link else []),
             )

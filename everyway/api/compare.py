@@ -229,7 +229,7 @@ def _find_divergence(path: Path | None, other: Any) -> Divergence | None:
             after for action, after in steps if _effect(action, after) == _effect(visit.action, visit.state)
         ]
         if not same:
-            return Divergence(number, told(steps[0][0]) if steps else "")
+            return Divergence(number, told(steps[0][0], other) if steps else "")
         here = same[0]
     return None
 

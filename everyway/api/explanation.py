@@ -2,7 +2,7 @@
 
 This uses the explored state graph, and one further check for each fault that is removed. All of it has a time limit;
 results that were not computed in time are reported as unknown. The blamed steps need only the run, and are in
-``counterexamples/blame.py``.
+``counterexamples/causes/``.
 """
 
 from __future__ import annotations
@@ -59,7 +59,8 @@ def explain(
         _ways_out(check, verdict, trace, distances, seconds)
         if check.timing is None
         else try_until(
-            _deadline(check, 2 * seconds), lambda: _timed_ways_out(verdict, distances.search, 2 * seconds)
+            _deadline(check, 2 * seconds),
+            lambda: _timed_ways_out(check, verdict, distances.search, 2 * seconds),
         ),
     )
 
@@ -114,7 +115,7 @@ def _ways_out(
         saving = [
             action for (action, _), distance in zip(others, found_distances, strict=True) if distance == NEVER
         ]
-        found.append(tuple(dict.fromkeys(told(action) for action in saving)))
+        found.append(tuple(dict.fromkeys(told(action, check.system) for action in saving)))
     return tuple(found)
 
 
@@ -123,13 +124,15 @@ def _steps(system: Any, state: Any) -> list[tuple[Any, Any]]:
 
 
 def _timed_ways_out(
-    verdict: Verdict, search: TimedSearch, seconds: float
+    check: Check, verdict: Verdict, search: TimedSearch, seconds: float
 ) -> tuple[tuple[str, ...], ...] | None:
     """Return the ways out in a timed check, where the safety of a state depends on its clocks."""
     from everyway.explorer.timed.ways_out import ways_out
 
     found = ways_out(search, verdict.property, seconds)
-    return None if found is None else tuple(tuple(dict.fromkeys(map(told, ways))) for ways in found)
+    if found is None:
+        return None
+    return tuple(tuple(dict.fromkeys(told(action, check.system) for action in ways)) for ways in found)
 
 
 def _only_consumes_a_fault(action: Any) -> bool:

@@ -96,8 +96,10 @@ def _explanation(report: Report, verdict: Any, number: int) -> dict[str, Any]:
     if number >= MAX_RUNS:
         return {}
     trace = report.trace(verdict)
-    facts = report.explanation(verdict, trace).facts(trace)
-    return {lead.replace(" ", "_"): first_lines(lines) for lead, lines in facts}
+    facts = dict(report.explanation(verdict, trace).facts(trace))
+    causes = [*facts.pop("what broke it", ()), *facts.pop("last writes", ())]
+    found = {lead.replace(" ", "_"): first_lines(lines) for lead, lines in facts.items()}
+    return {"what_broke_it": first_lines(causes, 2 * MAX_WIDTH), **found}
 
 
 def _next_steps(report: Report, model: Sequence[str]) -> Iterator[str]:

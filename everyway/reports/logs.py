@@ -21,7 +21,7 @@ def describe_alternatives(result: LogReport) -> list[str]:
     line = result.obstacle.line
     ways = sorted(result.obstacle.ways, key=lambda way: not line.has_input_of(way[0]))
     return [
-        f"{told(action)}{f', but {mismatch}' if line.has_input_of(action) else ''}"
+        f"{told(action, result.system)}{f', but {mismatch}' if line.has_input_of(action) else ''}"
         for action, mismatch in ways
     ]
 

@@ -15,8 +15,9 @@ from attrs import frozen
 from everyway.api.explanation import fault_margins, is_broken_by
 from everyway.api.report import Report
 from everyway.counterexamples.abbreviations import abbreviate
-from everyway.counterexamples.explanation import Explanation, Need, blamed_steps
-from everyway.counterexamples.folding import folds
+from everyway.counterexamples.explanation import Explanation, Need, causes_and_writes
+from everyway.counterexamples.folding import describe_fold, folds
+from everyway.counterexamples.layout import writes_heading
 from everyway.counterexamples.page import Space, as_html
 from everyway.counterexamples.recording import messages_of
 from everyway.counterexamples.story import capitalized, told
@@ -93,6 +94,7 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
         "nodes": [{"id": name, "role": role} for name, role in report.system.roles.items()]
         if isinstance(report.system, System)
         else [],
+        "writesHeading": writes_heading(run.trace for run in runs if run.trace is not None),
         "tabs": tabs,
         "chosen": 0 if shown is None else report.verdicts.index(shown),
         **tables,
@@ -150,8 +152,12 @@ def _space(report: Report, runs: Sequence[_Run]) -> Space:
     def steps(state: Any) -> Any:
         return report.system.steps(state) if report.check.timing is None else ()
 
-    actions = (step.action for run in runs if run.trace is not None for step in run.trace.steps)
-    return Space(steps, distances, reasons, breaks, tones, abbreviate(messages_of(actions)))
+    traces = [run.trace for run in runs if run.trace is not None]
+    taken = [step for trace in traces for step in trace.steps]
+    shorten = abbreviate(messages_of(step.action for step in taken))
+    has_edits = not taken or any(step.edits for step in taken)
+    read = {name for trace in traces for name in trace.read} if has_edits else None
+    return Space(steps, distances, reasons, breaks, tones, shorten, report.system, read)
 
 
 def _is_broken_in(prop: Property, state: Any) -> bool:
@@ -214,8 +220,11 @@ class _Run:
             "loop": trace.loop,
             "notes": trace.notes,
             "rings": [list(ring) for ring in sorted(trace.rings - trace.variable_rings)],
-            "blamedWrites": [trace.blamed_writes(step.number) for step in trace.steps],
-            "folds": [[fold[0], fold[-1]] for fold in folds(trace)],
+            "blamedWrites": [
+                trace.blamed_edits(step.number) + trace.blamed_writes(step.number) for step in trace.steps
+            ],
+            "read": sorted(trace.read),
+            "folds": [[fold[0], fold[-1], describe_fold(trace, fold)] for fold in folds(trace)],
             "times": _times(trace),
             "specification": [trace.shadow_after(row) for row in range(len(trace.shadow))],
         }
@@ -223,7 +232,7 @@ class _Run:
 
     def _title(self, report: Report) -> str:
         if self.trace is not None and self.trace.is_violation:
-            return self.trace.sentence
+            return self.trace.title
         words = describe_verdict(report, self.verdict).removeprefix("possible: ")
         return f"{capitalized(self.verdict.property.name)}: {words}."
 
@@ -232,8 +241,10 @@ class _Run:
         if trace is None or explanation is None:
             return {}
         heading = "The bug in this variant" if explanation.is_wrong else "This variant"
+        causes, writes = causes_and_writes(trace)
         return {
-            "causes": [list(cause) for cause in blamed_steps(trace)],
+            "causes": [list(one) for one in causes],
+            "lastWrites": [list(one) for one in writes],
             "mistake": [heading, explanation.mistake] if explanation.mistake else None,
             "needs": [[need.outcome == "holds", *_split_at_colon(str(need))] for need in explanation.needs],
             "exit": self._exit(report, space, explanation),
@@ -264,7 +275,9 @@ class _Run:
         steps = space.expand(space.add(self.trace.states[number - 1]))
         distances = report.dangers.of(self.verdict, [space.states[after] for _, after in steps])
         ways = (
-            at for at, (action, _) in enumerate(steps) if told(action) == words and distances[at] == NEVER
+            at
+            for at, (action, _) in enumerate(steps)
+            if told(action, report.system) == words and distances[at] == NEVER
         )
         return [number, next(ways), words]
 

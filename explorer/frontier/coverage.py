@@ -16,6 +16,7 @@ from everyway.explorer.statistics import CountedAction, Statistics
 from everyway.explorer.vacuity import (
     DEAD_ACTION,
     NOTHING_PROMISED,
+    SEARCH_PRUNED,
     START_OUTSIDE_BOUNDARY,
     assumptions,
     faults_that_never_struck,
@@ -228,7 +229,8 @@ class TotalCoverage:
         for each in self._checks:
             found += [one for one in each.code_findings if one.code == SLIP]
             found += assumptions([*each.findings, *each.code_findings])
-        return tuple(dict.fromkeys(found))
+        pruned = [one for one in found if one.code == SEARCH_PRUNED]  # each check counts its own states
+        return tuple(dict.fromkeys(pruned[-1] if one in pruned else one for one in found))
 
     def _is_established(self, notice: Finding) -> bool:
         """Return whether the checks confirm a notice that was derived from their merged statistics."""

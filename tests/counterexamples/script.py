@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import define, evolve, field
 
+from everyway.counterexamples.explanation import blamed_steps
 from everyway.counterexamples.trace import (
     Cause,
     Change,
@@ -184,3 +185,10 @@ class Script:
         self._settle(key, Fate.LOST, lost_by=self.next)
         words = f"{self.messages[number].label} {what}"
         self._act(kind, None, None, (), words, message=number, is_fault=kind is Kind.LOSS)
+
+
+def describe_causes(trace):
+    """Return a line for each step that last wrote a wrong value."""
+    return [
+        f"{f'step {number}' if number else 'at the start'}: {text}" for number, text in blamed_steps(trace)
+    ]

@@ -7,13 +7,13 @@ from xml.etree import ElementTree
 
 import pytest
 from faulty_models import Migration, Webhooks, counterexample
+from script import describe_causes
 from test_layout import words_of
 
 from everyway import Protocol, always, every_step
 from everyway.code import client, process, service
 from everyway.code.messages import Request, Result, encode_value
 from everyway.counterexamples.abbreviations import abbreviate
-from everyway.counterexamples.explanation import describe_causes
 from everyway.counterexamples.svg import to_svg
 from everyway.counterexamples.terminal import to_text
 
@@ -43,7 +43,7 @@ def test_the_rows_of_a_query_are_shown_with_the_step_that_wrote_them(webhooks):
     assert webhooks.sentence == "status == 'cancelled' failed: status = active."
     assert webhooks.notes == (
         "Premise: stripe.results['cancelled'] = 200.",
-        "db: SELECT status FROM subs WHERE id = ? with (sub_1) → (active).",
+        "db: SELECT status FROM subs WHERE id = ? with (sub_1,) → (active,).",
     )
     assert describe_causes(webhooks) == [
         "step 6: status = active",
@@ -164,8 +164,8 @@ def test_the_rows_of_a_step_property_say_which_state_they_are_from():
         return before["db"].query(sql) == after["db"].query(sql)
 
     assert counterexample(Webhooks(), every_step(stays)).notes == (
-        "db before the step: SELECT status FROM subs → (new).",
-        "db after the step: SELECT status FROM subs → (active).",
+        "db before the step: SELECT status FROM subs → (new,).",
+        "db after the step: SELECT status FROM subs → (active,).",
     )
 
 
@@ -192,18 +192,16 @@ def test_long_calls_are_shortened_to_what_differs(messages, labels):
     assert [shorten(str(one)) for one in messages] == labels
 
 
-def test_shared_variables_have_their_own_column():
+def test_shared_variables_stand_beside_the_changed_fields():
     assert to_text(counterexample(Migration()), 70).split("\n\n")[1] == MIGRATION
 
 
 MIGRATION = """\
-            app                       migrator        shared variables
-            app                       migrator
-  1          ┃                   reads [row 0]
-  2          ● writes                     ┃           old = 1
-             ┃                            ┃           last = 1
-  3          ┃                            ● copies    new = 0
-  4          ┃                  cuts over ●           flag = new
+     app migrator
+  1  ┃   ●  migrator reads   row none → 0
+  2  ●   ┃  app writes   old = 1, last = 1
+  3  ┃   ●  migrator: copy   new = 0
+  4  ┃   ●  migrator: cut_over   flag = new\
 """
 
 

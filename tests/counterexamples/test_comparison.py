@@ -7,6 +7,7 @@ import pytest
 from attrs import frozen
 from faulty_models import Link, Migration, Queue, counterexample
 from pings import Pings, Receiver, trace_to
+from script import describe_causes
 
 from everyway import (
     ModelError,
@@ -28,7 +29,6 @@ from everyway import (
     possible,
     recoverable,
 )
-from everyway.counterexamples.explanation import describe_causes
 from everyway.invariants.quantified import every
 from everyway.reports.check_json import trace_as_json
 
@@ -104,7 +104,7 @@ def with_a_limit(limit, world):
         (lambda w: not any(n is not w["C"] and n.pings for n in w.nodes(Receiver)), "B.pings = 1."),
         (with_locals, "total < 1 failed: total = 1."),
         (with_a_loop, "B.pings > 0 is true: B.pings = 1."),
-        (with_an_accumulator, "pinged = (B)."),
+        (with_an_accumulator, "pinged = (B,)."),
         (with_a_flag, "B.pings < LIMIT failed: B.pings = 1, LIMIT = 1."),
         (with_an_assertion, "B.pings < 1 failed: B.pings = 1."),
         (with_an_asserting_helper, "B.pings < 1 failed: B.pings = 1."),

@@ -17,7 +17,7 @@ from sample_traces import (
 )
 from script import Script
 
-from everyway.counterexamples.layout import CHIP_HEIGHT, ROW_HEIGHT, Route, lay_out, routes
+from everyway.counterexamples.layout import CHIP_HEIGHT, LINE_HEIGHT, ROW_HEIGHT, Route, lay_out, routes
 from everyway.counterexamples.metrics import text_width
 from everyway.counterexamples.svg import to_svg
 from everyway.counterexamples.trace import Trace
@@ -90,7 +90,10 @@ def test_every_step_has_a_row_of_its_own_in_the_order_in_which_it_happened(name:
     trace = SAMPLES[name]()
     layout = lay_out(trace)
     heights = [layout.y(step.number) for step in trace.steps]
-    assert all(below - above == ROW_HEIGHT for above, below in itertools.pairwise(heights))
+    rows = [max(ROW_HEIGHT, LINE_HEIGHT * len(lines) + 2) for lines in layout.story]
+    assert [below - above for above, below in itertools.pairwise(heights)] == [
+        (upper + lower) / 2 for upper, lower in itertools.pairwise(rows)
+    ]
     ends = [route.end for route in layout.routes]
     assert len(ends) == len(set(ends))
 

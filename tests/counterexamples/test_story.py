@@ -35,5 +35,6 @@ def test_partitions_and_timeouts_are_described():
 def test_written_values_are_described_without_brackets():
     assert describe_write(Cause(1, "B", "queue", "()")) == "B's queue is empty"
     assert describe_write(Cause(1, "S", "times", "2")) == "S's times = 2"
-    assert describe_write(Cause(1, "B", "queue", "(1)")) == "B's queue holds 1"
+    assert describe_write(Cause(1, "B", "queue", "{1}")) == "B's queue holds 1"
+    assert describe_write(Cause(1, "B", "queue", "(1,)")) == "B's queue is (1,)"
     assert describe_write(Cause(1, "A", "accepted", "(1, v1)")) == "A's accepted is (1, v1)"

@@ -94,13 +94,13 @@ FAR_EAST = """\
   安全性。
   東京 · 4 steps
 
-                   東京                               Zoë
-                   領導                             leader
-  1              [候補者] acts                         ┃
-  2                  ┃│╰──────── 投票してください ─▶[賛成]
-  3                  ┃╰── e\N{COMBINING ACUTE ACCENT}lan \\x1b[31mred\\x1b[0m\\n… ─▶●
-                     ┃                               無視
-  4    [指導者指導者指導者指導者指…]◀─ 票 ────────────╯┃
+                  東京                               Zoë
+                  領導                             leader
+  1             [候補者] acts                         ┃
+  2                 ┃│╰──────── 投票してください ─▶[賛成]
+  3                 ┃╰ e\N{COMBINING ACUTE ACCENT}lan \\x1b[31mred\\x1b[0m\\nnext ▶●
+                    ┃                               無視
+  4   [指導者指導者指導者指導者指…]◀─ 票 ────────────╯┃
 """
 
 

@@ -7,21 +7,20 @@ the step that wrote the value is a but-for cause (Halpern & Pearl, "Causes and e
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import partial
 from typing import Any
 
 import attrs
 from attrs import evolve
 
+from everyway.counterexamples.expressions import format_value
+from everyway.counterexamples.parts import values_of, with_value
+from everyway.counterexamples.trace import Cause, TraceStep
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.shared import State
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
-from everyway.support.naming import shown
-
-from .trace import Cause, TraceStep
 
 STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 MAX_VALUE_CHARS = 24
@@ -52,18 +51,21 @@ def causes(
     return tuple(sorted(dict.fromkeys(found), key=lambda cause: cause.step))
 
 
-def merge_causes(found: Sequence[Cause], compared: Sequence[Cause]) -> tuple[Cause, ...]:
+def merge_causes(
+    found: Sequence[Cause], compared: Sequence[Cause], steps: Sequence[TraceStep]
+) -> tuple[Cause, ...]:
     """Add the writes of compared values to the causes of a violation, without listing a write twice."""
-    kept = [one for one in found if not any(_narrows(cause, one) for cause in compared)]
+    kept = [one for one in found if not any(_narrows(cause, one, steps) for cause in compared)]
     for cause in compared:
         if not any(_covers(one, cause) for one in kept if one.step == cause.step):
             kept.append(cause)
     return tuple(sorted(kept, key=lambda cause: cause.step))
 
 
-def _narrows(compared: Cause, other: Cause) -> bool:
+def _narrows(compared: Cause, other: Cause, steps: Sequence[TraceStep]) -> bool:
     """Return whether a compared value replaces a cause that is a long value, or the whole state of a database."""
-    is_wide = len(other.value) > MAX_VALUE_CHARS or other.field == "state"
+    is_database = other.field == "state" and steps[other.step - 1].mark is not None
+    is_wide = len(other.value) > MAX_VALUE_CHARS or is_database
     return is_wide and compared.step == other.step and compared.value != other.value
 
 
@@ -72,7 +74,7 @@ def _covers(listed: Cause, compared: Cause) -> bool:
     if listed.is_compared:
         return len(compared.field) > MAX_VALUE_CHARS
     words = re.findall(r"\w+", compared.field)
-    return listed.value == compared.value or listed.field.replace(" ", "_") in words
+    return listed.value == compared.value or listed.field in words
 
 
 def _satisfies(prop: Property, state: Any) -> bool:
@@ -102,63 +104,26 @@ def _observed_steps(prop: Property, states: Sequence[Any], steps: Sequence[Trace
 
 
 def _decisive_writes(prop: Property, states: Sequence[Any], among: Iterable[str]) -> Iterator[Cause]:
-    """Yield the last write of each value that is a but-for cause; for a collection, all its writes."""
-    chosen = set(among)
-    history = [{(node, field): value for node, field, value, _ in _values(state)} for state in states]
-    for node, field, now, replace in _values(states[-1]):
-        key = (node, field)
-        if chosen and node not in chosen:
+    """Yield the last write of each value that is a but-for cause; for a collection, also those that built it."""
+    chosen, end = set(among), states[-1]
+    if not isinstance(end, State) and not attrs.has(type(end)):
+        return
+    history = [values_of(state) for state in states]
+    for location, now in history[-1].items():
+        if chosen and location[0] not in chosen:
             continue
-        earlier = dict.fromkeys(values.get(key, now) for values in history)
-        if not any(then != now and _satisfies(prop, replace(then)) for then in earlier):
+        values = [one.get(location, now) for one in history]
+        earlier = (then for then in dict.fromkeys(values) if then != now)
+        if not any(_satisfies(prop, with_value(end, location, then)) for then in earlier):
             continue
-        written = [
-            number
-            for number in range(1, len(history))
-            if history[number].get(key, now) != history[number - 1].get(key, now)
-        ]
-        for number in written if isinstance(now, (tuple, frozenset)) else written[-1:]:
-            yield Cause(number, node, field.replace("_", " "), shown(history[number].get(key, now)))
+        written = [number for number in range(1, len(values)) if values[number] != values[number - 1]]
+        for number in (one for one in written if one == written[-1] or _is_part(values[one], now)):
+            yield Cause(number, *location, format_value(values[number]))
 
 
-def _values(state: Any) -> Iterator[tuple[str, str, Any, Callable[[Any], Any]]]:
-    """Yield the node, field and value of each part of a state, with a function that returns the state with another
-    value there.
-    """
-    if isinstance(state, World):
-        for place, node in enumerate(state.states):
-            for field in attrs.fields(type(node)):
-                yield (
-                    node.id,
-                    field.name,
-                    getattr(node, field.name),
-                    partial(_with_field, state, place, field.name),
-                )
-        for place, name in enumerate(state.roster.layout.names):
-            yield "", name, state.cells[place], partial(_with_cell, state, place)
-    elif isinstance(state, State):
-        for place, (name, value) in enumerate(state.items()):
-            yield "", name, value, partial(_with_variable, state, place)
-    elif attrs.has(type(state)):
-        for field in attrs.fields(type(state)):
-            yield "", field.name, getattr(state, field.name), partial(_with_attribute, state, field.alias)
-
-
-def _with_variable(state: State, place: int, value: Any) -> State:
-    return state.after({place: value})
-
-
-def _with_attribute(state: Any, name: str, value: Any) -> Any:
-    return evolve(state, **{name: value})
-
-
-def _with_field(world: World, place: int, field: str, value: Any) -> World:
-    node = evolve(world.states[place], **{field: value})
-    return evolve(world, states=(*world.states[:place], node, *world.states[place + 1 :]))
-
-
-def _with_cell(world: World, place: int, value: Any) -> World:
-    return evolve(world, cells=(*world.cells[:place], value, *world.cells[place + 1 :]))
+def _is_part(earlier: Any, now: Any) -> bool:
+    """Return whether a collection still has all the items of an earlier value."""
+    return isinstance(now, (tuple, frozenset)) and type(earlier) is type(now) and set(earlier) <= set(now)
 
 
 def _last_change(states: Sequence[World], steps: Sequence[TraceStep], node: str) -> Cause:

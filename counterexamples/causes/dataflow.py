@@ -1,0 +1,172 @@
+"""Data flow in a run: which values a promise read, and which earlier steps each step depends on.
+
+A step depends on a value if its handler or action has another result with the value that was there before. Handlers are
+pure, so they can be called again to find out. The result is a dynamic slice (Korel & Laski, 1988).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import cache
+from typing import Any
+
+from attrs import evolve
+
+from everyway.counterexamples.parts import Location, values_of, with_value
+from everyway.counterexamples.recording import Recording
+from everyway.language.action import Action
+from everyway.language.calls import received
+from everyway.language.handler import handlers_of
+from everyway.language.node import Server
+from everyway.language.shared import Act, State, outcomes
+from everyway.language.step import LATER, Step
+from everyway.language.variables import Now, run_with_each_pick
+from everyway.language.world import World
+
+Outcome = tuple[Any, dict[Location, Any]]
+"""One alternative of a step: the messages that it sends, and the values that it leaves."""
+
+
+class Dataflow:
+    """Answers what the steps of one run would have done with other values. Steps count from 1."""
+
+    def __init__(self, system: Any, states: Sequence[Any], recording: Recording) -> None:
+        self._system, self._states, self._recording = system, states, recording
+        self.values = [values_of(state) for state in states]
+        """The value of each location, before the first step and after each one."""
+        self._outcomes = cache(self._run)
+        self._direct_sources = cache(self.direct_sources)
+
+    def writers(self, location: Location) -> list[int]:
+        """Return the steps that changed a location."""
+        history = [values.get(location) for values in self.values]
+        return [number for number in range(1, len(history)) if history[number] != history[number - 1]]
+
+    def depends(self, number: int, location: Location, value: Any) -> bool:
+        """Return whether a step would have done something else, if it had found this value in a location."""
+        actual, other = self._outcomes(number), self._outcomes(number, location, value)
+        return _without(actual, location) != _without(other, location)
+
+    def overwrites(self, number: int, location: Location, value: Any) -> bool:
+        """Return whether a step would have replaced this value by the one that it left in the location."""
+        left = self.values[number][location]
+        others = self._outcomes(number, location, value)
+        return left != value and any(values.get(location, value) == left for _, values in others)
+
+    def sources(self, number: int, location: Location) -> set[int]:
+        """Return the steps from which the value that a step left in a location is derived."""
+        found = set(self.direct_sources(number, location))
+        waiting = list(found)
+        while waiting:
+            new = set(self._direct_sources(waiting.pop())) - found
+            found |= new
+            waiting += new
+        return found
+
+    def direct_sources(self, number: int, result: Location | None = None) -> list[int]:
+        """Return the sender of a step's message, and the writers of the values that it, or one result, depends on."""
+        step, before = self._recording.steps[number - 1], self.values[number - 1]
+        found = [] if step.message is None else [self._recording.messages[step.message].sent_by]
+        for location, value in before.items():
+            if location[0] not in ("", step.node) or location == result:
+                continue
+            last = next((at for at in range(number)[::-1] if self.values[at].get(location) != value), None)
+            if last is None:
+                continue
+            old = self.values[last].get(location)
+            if result is None:
+                is_source = self.depends(number, location, old)
+            else:
+                both = self._outcomes(number), self._outcomes(number, location, old)
+                actual, other = ([values.get(result) for _, values in one] for one in both)
+                is_source = actual != other
+            found += [last + 1] * is_source
+        return [one for one in found if one]
+
+    def _run(self, number: int, location: Location | None = None, value: Any = None) -> list[Outcome]:
+        """Return the alternatives of a step's handler or action, optionally with another value in one location."""
+        state, action = self._states[number - 1], self._recording.steps[number - 1].action
+        try:
+            state = state if location is None else with_value(state, location, value)
+            if isinstance(action, Act):
+                names = list(state)
+                writes = (one for _, one in outcomes(self._system, action, state._read))
+                return [((), {("", names[place]): new for place, new in one.items()}) for one in writes]
+            return list(_run_handler(action, state)) if isinstance(action, Action) else []
+        except Exception:  # the altered state may be unreachable, so the model need not cope with it
+            return []
+
+
+def _run_handler(action: Action, world: World) -> Iterator[Outcome]:
+    if action.node is None:
+        return
+    node, envelope, layout = world[action.node], action.envelope, world.roster.layout
+    handler = next((one for one in handlers_of(type(node)) if one.name == action.handler), None)
+    if handler is None or isinstance(node, Server) or node._runs():  # production code is not run again
+        return
+    receiver = (envelope and received(node, envelope)) or node
+    arguments = (envelope.message, envelope.sender) if envelope else (action.about,)
+
+    def call(now: Now) -> list[Step]:
+        result = handler.call(receiver, now, *arguments)
+        if result is None or result is LATER:
+            return [Step(receiver)] if now._writes else []
+        return [result] if isinstance(result, Step) else list(result)
+
+    for _, steps, now in run_with_each_pick(layout, world.cell, call):
+        writes = {("", layout.names[place]): value for place, value in now._writes.items()}
+        yield from ((step.sends, values_of(step.state) | writes) for step in steps)
+
+
+def _without(found: Sequence[Outcome], location: Location) -> list[Outcome]:
+    return [(sent, {one: new for one, new in values.items() if one != location}) for sent, values in found]
+
+
+def locations_read(predicate: Callable[..., Any], arguments: Sequence[Any]) -> set[Location]:
+    """Return the fields and variables that a predicate reads from the states among its arguments."""
+    read: set[Location] = set()
+    with suppress(Exception):  # a failed ``assert``, or a predicate that notices the copies
+        predicate(*(_tracked(one, read) for one in arguments))
+    return read
+
+
+def _tracked(state: Any, read: set[Location]) -> Any:
+    """Return a copy of a state that adds each location that is read from it to ``read``."""
+    if isinstance(state, State):
+        return State(state._layout, _TrackedCells.of(state._cells, list(state), read))
+    if not isinstance(state, World):
+        return state
+    nodes = tuple(node if node._runs() else _FieldTracker(node, read).copy() for node in state)
+    return evolve(state, states=nodes, cells=_TrackedCells.of(state.cells, state.roster.layout.names, read))
+
+
+class _TrackedCells(tuple[Any, ...]):
+    names: Sequence[str]
+    read: set[Location]
+
+    @classmethod
+    def of(cls, cells: Sequence[Any], names: Sequence[str], read: set[Location]) -> _TrackedCells:
+        made = cls(cells)
+        made.names, made.read = names, read
+        return made
+
+    def __getitem__(self, place: Any) -> Any:
+        self.read.add(("", self.names[place]))
+        return super().__getitem__(place)
+
+
+class _FieldTracker:
+    """Supplies the fields of an empty copy of a node; see ``Watchable``."""
+
+    def __init__(self, node: Any, read: set[Location]) -> None:
+        self._node, self._read = node, read
+
+    def copy(self) -> Any:
+        made = object.__new__(type(self._node))
+        object.__setattr__(made, "_watch", self)
+        return made
+
+    def look(self, _: Any, name: str) -> Any:
+        self._read.add((self._node.id, name))
+        return getattr(self._node, name)

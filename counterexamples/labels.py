@@ -1,0 +1,144 @@
+"""The texts that pictures show for messages, nodes and changed fields. They keep the model's identifiers.
+
+``str`` of a message, a node or an action is part of stored schedules and JSON reports, and so cannot serve for this.
+"""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections.abc import Collection, Iterator, Mapping
+from enum import Enum
+from typing import Any
+
+import attrs
+from attrs import evolve
+
+from everyway.language.action import Action
+from everyway.language.message import Envelope, Message
+from everyway.language.node import Node, is_managed_field, survives
+from everyway.language.world import World
+from everyway.support.naming import hyphenated, order_key
+
+from .expressions import format_value
+from .parts import Location, values_of
+from .trace import Trace, TraceStep
+
+MAX_REPEATED_CHARS = 32
+"""If the two values of a collection are longer together, a change shows only what was added and removed."""
+_PHASE_NAME = re.compile(r"(^|_)(state|status|role|phase|stage|mode|pc)$")
+
+
+def is_built_in(code: Any) -> bool:
+    """Return whether a class or function is part of everyway, whose labels and handler names are written as prose."""
+    return str(getattr(code, "__module__", "")).startswith("everyway.")
+
+
+def message_label(message: Any) -> str:
+    """Return a message's name and fields, e.g. "ack-epoch epoch=2 log=()", unless its class has its own label."""
+    if type(message).__str__ is not Message.__str__:
+        return str(message)
+    words = [hyphenated(type(message).__name__)]
+    for declared in attrs.fields(type(message)):
+        name, value = declared.name, getattr(message, declared.name)
+        if isinstance(value, bool):
+            words.append(name if value else f"not {name}")
+        elif isinstance(value, Enum):
+            words.append(format_value(value))
+        elif value is not None or declared.default is not None:
+            words.append(f"{name}={format_value(value)}")
+    return " ".join(words)
+
+
+def with_labels(action: Action) -> Action:
+    """Return a copy of an action for display, in which each message is replaced by its label."""
+
+    def labelled(envelope: Envelope) -> Envelope:
+        return evolve(envelope, message=message_label(envelope.message))
+
+    return evolve(
+        action,
+        envelope=action.envelope and labelled(action.envelope),
+        sent=tuple(map(labelled, action.sent)),
+        unsent=tuple(map(labelled, action.unsent)),
+    )
+
+
+def node_label(node: Node) -> str:
+    """Return the text on a node's lifeline: its own label, its enum field, a field such as ``role``, or nothing."""
+    if type(node).__str__ is not Node.__str__:
+        return str(node)
+    fields = [one for one in attrs.fields(type(node)) if not is_managed_field(one)]
+    values = {one.name: getattr(node, one.name) for one in fields if survives(one) is not None}
+    values = values or {one.name: getattr(node, one.name) for one in fields}
+    if any(isinstance(value, Enum) for value in values.values()):
+        return str(node)
+    return next(
+        (one for name, one in values.items() if isinstance(one, str) and _PHASE_NAME.search(name)), ""
+    )
+
+
+def describe_change(name: str, old: Any, new: Any) -> str:
+    """Return a change of one field as text.
+
+    >>> describe_change("log", (), (1,)), describe_change("votes", {"a": 1}, {"a": 1, "b": 2})
+    ('log () → (1,)', 'votes[b] none → 2')
+    >>> describe_change("log", tuple(range(10)), tuple(range(11)))
+    'log += (10,)'
+    """
+    if isinstance(old, Mapping) and isinstance(new, Mapping) and old != new:
+        default = getattr(new, "default", None)
+        entries = (
+            (f"{name}[{format_value(key)}]", old.get(key, default), new.get(key, default))
+            for key in sorted({*old, *new}, key=order_key)
+        )
+        if changed := [describe_change(*entry) for entry in entries if entry[1] != entry[2]]:
+            return ", ".join(changed)
+    if len(format_value(old) + format_value(new)) > MAX_REPEATED_CHARS and old != new:
+        if isinstance(old, frozenset) and isinstance(new, frozenset) and old & new:
+            parts = (("-=", old - new), ("|=", new - old))
+            return ", ".join(f"{name} {sign} {format_value(items)}" for sign, items in parts if items)
+        if type(old) is tuple and type(new) is tuple and old and new[: len(old)] == old:
+            return f"{name} += {format_value(new[len(old) :])}"
+    return f"{name} {format_value(old)} → {format_value(new)}"
+
+
+def describe_changes(action: Any, before: Any, after: Any, first: Collection[str] = ()) -> tuple[str, ...]:
+    """Return what a step changed, one text for each field; those named in ``first`` come first.
+
+    In a world these are the fields of the node that acted, because writes to shared variables have their own texts.
+    """
+    found = sorted(_changed_fields(action, before, after), key=lambda one: one[0][1] not in first)
+    return tuple(describe_change(name or "state", old, new) for (_, name), old, new in found)
+
+
+def with_edits(trace: Trace) -> tuple[TraceStep, ...]:
+    """Return the steps of a trace with their ``edits``, unless the labels of the steps already show them all."""
+    rewrites = {one.step: (one.rewrite,) for one in trace.root_causes if one.rewrite}
+    steps = []
+    for step, (before, after) in zip(trace.steps, itertools.pairwise(trace.states), strict=True):
+        again = () if step.writes else rewrites.get(step.number, ())
+        steps.append(evolve(step, edits=again + describe_changes(step.action, before, after, trace.read)))
+    is_redundant = all(len(step.edits) == 1 and repeats_label(step) for step in steps if step.edits)
+    return trace.steps if is_redundant else tuple(steps)
+
+
+def repeats_label(step: TraceStep) -> bool:
+    """Return whether one of a step's ``edits`` has the step's label as its new value."""
+    return any(one.lower().endswith(f" → {step.label.lower()}") for one in step.edits)
+
+
+def _changed_fields(action: Any, before: Any, after: Any) -> Iterator[tuple[Location, Any, Any]]:
+    node = ""
+    if isinstance(before, World):
+        if action.node is None or _label_suffices(before[action.node]):
+            return
+        node = action.node
+    old = values_of(before, node)
+    for location, new in values_of(after, node).items():
+        if old.get(location) != new:
+            yield location, old.get(location), new
+
+
+def _label_suffices(node: Node) -> bool:
+    return is_built_in(type(node)) and bool(node_label(node))

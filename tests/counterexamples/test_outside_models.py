@@ -1,0 +1,72 @@
+"""The terminal output for models that are written as a newcomer would: many fields, long names, no labels.
+
+``python tests/counterexamples/test_outside_models.py`` regenerates the snapshots beside the models.
+"""
+
+import importlib
+import re
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from everyway import check
+from everyway.counterexamples.explanation import causes_and_writes
+from everyway.counterexamples.layout import lay_out
+from everyway.counterexamples.terminal import to_text
+
+FOLDER = Path(__file__).with_name("outside_models")
+CASES = {
+    # The module: its model, the faults, the steps that a person would blame, and the wrong change.
+    "zab": ("Zab", {}, [11], "transaction_history (1,) → ()"),
+    "lease": ("Lease", {}, [4, 6], "current_holder alice → none"),
+    "chain": ("Chain", {}, [8], "last_applied_sequence 2 → 1"),
+    "erased_vote": ("Election", {"crashes": 1, "restarts": 1}, [5, 7], "voted_for n1 → none"),
+    "lost_request": ("Shop", {"losses": 1}, [3], "order_status browsing → waiting"),
+    "lost_update": ("Counter", {}, [8], "page_views 1 → 1"),
+    "diverged_log": ("Partition", {}, [7], "partition_log () → (2,)"),
+    "oversold": ("Warehouse", {}, [4], "units_in_stock 1 → 1"),
+}
+
+
+@cache
+def counterexample(name):
+    model, faults, _, _ = CASES[name]
+    report = check(
+        getattr(importlib.import_module(f"outside_models.{name}"), model)(), deadlock=False, **faults
+    )
+    return report.trace(report.shown())
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_the_terminal_output_is_the_snapshot(name):
+    assert to_text(counterexample(name), 80) == (FOLDER / f"{name}.txt").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_the_causes_are_the_steps_that_a_person_would_name(name):
+    trace, (_, _, steps, change) = counterexample(name), CASES[name]
+    assert [number for number, _ in causes_and_writes(trace)[0]] == steps
+    assert any(change in trace.blamed_edits(number) for number in trace.blamed)
+
+
+@pytest.mark.parametrize("name", CASES)
+@pytest.mark.parametrize("width", [50, 80, 140])
+def test_no_change_is_cut_off_in_any_width(name, width):
+    trace = counterexample(name)
+    text = to_text(trace, width)
+    assert max(map(len, text.splitlines())) <= width
+    bare = re.sub(r"[\s┃┊│]", "", text)
+    assert [one for step in trace.steps for one in step.edits if one.replace(" ", "") not in bare] == []
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_no_change_is_cut_off_in_the_picture(name):
+    layout = lay_out(counterexample(name))
+    for step, lines in zip(layout.trace.steps, layout.changes[1:] or layout.writes, strict=True):
+        assert [one for one in step.edits if one not in " ".join(lines)] == []
+
+
+if __name__ == "__main__":
+    for case in CASES:
+        (FOLDER / f"{case}.txt").write_text(to_text(counterexample(case), 80), encoding="utf-8")
