@@ -52,6 +52,7 @@ _ON_TRUTH: Mapping[Kind, str] = {
     list: "Apply any(...) or all(...) to it",
     Set: "Apply any(...) or all(...) to it",
     Node: "Test one of its fields, or world.is_up(node)",
+    World: "Test its nodes or messages",
     type: "Write isinstance(value, cls)",
 }
 _COLLECTIONS = {tuple, list, Set, Mapping}
@@ -83,7 +84,15 @@ def advice_on_mismatch(left: Operand, right: Operand) -> str:
         return advice
     if {NoneType} in (left.kinds, right.kinds):
         return "Compare with the value that stands for nothing there, or test its truth value"
-    if Node in kinds:
+    for one in (left, right):
+        if (
+            one.kinds == {type}
+            and one.values
+            and (kind_of(one.values[0]) is Node) == (Node in kinds)
+            and not issubclass(one.values[0], Enum)
+        ):
+            return f"Write isinstance(..., {one.values[0].__name__})"
+    if Node in kinds and kinds.isdisjoint(_COLLECTIONS):
         if str in kinds:
             return "A node's name is node.id, and world[name] is the node"
         return (
@@ -91,9 +100,6 @@ def advice_on_mismatch(left: Operand, right: Operand) -> str:
             if Message in kinds
             else "Compare one of the node's fields"
         )
-    for one in (left, right):
-        if one.kinds == {type} and one.values and not issubclass(one.values[0], Enum):
-            return f"Write isinstance(..., {one.values[0].__name__})"
     enums = [
         cls
         for one in sorted((left, right), key=lambda one: one.is_fixed)
@@ -108,6 +114,8 @@ def advice_on_mismatch(left: Operand, right: Operand) -> str:
     if Message in kinds:
         return "Write isinstance(..., cls), or compare one of its fields"
     if kinds & _COLLECTIONS:
+        if bool in (*left.classes, *right.classes):
+            return "Apply any(...), all(...) or bool(...) to the collection"
         if kinds - {NoneType} <= _COLLECTIONS:
             return "Convert one side to the type of the other"
         return "Use len(...) for its size" if Number in kinds else "Use 'in' to look for an item"

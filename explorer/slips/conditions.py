@@ -46,7 +46,10 @@ class _Judge:
         node = self._site.node
         if isinstance(node, ast.Match):
             for pattern in (one for case in node.cases for one in _top_patterns(case.pattern)):
-                yield pattern, _because("never matches", self._pattern(node.subject, pattern))
+                yield (
+                    pattern,
+                    _because("never matches", self._pattern(self._operands.of(node.subject), pattern)),
+                )
         elif self._site.is_truth_test:
             yield node, truth_slip(node, self._site.function, self._operands, self._stored)
         elif isinstance(node, ast.Compare):
@@ -144,12 +147,27 @@ class _Judge:
             return ""  # a helper that accepts several types
         return class_mismatch(operand, self._classes(classes))
 
-    def _pattern(self, subject: ast.expr, pattern: ast.pattern) -> str:
-        operand, resolve = self._operands.of(subject), self._operands.resolve
-        if isinstance(pattern, ast.MatchClass):
-            return class_mismatch(operand, [resolve(pattern.cls)])
-        if isinstance(pattern, ast.MatchValue) and (value := resolve(pattern.value)) is not UNRESOLVED:
-            return value_mismatch(operand, Operand([value], is_fixed=True), self._stored)
+    def _pattern(self, operand: Operand, pattern: ast.pattern) -> str:
+        resolve = self._operands.resolve
+        parts: list[tuple[list[Any], ast.pattern]] = []
+        match pattern:
+            case ast.MatchValue(constant) if (value := resolve(constant)) is not UNRESOLVED:
+                return value_mismatch(operand, Operand([value], is_fixed=True), self._stored)
+            case ast.MatchClass(named, _, names, patterns) if isinstance(cls := resolve(named), type):
+                if mismatch := class_mismatch(operand, [cls]):
+                    return mismatch
+                for name, inner in zip(names, patterns, strict=True):
+                    parts.append(
+                        ([getattr(one, name, None) for one in operand.values if isinstance(one, cls)], inner)
+                    )
+            case ast.MatchSequence(patterns) if not any(isinstance(one, ast.MatchStar) for one in patterns):
+                rows = [one for one in operand.values if isinstance(one, tuple) and len(one) == len(patterns)]
+                parts = [([row[at] for row in rows], inner) for at, inner in enumerate(patterns)]
+        for values, inner in parts:
+            if isinstance(inner, ast.MatchValue) and (value := resolve(inner.value)) is not UNRESOLVED:
+                constant_part = Operand([value], is_fixed=True)
+                if mismatch := value_mismatch(Operand(values), constant_part, self._stored, is_part=True):
+                    return mismatch
         return ""
 
     def _combination(self, values: list[ast.expr], *, is_or: bool) -> str:

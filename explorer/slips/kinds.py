@@ -114,6 +114,11 @@ def look_alike(one: Any, other: Any) -> bool:
     """Return whether two values of different kinds are spellings of one thing, such as ``Phase.DONE`` and "done"."""
     if isinstance(one, (tuple, list, Set, ValuesView)) and isinstance(other, (tuple, list, Set, dict)):
         return isinstance(one, list) or isinstance(other, (list, dict))  # these are never part of a state
+    if any(
+        isinstance(tag, str) and type(tagged) is tuple and tagged[:1] == (tag,)
+        for tag, tagged in ((one, other), (other, one))
+    ):
+        return True
     return not _spellings(one).isdisjoint(_spellings(other))
 
 

@@ -46,7 +46,8 @@ def value_mismatch(left: Operand, right: Operand, stored: StoredValues, *, is_pa
             or any(look_alike(*pair) for pair in product(_examples(left), _examples(right)))
             or (not is_part and _cannot_hold(left, right, stored) and _cannot_hold(right, left, stored))
         ) and not _may_be_a_union(left, right, stored)
-    if not is_slip:
+    # Other conditions may have hidden the states in which a field has a value of the other kind.
+    if not is_slip or _has_held(left, right, stored) or _has_held(right, left, stored):
         return ""
     return f"it compares {describe(left)} with {describe(right)}. {advice_on_mismatch(left, right)}"
 
@@ -73,14 +74,20 @@ def _mismatch_within(left: Operand, right: Operand, stored: StoredValues) -> str
     if not left.values or not right.values:
         return ""
     if left.kinds == {type}:
-        instances = Operand([], tuple(left.values))
-        return class_mismatch(instances, right.values) if instances.is_structural else ""
+        for one, other in ((left, right), (right, left)):
+            if (instances := Operand([], tuple(one.values))).is_structural:
+                return class_mismatch(instances, other.values)
     lengths = {len(one) for one in (*left.values, *right.values)} if left.kinds <= {tuple, list} else set()
     for at in range(min(lengths)) if len(lengths) == 1 else ():
         one, other = (Operand([value[at] for value in side.values]) for side in (left, right))
         if mismatch := value_mismatch(one, other, stored, is_part=True):
             return mismatch
     return ""
+
+
+def _has_held(operand: Operand, other: Operand, stored: StoredValues) -> bool:
+    """Return whether an operand's field or variable has a value of the other's kind in some state of the sample."""
+    return not stored.kinds_in(operand.slots).isdisjoint(other.kinds - {NoneType} or other.kinds)
 
 
 def _is_never_none(operand: Operand, other: Operand, stored: StoredValues) -> bool:
@@ -98,7 +105,8 @@ def _cannot_hold(operand: Operand, other: Operand, stored: StoredValues) -> bool
     if any(isinstance(one, type) and issubclass(one, BaseException) for one in (*values, *operand.values)):
         return False  # the result of a call that raised
     if not operand.declared and len(_distinct(operand)) < 2:
-        return False  # a single value may be a placeholder for values of any kind
+        # A single value may be a placeholder for values of any kind, unless it is a constant of the promise.
+        return operand.is_argument and not any(map(stored.has_stored, operand.values))
     if operand.declared or operand.kinds.isdisjoint({str, Number}):
         values = [one for one in values if isinstance(one, str)]  # a marker such as "failed" fits anywhere
     return not any(map(stored.may_store, values))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Mapping, Set, ValuesView
+from functools import lru_cache
 from types import NoneType
 from typing import Any
 
@@ -16,7 +17,7 @@ from everyway.language.world import World
 
 from .kinds import STRUCTURAL, Kind, annotation_of, classes_in, item_classes_in, kind_of
 from .probes import Record, Site, namespaces
-from .stored import UNRESOLVED, resolve
+from .stored import UNRESOLVED, Slot, resolve
 
 _OF_FIXED_TYPE = ast.Compare | ast.JoinedStr | ast.Lambda | ast.Tuple | ast.List | ast.Set | ast.Dict
 _BUILTINS_OF_FIXED_TYPE = (len, sum, sorted, any, all, isinstance)
@@ -36,8 +37,15 @@ class Operand:
     """Whether the form of the expression rules out values of other kinds."""
     is_constant: bool = False
     """Whether it is a literal or a global name."""
-    is_variable: bool = False
-    """Whether it is a shared variable, so that all its values were stored by the model."""
+    is_argument: bool = False
+    """Whether it is a name whose value the function gets from its caller, or from the function around it."""
+    slots: tuple[Slot, ...] = ()
+    """The fields or the shared variable that it reads."""
+
+    @property
+    def is_variable(self) -> bool:
+        """Whether it is a shared variable, so that all its values were stored by the model."""
+        return any(owner is None for owner, _ in self.slots)
 
     @property
     def classes(self) -> list[type]:
@@ -65,13 +73,13 @@ class Operands:
     def of(self, node: ast.expr) -> Operand:
         """Return what is known about the values of an expression."""
         declared = [one for annotation in self._annotations(node) for one in classes_in(annotation)]
-        holders: set[type] = {State, World} if isinstance(node, ast.Attribute) else {State, Cells}
         return Operand(
             self._values(node),
             () if object in declared else tuple(declared),
             is_fixed=self._is_fixed(node),
             is_constant=self._is_constant(node),
-            is_variable=not isinstance(node, ast.Call) and not holders.isdisjoint(self._owners(node)),
+            is_argument=isinstance(node, ast.Name) and node.id not in _assigned_names(self._function),
+            slots=self._slots(node),
         )
 
     def items_of(self, node: ast.expr) -> Operand:
@@ -121,6 +129,15 @@ class Operands:
                 return list(dict.fromkeys(map(type, self._record.values.get(owner, ()))))
         return []
 
+    def _slots(self, node: ast.expr) -> tuple[Slot, ...]:
+        match node:
+            case ast.Attribute(_, name) if not self.are_all(node, Cells):
+                owners = [one for one in self._owners(node) if not (one is World and hasattr(World, name))]
+                return tuple((None if one in (State, World) else one, name) for one in owners)
+            case ast.Subscript(ast.Attribute(_, name) as variable) if self.are_all(variable, Cells):
+                return ((None, name),)
+        return ()
+
     def _annotations(self, node: ast.expr) -> list[Any]:
         if not isinstance(node, ast.Attribute):
             return []
@@ -140,6 +157,13 @@ class Operands:
             if isinstance(function, type) or any(function is one for one in _BUILTINS_OF_FIXED_TYPE):
                 return True
         return isinstance(node, (ast.Call, ast.Subscript)) and self._owners(node) == [World]
+
+
+@lru_cache(maxsize=256)
+def _assigned_names(function: ast.AST) -> set[str]:
+    return {
+        one.id for one in ast.walk(function) if isinstance(one, ast.Name) and isinstance(one.ctx, ast.Store)
+    }
 
 
 def _distinct(values: Iterable[Any]) -> list[Any]:

@@ -186,6 +186,8 @@ def _tested_by(node: ast.AST) -> Iterator[ast.expr]:
             yield from _alternatives(test)
         case ast.Call(ast.Name("any" | "all"), [ast.GeneratorExp(test) | ast.ListComp(test)]):
             yield from _alternatives(test)
+        case ast.Call(ast.Name("filter"), [ast.Lambda(_, test), _]):
+            yield from _alternatives(test)
         case ast.comprehension(ifs=tests):
             yield from (one for test in tests for one in _alternatives(test))
         case ast.BoolOp(values=tests):

@@ -5,7 +5,8 @@ from __future__ import annotations
 import ast
 import builtins
 import inspect
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
 from functools import cache, cached_property
@@ -14,7 +15,9 @@ from typing import Any
 
 import attrs
 
+from everyway.language.shared import State
 from everyway.language.system import System
+from everyway.language.world import World
 
 from .kinds import Kind, kind_of, unions_in
 from .probes import Record, parse, source_of
@@ -25,9 +28,18 @@ _DECLARATIONS = ("promises", "variables", "nodes")
 MAX_PARTS = 20_000
 """The number of values within the states and constants that are inspected."""
 
+Slot = tuple[type | None, str]
+"""A class and the name of its field, or None and the name of a shared variable."""
+
+
+class _Fragment(str):
+    """A constant part of an f-string."""
+
+    __slots__ = ()
+
 
 class StoredValues:
-    """The constants in the code that computes states, and the annotations of the classes in the states.
+    """The values and the annotated classes in a sample of states, and the constants in the code that computes states.
 
     Args:
         system: the system under check.
@@ -43,19 +55,58 @@ class StoredValues:
 
     def may_store(self, value: Any) -> bool:
         """Return whether the model may store a value, or an instance of its class if that has fields."""
+        if isinstance(self._system, System) and any(node._runs() for node in self._system.start.values()):
+            return True  # production code computes its results in any way
+        if isinstance(value, str) and any(
+            isinstance(one, _Fragment) and one in value for one in self._constants
+        ):
+            return True
         if isinstance(value, (tuple, list, frozenset, set, Mapping)):
             kind = kind_of(type(value))
             return any(kind_of(one) is kind for one in self._constants if isinstance(one, type))
         wanted = type(value) if attrs.has(type(value)) or hasattr(value, "__dataclass_fields__") else value
         return any(one is wanted or (type(one) is type(wanted) and one == wanted) for one in self._constants)
 
+    def has_stored(self, value: Any) -> bool:
+        """Return whether a value occurs in a state of the sample."""
+        return any(type(one) is type(value) and one == value for one in self._state_parts)
+
+    def kinds_in(self, slots: Iterable[Slot]) -> set[Kind]:
+        """Return the kinds of the values that some fields or variables have in the sample."""
+        return {kind for slot in slots for kind in self._kinds_by_slot.get(slot, ())}
+
     def declares_union(self, one: Kind, other: Kind) -> bool:
         """Return whether a field of the state is annotated with a union of two kinds."""
         return any({one, other} <= union for union in self._unions)
 
     @cached_property
+    def _state_parts(self) -> list[Any]:
+        return list(_parts(self._states[::-1]))  # the initial states first
+
+    @cached_property
+    def _kinds_by_slot(self) -> Mapping[Slot, set[Kind]]:
+        found: dict[Slot, set[Kind]] = defaultdict(set)
+        for part in self._state_parts:
+            values: list[tuple[Slot, Any]] = []
+            if isinstance(part, (State, World)):
+                layout, cells = (
+                    (part._layout, part._cells)
+                    if isinstance(part, State)
+                    else (part.roster.layout, part.cells)
+                )
+                values = [((None, name), value) for (name, _), value in zip(layout.cells, cells, strict=True)]
+            elif attrs.has(type(part)):
+                values = [
+                    ((type(part), one.name), getattr(part, one.name, None))
+                    for one in attrs.fields(type(part))
+                ]
+            for slot, value in values:
+                found[slot].add(kind_of(type(value)))
+        return found
+
+    @cached_property
     def _unions(self) -> list[set[Kind]]:
-        classes = {type(part) for part in _parts(self._states)}
+        classes = {type(part) for part in self._state_parts}
         classes.update(one for one in self._constants if isinstance(one, type))
         return [union for one in classes if attrs.has(one) for union in unions_in(one)]
 
@@ -108,6 +159,10 @@ def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
     match node:
         case ast.Compare() | ast.pattern() | ast.arg() | ast.Return(ast.Constant(None)):
             return
+        case ast.JoinedStr(parts):
+            texts = (str(one.value) for one in parts if isinstance(one, ast.Constant))
+            yield from (_Fragment(text) for text in texts if text.strip())
+            return
         case ast.Constant() | ast.Name() | ast.Attribute() | ast.UnaryOp(ast.USub()):
             if (value := resolve(node, names)) is not UNRESOLVED:
                 yield value
@@ -115,7 +170,7 @@ def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
     if type(node) in _DISPLAYS:
         yield _DISPLAYS[type(node)]
     for child in ast.iter_child_nodes(node):
-        if child is not getattr(node, "returns", None):
+        if child not in (getattr(node, "returns", None), *getattr(node, "decorator_list", ())):
             yield from _constants_in(child, names)
 
 

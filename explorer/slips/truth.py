@@ -82,7 +82,7 @@ def _is_literal(node: ast.expr) -> bool:
 
 
 def _is_true_by_class(operand: Operand, stored: StoredValues) -> bool:
-    if operand.kinds <= {FunctionType, Iterator, Property, Cells}:
+    if operand.kinds <= {FunctionType, Iterator, Property, Cells, World}:
         return True
     are_true = all(
         (issubclass(cls, (Node, Envelope, Message, Enum)) or (cls is type and operand.is_constant))
@@ -90,9 +90,12 @@ def _is_true_by_class(operand: Operand, stored: StoredValues) -> bool:
         for cls in operand.classes
     )
     # Any other expression may be None in a state outside the sample.
-    return are_true and bool(
-        operand.is_fixed or operand.declared or (operand.is_variable and not stored.may_store(None))
+    is_closed = (
+        operand.is_fixed
+        or operand.declared
+        or (operand.is_variable and are_true and not stored.may_store(None))
     )
+    return bool(are_true and is_closed) and stored.kinds_in(operand.slots) <= operand.kinds
 
 
 def _is_computed(node: ast.expr, function: Function) -> bool:
@@ -101,6 +104,8 @@ def _is_computed(node: ast.expr, function: Function) -> bool:
     if isinstance(node, ast.Name):
         assignments = (one for one in ast.walk(function) if isinstance(one, ast.Assign))
         sources = [one.value for one in assignments if getattr(one.targets[0], "id", "") == node.id]
+    if any(isinstance(one, ast.ListComp) and any(loop.ifs for loop in one.generators) for one in sources):
+        return False  # the code may ask whether any item passed the filter
     return bool(sources) and all(isinstance(one, (ast.Call, ast.Tuple, ast.ListComp)) for one in sources)
 
 

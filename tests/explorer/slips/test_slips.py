@@ -12,6 +12,7 @@ from typer.testing import CliRunner
 import everyway as ew
 from everyway import Map, Message, ModelError, Node, Protocol, Shared, UsageError, durable
 from everyway.cli.program import app
+from everyway.code import client, service
 from everyway.invariants.quantified import every, every_pair
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds
 
@@ -60,6 +61,7 @@ class Client(Node):
     log: tuple[int, ...] = durable(())
     vote: Vote | None = durable(None)
     result: int | str = durable(0)
+    ticket: int = durable(None)  # the annotation is wrong
     payload: Any = durable(0)
     level: Level = durable(Level.LOW)
     colour: Colour = durable(Colour.RED)
@@ -73,7 +75,9 @@ class Client(Node):
     def enter(self):
         if self.entries > 5:
             return self.become(result="overflow", payload="overflow")
-        return self.become(phase=Phase.INSIDE, is_inside=True, entries=1, log=(1,), result=1, payload=1)
+        return self.become(
+            phase=Phase.INSIDE, is_inside=True, ticket=1, entries=1, log=(1,), result=1, payload=1
+        )
 
     def is_calm(self):
         return not self.is_inside
@@ -116,6 +120,7 @@ class Flags(Shared):
             "turn": 0,
             "queue": (),
             "owner": None,
+            "last": None,
         }
 
     @ew.action(i=[0, 1])
@@ -123,7 +128,9 @@ class Flags(Shared):
         if now.pc[i] is Phase.IDLE:
             now.pc[i], now.turn, now.queue, now.step = Phase.INSIDE, i, (*now.queue, i), now.step + 1
             now.place["pq"[i]], now.wants["pq"[i]] = "critical", True
+            now.last = Phase.INSIDE
         if now.turn == 7:
+            now.turn = f"error {now.turn}"
             now.step, now.owner, now.place["p"] = DONE, "p", -1
 
 
@@ -168,6 +175,22 @@ def matches_a_string(world):
     match world["a"].phase:
         case "waiting":
             return False
+
+
+def matches_a_pair(world):
+    match world["a"].phase, world["b"].phase:
+        case ("inside", _):
+            return False
+
+
+def matches_a_keyword(world):
+    match world["a"]:
+        case Client(phase="inside"):
+            return False
+
+
+def count_in(world, phase):
+    return sum(one.phase is phase for one in clients(world))
 
 
 def name_of(node):
@@ -246,6 +269,9 @@ OF_NODES = [
     (lambda w: w.in_flight(Grant) != [], "compares a tuple with a list"),
     (lambda w: w.in_flight(Grant) == 0, "Use len(...)"),
     (lambda w: w["a"].is_calm == False, "Call it"),  # noqa: E712
+    (lambda w: Grant in [type(one) for one in w.in_flight()], "an envelope is never a Grant message"),
+    (lambda w: w["a"] is Client, "Write isinstance(..., Client)"),
+    (lambda w: list(filter(lambda one: one.is_calm, clients(w))), "it is a method"),
     (lambda w: w.nodes(Grant), "Write world.in_flight(Grant)"),
     (lambda w: w.live(Grant), "Grant is a class of messages, not of nodes"),
     (lambda w: w.nodes(kind=Grant), "Grant is a class of messages, not of nodes"),
@@ -337,6 +363,10 @@ def test_a_slip_gets_one_notice_with_its_line(model, condition, words):
         (negates_a_tuple, negates_a_tuple, 1, "Look for a stray comma"),
         (uses_a_generator_by_name, uses_a_generator_by_name, 2, "`inside` is always true"),
         (matches_an_envelope, matches_an_envelope, 3, "`Grant()` never matches"),
+        (matches_a_pair, matches_a_pair, 2, "Write Phase.INSIDE"),
+        (matches_a_keyword, matches_a_keyword, 2, "Write Phase.INSIDE"),
+        (lambda w: count_in(w, "critical"), count_in, 1, "compares a Phase with a string"),
+        (lambda w: count_in(w, Vote.YES), count_in, 1, "compares a Phase with a Vote"),
         (matches_a_string, matches_a_string, 2, "Write Phase.WAITING"),
     ],
 )
@@ -367,9 +397,13 @@ SOUND_OF_NODES = [
     lambda w: name_of("a") == "b" or with_optional_function(w),
     lambda w: all(x is y or x != y for x in w for y in w),
     lambda w: ("vote", 7) in {("ack", one.id) for one in w},
+    lambda w: w["a"].is_inside and w["a"].ticket is not None,
+    lambda w: not [one.is_inside for one in clients(w) if one.entries < 9],
     matches_messages,
 ]
 SOUND_OF_VARIABLES = [
+    lambda s: s.step > 0 and s.last is not None and s.last,
+    lambda s: s.turn == "error 7",
     lambda s: s.step == "done" or s.step == DONE or s.step in (DONE,) or isinstance(s.step, str),
     lambda s: s.owner == "q" or s.owner == 3 or s.owner is not None or s.owner,
     lambda s: s.place["p"] == -1 or "r" in s.place or 5 in s.pc,
@@ -385,6 +419,35 @@ SOUND_OF_VARIABLES = [
 )
 def test_a_condition_that_another_protocol_could_change_is_no_slip(model, condition):
     assert slips_of(model(), condition) == []
+
+
+class Tally:
+    count = 0
+
+    def increment(self):
+        self.count += 1
+        return self.count
+
+
+async def first(counter):
+    return await counter.increment()
+
+
+async def second(counter):
+    count = await counter.increment()
+    return count if count < 5 else str(count).upper()
+
+
+@frozen
+class Counting(Protocol):
+    def nodes(self):
+        return {"user": client(first, second, counter="counter"), "counter": service(Tally)}
+
+
+def test_production_code_may_return_anything():
+    assert slips_of(Counting(), lambda w: w["user"].results["second"] in ("many", None, RuntimeError)) == []
+    (notice,) = slips_of(Counting(), lambda w: w["counter"].count == "2")
+    assert "compares an int with a string" in notice
 
 
 def is_inside(world):
