@@ -30,7 +30,7 @@ from everyway.language import (
     did_you_mean,
 )
 from everyway.language.assumption import check_assumptions
-from everyway.language.declaration import call_declaration
+from everyway.language.declaration import call_declaration, check_arguments, check_not_hidden
 from everyway.language.fairness import describe_fairness
 from everyway.language.faults import FaultKeywords
 from everyway.language.time.timing import Timing
@@ -258,6 +258,8 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
     budgets = {kind: given.pop(kind) for kind in FAULT_KINDS if kind in given}
     if budgets and given.get("faults"):
         raise UsageError("give the fault budgets either as faults=... or one by one, not both.")
+    if issubclass(cls := subject if isinstance(subject, type) else type(subject), Shared):
+        check_not_hidden(cls, "initial", "steps")
     if isinstance(subject, type) and issubclass(subject, Protocol):
         subject = subject()
     if isinstance(subject, Protocol):
@@ -273,6 +275,8 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
         raise UsageError(
             f"{type(subject).__name__} cannot be explored: it is neither a Protocol nor has initial() and steps(state)."
         )
+    check_arguments(subject, "initial")
+    check_arguments(subject, "steps", "state")
     return subject
 
 

@@ -14,10 +14,11 @@ from typing import Any, assert_never
 import attrs
 from attrs import field, frozen
 
-from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.naming import enumerated
 
 from .action import Action, Kind
+from .declaration import check_arguments
 
 
 class Strength(Enum):
@@ -43,7 +44,10 @@ def _strength(value: Any) -> Strength:
 
 
 def _names(value: Any) -> frozenset[str]:
-    return frozenset([value] if isinstance(value, str) else value)
+    """Return the names of handlers or actions, which may also be given as the methods themselves."""
+    return frozenset(
+        [value] if isinstance(value, str) else (getattr(one, "__name__", str(one)) for one in value)
+    )
 
 
 def _fairness_unit(value: Any) -> str:
@@ -205,11 +209,17 @@ def fairness_classes(system: Any, chosen: Fairness | None = None) -> Any:
     A plain transition system may define a method ``fair(action)`` that returns the key of the class, or None; the
     strength is then that of ``choices``. Without that method no action is fair, but a run lasts while any is enabled.
     """
-    fairness = chosen or getattr(system, "fairness", None) or Fairness()
+    fairness = chosen or _declared_fairness(system)
     fair = getattr(system, "fair", None)
+    if fair is not None:
+        check_arguments(system, "fair", "action")
 
     def of_plain(action: Any) -> FairnessClass | None:
         key = fair(action) if fair is not None else None
+        if not isinstance(key, Hashable):
+            raise ModelError(
+                f"{type(system).__name__}.fair returned {key!r}, but must return a hashable key or None."
+            )
         if key is None:
             return FairnessClass(None, Strength.NONE) if fair is None else None
         return FairnessClass(key, fairness.choices)
@@ -220,13 +230,20 @@ def fairness_classes(system: Any, chosen: Fairness | None = None) -> Any:
     return of_any
 
 
+def _declared_fairness(system: Any) -> Fairness:
+    try:
+        return Fairness.parsed(getattr(system, "fairness", None) or Fairness())
+    except UsageError as error:
+        raise ModelError(f"{type(system).__name__}.fairness: {error}") from None
+
+
 def describe_fairness(system: Any) -> str:
     """Return the fairness of a system as text."""
-    if hasattr(system, "protocol"):
+    if hasattr(system, "protocol") and hasattr(system, "fairness"):
         return str(system.fairness)
     if not hasattr(system, "fair"):
         return "no fairness"
-    strength = (getattr(system, "fairness", None) or Fairness()).choices
+    strength = _declared_fairness(system).choices
     return (
         "no fairness"
         if strength is Strength.NONE

@@ -203,7 +203,7 @@ class CachedChecker:
         self._worker = search.worker
         broken: dict[str, Violation] = {}
         held: set[str] = set()
-        with search.time_limit.extended(), suppress(SearchAborted, MemoryError):
+        with search.time_limit.replaying(), suppress(SearchAborted, MemoryError):
             for prop in properties:
                 found = _decide(search, prop)
                 if isinstance(found, Violation):
