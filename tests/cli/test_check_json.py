@@ -31,7 +31,9 @@ FINDERS = (
 def test_every_code_of_a_finding_is_documented():
     explorer = DOCUMENT.parent.parent / "explorer"
     source = "".join((explorer / name).read_text(encoding="utf-8") for name in FINDERS)
-    codes = set(re.findall(r'(?:Finding\(\s*|(?:DEAD_ACTION|ENGINE_FAULT|SLIP) = )"([a-z-]+)"', source))
+    codes = set(
+        re.findall(r'(?:Finding\(\s*|(?:DEAD_ACTION|ENGINE_FAULT|SLIP|SEARCH_PRUNED) = )"([a-z-]+)"', source)
+    )
     assert codes
     assert codes == set(re.findall(r'`"([a-z]+-[a-z-]+)"`', sections()["A finding"]))
 
