@@ -47,7 +47,7 @@ def deposit(lock=""):
 
 def outcomes(live, actors, check, **options):
     """Return the sorted values of the check over a complete search."""
-    takes_run = bool(inspect.signature(check).parameters)
+    takes_run = any(one.default is one.empty for one in inspect.signature(check).parameters.values())
 
     def wrapped(run):  # a false value would be a failure
         value = check(run) if takes_run else check()

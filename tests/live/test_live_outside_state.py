@@ -16,7 +16,7 @@ from pathlib import Path
 from unittest import mock
 
 import pytest
-from live_support import connect_redis
+from live_support import ACCOUNTS, connect_redis, sql
 
 from everyway import Outcome, UsageError
 from everyway.live import UnsupportedError
@@ -74,6 +74,14 @@ def test_a_file_that_the_test_holds_open_is_refused_unless_it_is_ignored(live, t
         with pytest.raises(UnsupportedError, match=f"the test has opened {file.name}"):
             live.verify(actors, count, on=1)
         assert live.verify(actors, count, ignore_files=[tmp_path / "m*"], on=1).outcome is Outcome.HOLDS
+
+
+def test_a_temporary_file_of_the_test_may_be_written_but_not_read(live):
+    with tempfile.NamedTemporaryFile() as file:
+        actors = with_request(lambda: append(Path(file.name)))
+        assert live.verify(actors, count, on=1).outcome is Outcome.HOLDS
+        with pytest.raises(UsageError, match="a changes 'file', which the check reads"):
+            live.verify(actors, lambda: count() and file.read(), on=1)
 
 
 def test_logs_temporary_files_settings_and_late_imports_are_accepted(live, tmp_path, monkeypatch):
@@ -195,3 +203,30 @@ def test_clients_loggers_and_the_applications_caches_may_change(live, applicatio
         assert client.get("n") == application.read()
 
     assert live.verify(with_request(work), check, on=1).outcome is Outcome.HOLDS
+
+
+@pytest.mark.slow
+def test_a_row_of_an_orm_may_change_because_the_check_reloads_it(live):
+    sqlalchemy, orm = pytest.importorskip("sqlalchemy"), pytest.importorskip("sqlalchemy.orm")
+
+    class Account(orm.declarative_base()):
+        __tablename__ = "account"
+        id: orm.Mapped[int] = orm.mapped_column(primary_key=True)
+        cents: orm.Mapped[int]
+
+    sql(ACCOUNTS)
+    engine = sqlalchemy.create_engine(os.environ["DATABASE_URL"].replace(":", "+psycopg:", 1))
+    session = orm.Session(engine, expire_on_commit=False)
+    row = session.get(Account, 1)
+    session.commit()
+
+    def deposit():
+        session.refresh(row, with_for_update=True)
+        row.cents += 1
+        session.commit()
+
+    def check():
+        session.refresh(row)
+        assert row.cents == 2
+
+    assert live.verify({"a": deposit, "b": deposit}, check, on=1).outcome is Outcome.HOLDS

@@ -12,6 +12,7 @@ import functools
 import itertools
 import json
 import os
+import re
 import stat
 import sys
 import traceback
@@ -32,6 +33,7 @@ _LOGGERS = frozenset({"logging", "loguru"})
 _HARMLESS_PACKAGES = frozenset({"importlib", "zipimport", "pkgutil", "linecache", "py_compile", "tempfile"})
 _HARMLESS_FUNCTIONS = frozenset({"makedirs", "mkdir", "realpath", "resolve"})
 """Functions of the standard library whose effect does not depend on what an earlier schedule has left."""
+_TEMPORARY = re.compile(r"/tmp\w{8}(\.log|\.txt)?$")
 _stat = os.stat
 
 Aspect = Literal["all", "file", "content"]
@@ -102,14 +104,19 @@ class FileLedger:
 
 
 def _open_for_reading() -> list[str]:
-    """Return the files that actors inherit and can read without opening them, such as a SQLite database."""
+    """Return the files that actors inherit and can read without opening them, such as a database.
 
+    Logs and temporary files are left out. If the check reads their file objects, ``shared_memory.py`` notices.
+    """
     paths = []
     for descriptor in map(int, os.listdir("/proc/self/fd")):
         with suppress(OSError):
-            if descriptor > 2 and fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE != os.O_WRONLY:
+            flags = fcntl.fcntl(descriptor, fcntl.F_GETFL)
+            if descriptor > 2 and flags & os.O_ACCMODE != os.O_WRONLY and not flags & os.O_APPEND:
                 paths.append(os.readlink(f"/proc/self/fd/{descriptor}"))
-    return [path for path in paths if os.path.isabs(path) and not _is_virtual(path)]
+    return [
+        path for path in paths if os.path.isabs(path) and not (_is_virtual(path) or _TEMPORARY.search(path))
+    ]
 
 
 class FileObserver:

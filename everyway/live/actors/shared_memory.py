@@ -39,7 +39,9 @@ MAX_OBJECTS_IN_A_LIBRARY_VALUE = 300
 """A larger one is taken for an application or a client."""
 _CONTAINERS = (dict, list, tuple, set, frozenset, deque)
 _HARMLESS = (logging.Logger, logging.LoggerAdapter, random.Random, type(os.environ))
-_DRIVERS = frozenset({"psycopg", "psycopg2", "asyncpg", "pg8000", "redis", "valkey"})
+_DRIVERS = frozenset(
+    {"psycopg", "psycopg2", "asyncpg", "pg8000", "redis", "valkey", "sqlalchemy", "django", "peewee"}
+)
 _NETWORKING = frozenset({"socket", "ssl", "asyncio", "http", "urllib3", "httpcore"})
 _READS_CALLS = ("assert_", "call", "await", "mock_calls", "method_calls")
 _IMPLICIT_METHODS = ("__call__", "__len__", "__iter__", "__getitem__", "__contains__", "__bool__")
@@ -189,6 +191,8 @@ class _Walk:
         if owner_of_class(kind) is Owner.USER or kind is SimpleNamespace:
             is_local = kind is SimpleNamespace or namespace_of(kind).get("__file__") == self._file
             if not any(map(_is_client_class, kind.__mro__)) and (is_local or not _may_connect(value)):
+                if is_local and is_strict and name != "self":  # the check may compare or print it as a whole
+                    self.names.update((one, True) for one, _ in attributes_of(value) if one[:1] != "_")
                 self._visit_attributes(name, value, is_strict=is_strict)
                 return
         elif is_strict and (parts := _parts_in_memory(value)) is not None:
