@@ -34,6 +34,7 @@ TRANSITIONS_PER_WORK = 20_000
 
 ENGINE_FAULT = "engine-fault"
 """The code of the notice that the audit has found a difference."""
+AUDIT_FAILED = "the audit found a difference from the reference semantics"
 UNCONFIRMED = Finding(
     "not-asked-again",
     "there was no time to check that the model is pure, so its results may depend on more than the state",

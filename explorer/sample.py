@@ -30,6 +30,8 @@ MAX_FIRST_STATES = 300
 """Number of states that are expanded in breadth-first order."""
 MAX_WALKS, MAX_WALK_STEPS, MAX_WALK_STATES = 20, 200, 400
 """Limits on the number of random walks, on the length of each, and on the new states that all of them expand."""
+MAX_PURITY_WALK_STEPS = 30
+"""The length of a walk if no property is evaluated. The search may be incomplete then, and the states unbounded."""
 FAULT_RATE = 0.15
 """How often a walk may choose a fault. With equal chances, most walks would spend their budget in the first steps."""
 WORK_PER_LOOKAHEAD = 3
@@ -114,7 +116,7 @@ class Sample(Exploration):
         rng, most = random.Random(0), len(self._chosen) + MAX_WALK_STATES
         for _ in range(MAX_WALKS):
             state = self.states[rng.choice(first)]
-            for _ in range(MAX_WALK_STEPS):
+            for _ in range(MAX_WALK_STEPS if self.properties else MAX_PURITY_WALK_STEPS):
                 if len(self._chosen) >= most or self.work >= self._max_work:
                     return
                 self._choose(self._number[state])

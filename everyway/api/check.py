@@ -20,7 +20,7 @@ from everyway.explorer import (
     explore,
     vacuity,
 )
-from everyway.explorer.audit import Audit, audit
+from everyway.explorer.audit import AUDIT_FAILED, Audit, audit
 from everyway.explorer.check import Properties, SystemOptions, as_system
 from everyway.explorer.control.memory import peak
 from everyway.explorer.control.stop_reason import StopReason
@@ -28,6 +28,7 @@ from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.implicit import is_implicit, reported
 from everyway.explorer.purity import Purity
 from everyway.explorer.searching import RESUMABLE_REASONS
+from everyway.explorer.vacuity import assumptions
 from everyway.inspection.places import forbid_exit
 from everyway.support.quantity import Count, parse_count
 
@@ -131,7 +132,7 @@ def run(
     )
     if audited.difference:  # explanations must not rely on the search either
         return evolve(
-            report, is_complete=False, stopped=audited.difference, stopped_by=StopReason.AUDIT, search=None
+            report, is_complete=False, stopped=AUDIT_FAILED, stopped_by=StopReason.AUDIT, search=None
         )
     return report
 
@@ -150,9 +151,11 @@ def findings(
     check: Check, statistics: Statistics, audited: Audit, *, is_complete: bool
 ) -> tuple[Finding, ...]:
     """Return the findings of a search. The audit comes first, as it may record assumptions on the nodes."""
-    found = vacuity(check.system, statistics, check.properties, is_complete=is_complete) + audited.findings
+    found = vacuity(check.system, statistics, check.properties, is_complete=is_complete)
+    if audited.difference:  # what never happened in a faulty search means nothing
+        found = assumptions(found)
     statistics.peak = peak()
-    return found
+    return found + audited.findings
 
 
 @forbid_exit()

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from everyway.api.report import Report
 from everyway.explorer import Outcome
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.vacuity import Unused
 from everyway.language import System
 from everyway.language.time.timing import Bounds
@@ -94,7 +95,7 @@ def print_report(
         never_happened = list(report.notices)
     for lead, lines in sections.items():
         print_section(out, lead, lines, ascii_only=ascii_only)
-    lead = "notice" if report.is_complete else "so far"
+    lead = "notice" if report.is_complete or report.stopped_by == StopReason.AUDIT else "so far"
     print_section(out, lead, [one.text for one in never_happened], "yellow", ascii_only=ascii_only)
     if options.verbose:
         _print_action_counts(report, out, ascii_only)

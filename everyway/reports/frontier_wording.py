@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from everyway.api.frontier import trace_of
 from everyway.explorer import Outcome
+from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.frontier.climb import Ending
 from everyway.explorer.frontier.extent import is_single
 from everyway.explorer.frontier.frontier import (
@@ -154,7 +155,7 @@ def _why_undecided(frontier: Frontier, standing: Standing) -> str:
     if frontier.ended_by is None:
         return "no violation so far; not all states searched yet" if frontier.checks else "checking"
     if frontier.ended_by is Ending.AUDIT:
-        return "not decided: the audit found a difference from the reference semantics"
+        return f"not decided: {AUDIT_FAILED}"
     if frontier.stuck_call:
         return f"not decided: {frontier.stuck_call}"
     if not frontier.checks:

@@ -104,6 +104,8 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
 def _notices_heading(report: Report) -> str:
     if report.fails_on_notices:
         return "Never happened, so this strict check fails"
+    if report.stopped_by == StopReason.AUDIT:
+        return "Found by the audit"
     return "Never happened, so not checked" if report.is_complete else "Has not happened so far"
 
 

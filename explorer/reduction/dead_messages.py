@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator
 from contextlib import contextmanager
-from functools import cache
 from typing import Any
 
 import numpy as np
@@ -19,6 +18,7 @@ from everyway.explorer.tables.arrays import GrowingArray, RowSet, distinct
 from everyway.explorer.tables.kernel import Rows
 from everyway.explorer.tables.parts import NodeValue
 from everyway.explorer.tables.protocol import ProtocolTables
+from everyway.inspection.attributes import per_class
 from everyway.language.action import Action, Kind
 from everyway.language.behaviour import NeedsCell
 from everyway.language.faults import Faults
@@ -201,7 +201,7 @@ class DeadMessages:
         return reduced
 
 
-@cache
+@per_class
 def _constants(kind: Any) -> tuple[str, ...]:
     """Return the fields of a class of observers that are excluded from comparison, and so are not its memory."""
     return tuple(field.name for field in fields(kind) if not field.eq)

@@ -185,8 +185,11 @@ def test_the_walks_reach_far_beyond_the_first_states(monkeypatch):
 
 
 def test_the_sample_is_reproducible_and_limited_by_work_and_depth():
-    whole, small = (Sample(Counters()).draw(work) for work in (audit.MAX_WORK, 100))
-    assert whole.states == Sample(Counters()).draw(audit.MAX_WORK).states
+    true = always(lambda state: True, name="true")
+    whole, again, small = (
+        Sample(Counters(), [true]).draw(work) for work in (audit.MAX_WORK, audit.MAX_WORK, 100)
+    )
+    assert whole.states == again.states
     assert len(whole.with_steps()) == MAX_FIRST_STATES + 400
     assert small.work == 100
     assert len(Sample(Counters(), max_depth=2).draw(audit.MAX_WORK).states) == 10

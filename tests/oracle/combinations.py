@@ -252,23 +252,48 @@ def _heartbeats(draw: Any) -> Case:
 
 
 @st.composite
+def _late_messages(draw: Any) -> Case:
+    """Draw a case that can be reduced: A sends two messages, and B ignores the first if it comes second."""
+    case = draw(
+        cases(
+            network=st.sampled_from([Network.BAG, Network.SET]),
+            timeouts=st.sampled_from([Timeouts.EARLY, Timeouts.NEVER]),
+            has_calls=st.just(False),
+            cables=st.just([]),
+        )
+    )
+    (_, sender), (_, receiver), *others = case.protocol.scripts
+    sends = Rule("act", 0, replies=(Reply(2, sends=(Sending("B", Ping()), Sending("B", Pong()))),))
+    closes = Rule("hear_pong", 0, replies=(Reply(2),))
+    ignores = [Rule(handler, 2) for handler in ("hear_ping", "hear_anything")]
+    scripts = (
+        ("A", evolve(sender, rules=(sends, *sender.rules[1:]), without=frozenset())),
+        ("B", evolve(receiver, rules=(closes, *ignores, *receiver.rules[1:]), without=frozenset())),
+        *others,
+    )
+    return evolve(case, protocol=evolve(case.protocol, scripts=scripts))
+
+
+@st.composite
 def combinations(draw: Any) -> Combination:
     """Draw a combination."""
     growing = st.sampled_from([split.ping, split.note, split.put, split.post])
-    unordered = st.sampled_from([Network.BAG, Network.SET])
+    reducible = _late_messages()
     bases = [
         cases(),
-        cases(network=unordered, has_calls=st.just(False)),
+        reducible,
         _heartbeats(),
         symmetric_cases(),
         st.builds(Indebted, st.tuples(growing, st.sampled_from(SHARED_RULES), st.sampled_from(SHARED_RULES))),
     ]
-    base = draw(draw(st.sampled_from(bases)))
+    base = draw(family := draw(st.sampled_from(bases)))
     chosen = [] if isinstance(base, Indebted) else draw(st.sets(st.sampled_from([*OBSERVERS]), max_size=2))
+    if family is reducible and draw(st.integers(0, 3)) < 3:  # most other observers notice every message
+        chosen = ["automaton"]
     # Step properties and liveness switch reductions off, so they are drawn less often.
     names = ["avoids", "bounded", "exceeds", "accepted"]
     names += [name for name in ("no deadlock", "recovers") if draw(st.booleans())]
-    names += [name for name in ("small steps", "arrives") if draw(st.integers(0, 3)) == 3]
+    names += [name for name in ("small steps", "arrives") if draw(st.integers(0, 5)) == 3]
     watchers = tuple((name, draw(OBSERVERS[name])) for name in sorted(chosen))
     return Combination(
         base, watchers, draw(st.sampled_from([*HELPERS])), draw(st.integers(1, 5)), tuple(names)
