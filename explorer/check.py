@@ -35,7 +35,7 @@ from everyway.language.fairness import describe_fairness
 from everyway.language.faults import FaultKeywords
 from everyway.language.time.timing import Timing
 from everyway.support.deprecation import warn
-from everyway.support.naming import shown
+from everyway.support.naming import enumerated, shown
 
 from .control.limits import Limits
 from .implicit import implicit_promises, promises_of_nodes
@@ -268,7 +268,11 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
         kind = "a System has its own" if isinstance(subject, System) else "a plain transition system has none"
         if isinstance(subject, Shared) or (isinstance(subject, type) and issubclass(subject, Shared)):
             kind = "in a Shared model, write each failure as an action"
-        raise UsageError(f"faults, timeouts, network and fairness are for protocols with nodes; {kind}.")
+        named = [*budgets, *(name for name, budget in given.get("faults", ()) if budget)]
+        advice = f" Leave out {enumerated(named)}." if named else ""
+        raise UsageError(
+            f"faults, timeouts, network and fairness are for protocols with nodes; {kind}.{advice}"
+        )
     if isinstance(subject, type):
         subject = subject()
     if not callable(getattr(subject, "initial", None)) or not callable(getattr(subject, "steps", None)):

@@ -46,7 +46,6 @@ from everyway.language import (
     LATER,
     REMOVED,
     Event,
-    Kind,
     Message,
     Network,
     Node,
@@ -621,7 +620,7 @@ def calls(event: Event) -> Iterator[Invoked | Returned | Gone]:
         yield Invoked(Call(after.id, "write", before.written + 1))
     elif event.action.handler == "read":
         yield Invoked(Call(after.id, "read"))
-    if event.kind is Kind.CRASH or event.action.crashed:
+    if event.action.resets_node:
         yield Gone(after.id)
     elif before.question and not after.question:
         yield Returned(after.id, event.message.version if isinstance(event.message, Got) else None)

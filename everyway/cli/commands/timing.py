@@ -83,7 +83,9 @@ def timing(
     The answer is a set of inequalities, confirmed on both sides of its border. See `everyway learn time`.
     """
     subject = subject_of(context, model)
-    system = as_system(subject, faults=faults_of(faults), timeouts="early", network=network or None)
+    system = as_system(
+        subject, faults=faults_of(faults, context.params), timeouts="early", network=network or None
+    )
     prop = find_property(property, promised(system))
     if prop.kind not in DECIDED:
         raise UsageError(
