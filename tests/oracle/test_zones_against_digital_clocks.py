@@ -117,14 +117,15 @@ MODELS: list[tuple[str, dict[str, Any], Faults, Network, Timing]] = [
         Network.FIFO,
         Timing("1..2s", timeouts={"participant": "4..5s", "coordinator": "3s"}),
     ),
-    (
-        "as-noted",
-        {"participants": 1},
-        Faults(partitions=1),
-        Faults(cuts=1),
-        Faults(wipes=1),
-        Network.FIFO,
-        Timing("1..2s", timeouts={"participant": "5s", "coordinator": "3..4s"}),
+    *(
+        (
+            "as-noted",
+            {"participants": 1},
+            faults,
+            Network.FIFO,
+            Timing("1..2s", timeouts={"participant": "5s", "coordinator": "3..4s"}),
+        )
+        for faults in (Faults(partitions=1), Faults(cuts=1), Faults(wipes=1))
     ),
 ]
 
