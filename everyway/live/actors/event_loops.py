@@ -25,9 +25,10 @@ class BackgroundLoop:
     def resume_on_demand(self) -> None:
         """Call this after the fork."""
         self._loop.call_soon_threadsafe = self._resume_and_call
+        portal = getattr(sys.modules.get("anyio.from_thread"), "BlockingPortal", None)
         for task in self._tasks:
             for value in getattr(getattr(task.get_coro(), "cr_frame", None), "f_locals", {}).values():
-                if isinstance(value, getattr(sys.modules.get("anyio.from_thread"), "BlockingPortal", ())):
+                if portal in type(value).__mro__:
                     # anyio refuses calls from its former thread, whose id a thread of the actor may get.
                     value._event_loop_thread_id = -1
 
@@ -45,6 +46,8 @@ class BackgroundLoop:
         for key in inherited.get_map().values():
             if key.fd != loop._ssock.fileno():
                 loop._selector.register(key.fd, key.events, key.data)
+        loop._ssock.close()
+        loop._csock.close()
         loop._make_self_pipe()
         loop._thread_id = loop._default_executor = None
         threading.Thread(target=self._run, name="resumed event loop", daemon=True).start()
