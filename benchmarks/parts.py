@@ -147,7 +147,7 @@ def startup(settings: Settings) -> Part:
     remarks = []
     commands = {
         "python, nothing imported": [sys.executable, "-c", "pass"],
-        "python, import everyway": [sys.executable, "-c", "import everyway"],
+        "python, import everyway": [sys.executable, "-c", "from everyway import check"],
     }
     if program:
         commands[CHECK] = [program, *CHECK.split()[1:]]
