@@ -9,6 +9,8 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Any, cast
 
+from attrs import evolve
+
 from everyway.api.signals import interruptible
 from everyway.explorer.executors.local import processes
 from everyway.explorer.executors.pool import Job, Workers
@@ -78,7 +80,8 @@ class Exploration:
         try:
             with interruptible() as stop_on_signal:
                 poll = partial(cast(Any, stop_on_signal(lambda *_: self._report_progress())), None, 0)
-                self._find_failure(poll)
+                while self._find_failure(poll):
+                    self._search = Search()
                 if not (self._failed or self._diverged or self._search.pending):
                     self._challenge_pass(poll)
         except KeyboardInterrupt:
@@ -112,7 +115,8 @@ class Exploration:
                     return self._report("replayed", "only the saved schedule was run")
         return self.explore()
 
-    def _find_failure(self, poll: Callable[[], None]) -> None:
+    def _find_failure(self, poll: Callable[[], None]) -> bool:
+        """Run the search. Returns True if it must start again, because fewer steps commute than it has assumed."""
         workers: Workers[_Task, Result] = Workers(_run_task, None, poll)
         running: deque[tuple[Ticket, Job[_Task, Result]]] = deque()
         capacity, tally = 1, self._tally
@@ -127,17 +131,22 @@ class Exploration:
                 while len(running) < room and (ticket := self._search.next()):
                     running.append((ticket, workers.submit((ticket.branch, self._give_up))))
                 if not running:
-                    return
+                    break
                 ticket, job = running.popleft()
                 result = workers.result(job)
                 tally.add(result)
                 if self._is_decisive(result):
-                    return
+                    break
+                stores = self._runner.stores
+                if result.may_have_read_ids and self._scenario.reduce and not stores.start.orders_writes:
+                    stores.start = evolve(stores.start, orders_writes=True)
+                    return True
                 self._search.report(ticket, [] if result.divergence else result.steps, result.last_options)
-                if tally.schedules == 1 and not self._search.pending:
+                if ticket.node is None and not self._search.pending:
                     # No other schedule would repeat its steps.
                     prefix = tuple((step.options, step.choice) for step in result.steps)
                     self._is_decisive(self._runner.run_branch(Branch(prefix), self._give_up))
+        return False
 
     def _is_decisive(self, result: Result) -> bool:
         """Keep a schedule if it has failed or diverged, and return whether it ends the search."""

@@ -109,6 +109,7 @@ class Runner:
         while (result := self._execute(copy(policy), fork, give_up, is_recording, merges_steps)) is None:
             self.stores.switch_to_postgres_copy()
         self._files.verify()
+        result.may_have_read_ids = self.stores.may_have_read_ids
         result.work = len(result.steps) + STEPS_PER_FORK * (self._cache.forks - forks)
         result.has_effects, result.used_cache = self._cache.saw_effects, self._cache.was_used
         return result

@@ -49,6 +49,8 @@ class Result:
     mentions_time: bool = False
     """Whether a request may have contained a timestamp."""
     uses_postgres: bool = False
+    may_have_read_ids: bool = False
+    """Whether code has run in PostgreSQL that could see the order of transaction ids."""
     has_timers: bool = False
     """Whether time passed."""
     has_effects: bool = False

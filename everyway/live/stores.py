@@ -26,6 +26,8 @@ class StartingData:
     now: int
     postgres: dict[str, Database] | None
     redis: RedisSnapshot
+    orders_writes: bool = False
+    """Whether all writes to PostgreSQL conflict, because some code could see the order of their transaction ids."""
 
     @classmethod
     def take(cls, session: Session, test_transactions: Collection[int]) -> StartingData:
@@ -48,6 +50,8 @@ class Stores:
         self.page.now = start.now
         self._postgres: PostgresStore | None = None
         self._redis: RedisStore | None = None
+        self.may_have_read_ids = False
+        """See ``PostgresStore``; it covers all schedules so far."""
         self._postgres_copy: PostgresServer | None = None
         databases = (start.postgres or {}).values()
         self._copies_postgres = folder is not None or not all(one.is_committed for one in databases)
@@ -95,8 +99,10 @@ class Stores:
     def reset(self) -> None:
         """Restore the clock and the starting data."""
         self.page.now = self.start.now
-        if self._postgres is not None and not self._postgres.reset():
-            self._close_postgres()
+        if self._postgres is not None:
+            self.may_have_read_ids |= self._postgres.may_have_read_ids
+            if not self._postgres.reset():
+                self._close_postgres()
         if self._redis is not None:
             self._redis.reset()
 

@@ -42,14 +42,15 @@ def test_a_change_of_the_schema_is_undone(live, change, is_changed):
 
 
 @pytest.mark.slow
-def test_two_replicas_that_create_a_table_if_it_does_not_exist_can_collide(live):
+def test_two_replicas_that_create_a_table_if_it_does_not_exist_can_collide(live, monkeypatch):
     def migrate(lock):
         sql(f"{lock} CREATE TABLE IF NOT EXISTS job (id int)")
 
     report = live.explore(dict.fromkeys("ab", lambda: migrate("")), on=1)
     assert report.failure.message.startswith("UniqueViolation: duplicate key")
     locked = dict.fromkeys("ab", lambda: migrate("SELECT pg_advisory_xact_lock(1);"))
-    assert outcomes(live, locked, lambda: sql("TABLE job")) == [[]]
+    monkeypatch.setattr("everyway.live.exploration.SOLO_SECONDS", 0)
+    assert outcomes(live, locked, lambda: sql("TABLE job"), on=2) == [[]]
 
 
 @pytest.mark.slow

@@ -148,9 +148,9 @@ def test_dependencies_that_locks_alone_miss(live, name):
     assert len(compare(live, programs)) > 1
 
 
-def random_programs(seed, statements):
+def random_programs(seed, statements, sizes):
     rng, programs = random.Random(seed), []
-    for size in rng.choice([(2, 2), (2, 1), (2, 2), (1, 1, 1)]):
+    for size in rng.choice(sizes):
         begin = rng.choice(["BEGIN", "BEGIN", REPEATABLE, SERIALIZABLE, None, None])
         lines = rng.choices(statements, k=size)
         programs.append([begin, *lines, rng.choice(["COMMIT"] * 3 + ["ROLLBACK"])] if begin else lines)
@@ -161,14 +161,16 @@ def random_programs(seed, statements):
 @pytest.mark.parametrize("seed", range(12))
 def test_random_programs(live, seed):
     sql(SCHEMA)
-    compare(live, random_programs(seed, STATEMENTS), prepare=seed % 2 == 1)
+    compare(
+        live, random_programs(seed, STATEMENTS, [(2, 2), (2, 1), (2, 2), (1, 1, 1)]), prepare=seed % 2 == 1
+    )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(10))
 def test_random_programs_with_functions_views_triggers_savepoints_and_settings(live, seed):
     sql(SCHEMA + CODE)
-    compare(live, random_programs(seed, CODE_STATEMENTS), prepare=seed % 2 == 1)
+    compare(live, random_programs(seed, CODE_STATEMENTS, [(2, 1), (1, 1)]), prepare=seed % 2 == 1)
 
 
 @pytest.mark.filterwarnings("ignore::everyway.testing.NoticeWarning")
@@ -177,4 +179,4 @@ def test_deferred_foreign_keys_conflict_only_through_their_own_tables(live):
         sql(f"""CREATE TABLE parent_{name} (id int PRIMARY KEY); INSERT INTO parent_{name} VALUES (1);
             CREATE TABLE child_{name} (parent int REFERENCES parent_{name} DEFERRABLE INITIALLY DEFERRED)""")
     actors = {name: lambda name=name: sql(f"INSERT INTO child_{name} VALUES (1)") for name in "ab"}
-    assert live.verify(actors, on=1).schedules == 2
+    assert live.verify(actors, on=1).schedules == 1

@@ -124,7 +124,9 @@ class PostgresLink(Link):
         store, database = self.execution.stores.postgres, database_of(startup)
         self._backend = store.acquire(startup)
         self._is_connected = True
-        self._locks = LockTracker(store, database, self._backend.pid)
+        self._locks = LockTracker(
+            store, database, self._backend.pid, orders_writes=self.execution.stores.start.orders_writes
+        )
         if database not in store.databases and not store.has_changed_schema:
             raise UnsupportedError(f"an actor connected to the template database {database}.")
         catalog = store.catalogs.get(database)

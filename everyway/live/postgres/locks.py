@@ -16,6 +16,8 @@ NOTIFY = Access("postgres", "(notifications)", Mode.EXCLUSIVE)
 LISTEN = NOTIFY._replace(mode=Mode.READ)
 _CHANGE_ADVISORY = Access("postgres", "(advisory locks)", Mode.EXCLUSIVE)
 READ_ADVISORY = _CHANGE_ADVISORY._replace(mode=Mode.READ)
+ASSIGN_ID = Access("postgres", "(transaction ids)", Mode.EXCLUSIVE)
+"""A transaction gets the next id when it first writes. Only unknown code can see in which order that happened."""
 _MODES = {"AccessShareLock": Mode.READ, "RowShareLock": Mode.WRITE, "RowExclusiveLock": Mode.WRITE}
 _FIRST_SYSTEM_VIEW_OID = 12000
 
@@ -23,8 +25,9 @@ _FIRST_SYSTEM_VIEW_OID = 12000
 class LockTracker:
     """What the current transaction of one session has accessed."""
 
-    def __init__(self, store: PostgresStore, database: str, pid: int) -> None:
+    def __init__(self, store: PostgresStore, database: str, pid: int, *, orders_writes: bool) -> None:
         self._store, self._database, self._pid = store, database, pid
+        self._orders_writes = orders_writes
         self._may_have_changed_schema = False
         self.held: set[Access] = set()
         self._advisory: set[tuple[str, str]] = set()
@@ -56,6 +59,8 @@ class LockTracker:
         # A try-lock that fails leaves no trace, so every statement counts as reading the advisory locks.
         footprint = {*self.held, READ_ADVISORY if advisory == self._advisory else _CHANGE_ADVISORY}
         self._advisory = advisory
+        if self._orders_writes and any(access.mode is not Mode.READ for access in self.held):
+            footprint.add(ASSIGN_ID)
         return footprint
 
     def _note_relation(self, oid: int, lock: str) -> None:
@@ -65,6 +70,7 @@ class LockTracker:
                 self.note_unknown()
             elif oid >= _FIRST_SYSTEM_VIEW_OID and oid not in catalog.schema_views:
                 self.held.add(ALL_TABLES)  # such as pg_locks, which shows other sessions
+                self._store.may_have_read_ids = True
             return
         name, kind = catalog.relations[oid]
         may_write = lock not in ("AccessShareLock", "RowShareLock")
@@ -88,7 +94,7 @@ class LockTracker:
     def note_unknown(self) -> None:
         """Note that the transaction may do anything. Raises ``NeedsCopyError`` on the test's own server."""
         self.note_opaque()
-        self._may_have_changed_schema = True
+        self._may_have_changed_schema = self._store.may_have_read_ids = True
         self._store.allow_ddl(self._database)
 
     def after_transaction(self) -> set[Access]:

@@ -43,6 +43,8 @@ class PostgresStore:
         self.catalogs = {name: one.catalog for name, one in databases.items()}
         """The committed schema of each database, as far as it is known."""
         self.has_changed_schema = False
+        self.may_have_read_ids = False
+        """Whether code has run that could see the order of transaction ids."""
         self._possible_ddl: set[str] = set()
         self._idle: defaultdict[bytes, list[Backend]] = defaultdict(list)
         self._syntax: dict[str, bool] = {}
