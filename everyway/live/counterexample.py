@@ -27,7 +27,7 @@ _PHRASES = {
     Move.WAIT: "{} pass",
     Move.PAUSE: "{} pass while the actors are paused",
     Move.PREMATURE: "{} pass while a request is pending",
-    Move.TICK: "advances by a microsecond with each step",
+    Move.TICK: "from here on, each step takes a microsecond",
 }
 _PROMISES = {
     "check": "The check must pass after every schedule.",

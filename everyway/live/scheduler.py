@@ -89,6 +89,8 @@ class Scheduler:
         if policy.ticks and self._is_recording:
             result.events.append(Event(TICK, 0, ""))
         for actor in execution.actors.values():
+            if policy.ticks:  # an actor may read the clock before its first request
+                execution.tick()
             execution.start(actor)
         while execution.failure is None:
             options = result.last_options = self._options()

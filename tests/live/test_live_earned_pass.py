@@ -153,8 +153,20 @@ def test_a_poller_by_timestamp_misses_a_late_commit(live):
     actors["poller"] = poll
     schedule = live.explore(actors, check, on=1).schedule
     assert schedule[0] == "clock [tick]"
-    with pytest.raises(CounterexampleFound, match=r"(?s)advances by a microsecond.*Found in schedule 1\."):
+    with pytest.raises(
+        CounterexampleFound, match=r"(?s)each step takes a microsecond.*Found in schedule 1\."
+    ):
         live.replay(schedule, actors, check)
+
+
+def test_a_timestamp_from_before_the_first_request_can_arrive_late(live):
+    actors = dict.fromkeys("ab", lambda: connect_redis().rpush("log", time.time()))
+
+    def check():
+        first, second = map(float, connect_redis().lrange("log", 0, -1))
+        assert first <= second
+
+    assert live.explore(actors, check, on=1).schedule == ["clock [tick]", "b: RPUSH", "a: RPUSH"]
 
 
 def test_the_verdict_names_tied_timestamps_only_if_the_time_is_used(live):
