@@ -104,7 +104,10 @@ OBSERVERS = {
     "parity": st.just(Parity()),
     "last": st.just(LastReceiver()),
     "history": st.just(EverSeen(memories)),
-    "automaton": st.lists(TRIGGERS, min_size=2, max_size=3).map(lambda triggers: automaton(*triggers)()),
+    "automaton": st.one_of(
+        st.just(automaton(("Pong", "Bye"), ("Ping", "Hello"))()),  # it notices a message that comes too late
+        st.lists(TRIGGERS, min_size=2, max_size=3).map(lambda triggers: automaton(*triggers)()),
+    ),
 }
 
 
@@ -256,7 +259,7 @@ def _late_messages(draw: Any) -> Case:
     """Draw a case that can be reduced: A sends two messages, and B ignores the first if it comes second."""
     case = draw(
         cases(
-            network=st.sampled_from([Network.BAG, Network.SET]),
+            network=st.sampled_from([*[Network.BAG] * 3, Network.SET]),
             timeouts=st.sampled_from([Timeouts.EARLY, Timeouts.NEVER]),
             has_calls=st.just(False),
             cables=st.just([]),
@@ -288,16 +291,16 @@ def combinations(draw: Any) -> Combination:
     ]
     base = draw(family := draw(st.sampled_from(bases)))
     chosen = [] if isinstance(base, Indebted) else draw(st.sets(st.sampled_from([*OBSERVERS]), max_size=2))
-    if family is reducible and draw(st.integers(0, 3)) < 3:  # most other observers notice every message
-        chosen = ["automaton"]
+    helper = draw(st.sampled_from([*HELPERS]))
+    if family is reducible and draw(st.integers(0, 3)) < 3:
+        # Most other observers notice every message, and a helper that is cached by worlds reads them all.
+        chosen, helper = ["automaton"], "plain" if helper == "cached" else helper
     # Step properties and liveness switch reductions off, so they are drawn less often.
     names = ["avoids", "bounded", "exceeds", "accepted"]
     names += [name for name in ("no deadlock", "recovers") if draw(st.booleans())]
     names += [name for name in ("small steps", "arrives") if draw(st.integers(0, 5)) == 3]
     watchers = tuple((name, draw(OBSERVERS[name])) for name in sorted(chosen))
-    return Combination(
-        base, watchers, draw(st.sampled_from([*HELPERS])), draw(st.integers(1, 5)), tuple(names)
-    )
+    return Combination(base, watchers, helper, draw(st.integers(1, 5)), tuple(names))
 
 
 @contextmanager
