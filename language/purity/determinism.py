@@ -140,6 +140,7 @@ class _ReorderedSet(set[Any]):
 
 
 _REORDERED: dict[type, type] = {frozenset: ReorderedFrozenSet, set: _ReorderedSet}
+_PLAIN = {reordering: plain for plain, reordering in _REORDERED.items()}
 
 
 def rebuild(value: Any) -> Any:
@@ -191,6 +192,8 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
 
     Raises ``ModelError`` for clocks, random number generators and the like.
     """
+    if function is type and len(arguments) == 1:
+        return _PLAIN.get(type(arguments[0]), type(arguments[0]))
     if (found := _nondeterministic_callee(function, arguments, named)) is not None:
         _refuse(*found)
     if _Current.before_call is not None:

@@ -122,3 +122,8 @@ def test_a_plain_system_may_take_its_steps_in_any_order_but_not_choose_by_it():
     assert check(Free(), true).statistics.states == 3
     with pytest.raises(ModelError, match=r"Bound\.steps returned something else"):
         check(Bound(), true)
+
+
+def test_the_exact_type_of_a_set_does_not_depend_on_its_order():
+    promise = always(lambda world: type(frozenset(node.id for node in world)) is frozenset, name="exact")
+    assert repr(check(Counters(), promise).verdicts) == "(<exact holds>,)"
