@@ -76,7 +76,7 @@ _VERSIONS = {
     "pg_namespace": ("xmin::text", "nspname !~ '^pg_(toast_)?temp_'"),
 }
 _LASTING_STATE = re.compile(r"""(?i)\b(RE)?SET\s+(\w+\s+)?["\w]+\.|set_config"?\s*\((?!\s*'\w+')|uuidv7""")
-_SETTING = re.compile(r"(?i)set_config|(^|;|\b(BEGIN|THEN|ELSE|LOOP)|')\s*SET\s")
+_SETTING = re.compile(r"(?i)set_config|(^|;|\*/|--.*\n|\b(BEGIN|THEN|ELSE|LOOP)|')\s*SET\s")
 
 
 @frozen

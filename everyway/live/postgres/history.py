@@ -14,7 +14,7 @@ UNREADABLE = [b""]
 _CUSTOM_NAME = re.compile(
     r"""(?i)(?:\bSET\s+(?:SESSION\s+|LOCAL\s+)?|set_config"?\s*\(\s*')(["\w]+(?:\.["\w]+)+)"""
 )
-_SESSION_WORD = re.compile(r"(?i)SET|PREPARE|DEALLOCATE|DISCARD")
+_ABOUT_PREPARED = re.compile(r"(?i)PREPARE|DEALLOCATE|DISCARD")
 _PREPARE = re.compile(r'(?i)PREPARE (?!TRANSACTION\b)"?([^" (]+)')
 _DEALLOCATE = re.compile(r'(?i)DEALLOCATE (?:PREPARE )?"?([^"]+)"?$')
 # Custom settings are not listed anywhere. The role comes last, because it may lack the right to set the others.
@@ -62,7 +62,7 @@ class PostgresHistory:
             self._prepared.pop(name[1:], None)
         elif kind in b"QE" and portal is not None:
             text = portal.statement.sql
-            if _SESSION_WORD.search(text):
+            if may_change_settings(text) or _ABOUT_PREPARED.search(text):
                 for statement in split(portal.describe() if portal.parameters else text):
                     self._follow_statement(statement)
 
