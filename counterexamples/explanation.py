@@ -8,7 +8,7 @@ from attrs import frozen
 
 from everyway.support.naming import counted, enumerated
 
-from .story import describe_write
+from .story import UNCHANGED, describe_write
 from .trace import Trace
 
 MAX_CAUSES = 6
@@ -16,6 +16,7 @@ MAX_CAUSES = 6
 HEADINGS = {
     "what broke it": "caused by",
     "last writes": "last written by",
+    "initial values": "never changed",
     "the mistake": "variant's bug",
     "the variant": "variant",
     "what it took": "needs",
@@ -84,12 +85,15 @@ class Explanation:
 
 def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
     """Yield the sections of ``Explanation.facts`` that need only the run, with lines such as "step 4: new = 0"."""
-    for name, steps in zip(("what broke it", "last writes"), causes_and_writes(trace), strict=True):
-        if steps:
-            yield (
-                name,
-                [f"{f'step {number}' if number else 'at the start'}: {text}" for number, text in steps],
-            )
+    causes, writes = causes_and_writes(trace)
+    sections = {
+        "what broke it": [
+            f"{f'step {number}' if number else 'at the start'}: {text}" for number, text in causes
+        ],
+        "last writes": [f"step {number}: {text}" for number, text in writes if number],
+        "initial values": [text.replace(UNCHANGED, "") for number, text in writes if not number],
+    }
+    yield from ((name, lines) for name, lines in sections.items() if lines)
 
 
 def causes_and_writes(trace: Trace) -> tuple[list[tuple[int, str]], list[tuple[int, str]]]:

@@ -25,6 +25,11 @@ MAX_LOOP_CHARS = 30
 """A longer comprehension is shown without its ``for`` clause."""
 
 
+def inherits_str(value: Any, base: type) -> bool:
+    """Return whether a value's ``__str__`` is that of a base class."""
+    return next(kind for kind in type(value).__mro__ if "__str__" in vars(kind)) is base
+
+
 def format_value(value: Any) -> str:
     """Return a value as text, with nodes by their ids."""
     if isinstance(value, Node):
@@ -36,7 +41,7 @@ def format_value(value: Any) -> str:
     if isinstance(value, (list, MappingView)) or type(value) is tuple:
         items = list(map(format_value, value))  # type: ignore[arg-type]
         return f"({', '.join(items)}{',' * (len(items) == 1)})"
-    if attrs.has(type(value)) and type(value).__str__ is object.__str__:
+    if attrs.has(type(value)) and inherits_str(value, object):
         names = (field.name for field in attrs.fields(type(value)))
         return f"({', '.join(f'{name}={format_value(getattr(value, name))}' for name in names)})"
     if value is ...:

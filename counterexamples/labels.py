@@ -20,7 +20,7 @@ from everyway.language.node import Node, is_managed_field, survives
 from everyway.language.world import World
 from everyway.support.naming import hyphenated, order_key
 
-from .expressions import format_value
+from .expressions import format_value, inherits_str
 from .parts import Location, values_of
 from .trace import Trace, TraceStep
 
@@ -36,7 +36,7 @@ def is_built_in(code: Any) -> bool:
 
 def message_label(message: Any) -> str:
     """Return a message's name and fields, e.g. "ack-epoch epoch=2 log=()", unless its class has its own label."""
-    if type(message).__str__ is not Message.__str__:
+    if not inherits_str(message, Message):
         return str(message)
     words = [hyphenated(type(message).__name__)]
     for declared in attrs.fields(type(message)):
@@ -66,7 +66,7 @@ def with_labels(action: Action) -> Action:
 
 def node_label(node: Node) -> str:
     """Return the text on a node's lifeline: its own label, its enum field, a field such as ``role``, or nothing."""
-    if type(node).__str__ is not Node.__str__:
+    if not inherits_str(node, Node):
         return str(node)
     fields = [one for one in attrs.fields(type(node)) if not is_managed_field(one)]
     values = {one.name: getattr(node, one.name) for one in fields if survives(one) is not None}

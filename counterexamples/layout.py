@@ -286,7 +286,8 @@ def _describe_causes(trace: Trace) -> Iterator[str]:
     if any(cause.field for cause in trace.blame) or any(step.edits for step in trace.steps):
         for name, lines in cause_sections(trace):
             for text in lines if name == "what broke it" else ["; ".join(lines)]:
-                yield f"{HEADINGS[name].capitalize()} {text.removeprefix('at ')}."
+                colon = ":" * (name == "initial values")
+                yield f"{HEADINGS[name].capitalize()}{colon} {text.removeprefix('at ')}."
 
 
 def write_lines(text: str) -> list[str]:

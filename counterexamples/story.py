@@ -15,6 +15,7 @@ from .expressions import format_value
 from .labels import is_built_in, with_labels
 from .trace import Cause
 
+UNCHANGED = " (no step changed it)"
 _NO_VERBS = re.compile(
     r"(an?|all|as|at|by|for|from|in|is|it|no|nobody|not|nothing|of|on|the|they|to|was|with"
     r"|first|second|third|last|next|[a-z]{3,}tion)\b"
@@ -34,7 +35,7 @@ def told(action: Any, system: Any = None, *, with_writes: bool = True) -> str:
     if not isinstance(action, Action):
         return capitalized(str(action))
     action = with_labels(action)
-    words = action.describe_event(in_prose=True)
+    words: str = action.describe_event(in_prose=True)
     if action.kind is not Kind.OTHER:
         words += _reaction(action, system)
     reason = action.note.removeprefix("timeout: ")
@@ -119,7 +120,7 @@ def describe_write(cause: Cause) -> str:
     node, field, value = cause.node, cause.field, cause.value
     if cause.is_compared:
         if not cause.step:
-            return f"{field} = {value} (no step changed it)"
+            return f"{field} = {value}{UNCHANGED}"
         return f"{field} = {value}" + (" (no later step changed it)" if cause.is_lasting else "")
     if value in ("()", "{}"):
         value = "empty"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 
-from .canvas import Canvas, escaped
+from .canvas import Anchor, Canvas, escaped
 from .folding import describe_fold
 from .layout import (
     CHIP_HEIGHT,
@@ -141,9 +141,16 @@ class _Painter:
                 below = y + 4.3 + LINE_HEIGHT * (number + (len(lines) - len(source) + 1) / 2)
                 canvas.text(PAD + 34, below, line, SMALL_SIZE, theme.tones["wait"].ink, "start")
             if layout.changes:
-                is_blamed = step.number in self.trace.blamed
-                ink = theme.fault if is_blamed else theme.ink
-                self._lines(PAD + STORY_WIDTH, y, layout.changes[step.number], ink, bold=True)
+                self._changes(step.number)
+
+    def _changes(self, number: int) -> None:
+        """Paint the changes of a step in a system without nodes; in red the lines with a blamed one."""
+        lines, blamed = self.layout.changes[number], self.trace.blamed_edits(number)
+        for at, line in enumerate(lines):
+            has_blamed = not blamed or any(line in one or one in line for one in blamed)
+            ink = self.theme.fault if number in self.trace.blamed and has_blamed else self.theme.ink
+            y = self.layout.y(number) + LINE_HEIGHT * (at - (len(lines) - 1) / 2)
+            self._lines(PAD + STORY_WIDTH, y, (line,), ink, bold=True)
 
     def _lines(
         self, x: float, y: float, lines: tuple[str, ...], colour: str, *, who: str = "", bold: bool = False
@@ -256,7 +263,8 @@ class _Painter:
             turn, colour = 1 if end > start else -1, self.theme.fault if step.is_fault else self.theme.wall
             canvas.line(start + turn * 6, y, end - turn * 12, y, colour, 1.6, ' stroke-dasharray="2 4"')
             canvas.add(f'<path d="M{end - turn * 6:.1f} {y:.1f}l{-turn * 9} -4.5v9z" fill="{colour}"/>')
-            words, anchor = "link cut" if step.is_fault else "link healed", "end" if turn > 0 else "start"
+            words = "link cut" if step.is_fault else "link healed"
+            anchor: Anchor = "end" if turn > 0 else "start"
             canvas.text(end - turn * 18, y - 9, words, LABEL_SIZE, colour, anchor, bold=True)
             if step.is_fault:
                 canvas.cross(end - turn * 40, y, 5, colour)

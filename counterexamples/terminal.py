@@ -281,16 +281,20 @@ class _Painter:
             self._make_compact()
 
     def _needs_more_room(self) -> bool:
-        """Return whether the usual diagram would leave out changed fields, or shorten the label of a message."""
+        """Return whether the usual diagram would leave out changed fields, or shorten a text."""
         if any(step.edits for step in self.trace.steps):
             return True
         if self.story or not self.is_diagram:
             return False
-        for route in self.layout.routes:
-            text = self.glyphs.written(route.message.short_label or route.message.label)
-            if text not in self._lanes(route.end)[0].as_text().plain:
-                return True
-        return False
+        labels = (
+            self.glyphs.written(one.message.short_label or one.message.label) for one in self.layout.routes
+        )
+        shown = (step for step in self.layout.shown() if not isinstance(step, range))
+        lines = [line.plain for step in shown for line in self._step(step)]
+        is_cut = (
+            self.glyphs.ellipsis in "".join(lines) and not self.glyphs.is_ascii
+        )  # "~" also draws lost messages
+        return is_cut or not all(any(label in line for line in lines) for label in labels)
 
     def _make_compact(self) -> None:
         """Move the lifelines close together, with room for the names if possible; else prepare for a list."""
@@ -603,7 +607,7 @@ class _Painter:
         room = self.page - self.margin - lanes
         is_unrelated = step.number in self.trace.unrelated
         style = "red" if step.is_fault else "dim" if is_unrelated else ""
-        texts = [Text(line, style) for line in self.glyphs.wrapped(step.description, room, "", "  ")]
+        texts = [Text(line, style) for line in self.glyphs.wrapped(self._with_fates(step), room, "", "  ")]
         blamed = (*self.trace.blamed_edits(step.number), *self.trace.blamed_writes(step.number))
         is_new = step.label and not (step.crashed or step.kind is Kind.RESTART or repeats_label(step))
         changes = [
@@ -622,6 +626,18 @@ class _Painter:
         for number, text in enumerate(texts):
             left = self._lanes(step.number + number / len(texts))[0].as_text() if lanes else ""
             yield Text.assemble(left, text, end="")
+
+    def _with_fates(self, step: TraceStep) -> str:
+        """Return a step's description, with what arrow labels add: a repeated delivery, and messages that vanish."""
+        remarks = []
+        for message in (route.message for route in self.layout.routes if route.end == step.number):
+            if message.number != step.message:
+                remarks.append(
+                    f"{message.short_label or message.label} to {message.to} is {message.fate.value}"
+                )
+            elif message.copy_of is not None:
+                remarks.append("again")
+        return step.description + (f" ({'; '.join(remarks)})" if remarks else "")
 
     def _filled(self, items: Sequence[tuple[str, str]], room: int) -> list[Text]:
         """Return styled items as lines, separated by commas. An item is broken only if it is longer than a line."""

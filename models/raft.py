@@ -192,7 +192,7 @@ def role_transitions(before: World, action: Action, after: World) -> Any:
 @possible
 def a_leader_is_elected(world: World) -> bool:
     """A leader can be elected."""
-    return bool(leaders(world)) or broken("no leader can be elected any more")
+    return bool(leaders(world))
 
 
 @possible
@@ -204,7 +204,7 @@ def an_entry_is_applied_everywhere(world: World) -> bool:
 @recoverable
 def can_elect(world: World) -> bool | Broken:
     """As long as an unused term remains, a leader can be elected."""
-    return bool(leaders(world))
+    return bool(leaders(world)) or broken("no leader can be elected any more")
 
 
 def logs_have_room(world: World) -> bool:

@@ -98,15 +98,15 @@ def is_split(world: World) -> bool:
 
 
 @possible
-def a_leader_is_elected(world: World) -> bool | Broken:
+def a_leader_is_elected(world: World) -> bool:
     """A round can elect a leader."""
-    return (the_round(world).is_over and the_round(world).has_winner) or broken("no round elects a leader")
+    return the_round(world).is_over and the_round(world).has_winner
 
 
 @eventually
-def somebody_wins(world: World) -> bool:
+def somebody_wins(world: World) -> bool | Broken:
     """Some round eventually elects a leader. Raft makes this likely, but does not guarantee it."""
-    return the_round(world).is_over and the_round(world).has_winner
+    return (the_round(world).is_over and the_round(world).has_winner) or broken("no round elects a leader")
 
 
 @frozen

@@ -150,17 +150,19 @@ class _Run:
         return found
 
     def unanswered(self) -> list[RootCause]:
-        """Return the deliveries of a waiting node's messages that had no effect, if the node heard nothing later."""
+        """Return the deliveries to or from a waiting node that had no effect, and that nothing made up for."""
+        handled = [one for step in self.steps if not step.is_ignored and (one := self._message(step.number))]
         found = []
         for step in self.steps:
             if step.message is None or not (step.is_ignored or step.kind is Kind.DROP):
                 continue
-            sender = self.messages[step.message].sender
-            has_heard = any(
-                one.to == sender and (one.delivered_by or 0) > self.messages[step.message].sent_by
-                for one in self.messages
+            message, kind = self.messages[step.message], type(step.action.envelope.message)
+            is_made_up = any(
+                (one.to == message.sender and (one.delivered_by or 0) > message.sent_by)
+                or ((one.sender, one.to) == (message.sender, message.to) and self._message_class(one) is kind)
+                for one in handled
             )
-            if sender in self._nodes and not has_heard:
+            if {message.sender, message.to} & self._nodes and not is_made_up:
                 found.append(RootCause(step.number, step.description))
         return found
 

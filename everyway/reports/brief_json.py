@@ -98,6 +98,7 @@ def _explanation(report: Report, verdict: Any, number: int) -> dict[str, Any]:
     trace = report.trace(verdict)
     facts = dict(report.explanation(verdict, trace).facts(trace))
     causes = [*facts.pop("what broke it", ()), *facts.pop("last writes", ())]
+    causes += [f"at the start: {line}" for line in facts.pop("initial values", ())]
     found = {lead.replace(" ", "_"): first_lines(lines) for lead, lines in facts.items()}
     return {"what_broke_it": first_lines(causes, 2 * MAX_WIDTH), **found}
 

@@ -2,6 +2,7 @@
 
 import ast
 import json
+import math
 import warnings
 
 import pytest
@@ -19,6 +20,7 @@ from everyway import (
     always,
     check,
     choice,
+    climb,
     durable,
     on,
     possible,
@@ -196,6 +198,15 @@ def test_calls_that_are_never_repeated_are_reported_with_a_declaration_that_work
         links = ast.literal_eval(notice.text.rpartition("links = ")[2])
 
     assert check(Declared(), duplicates=1).findings == ()
+
+
+def test_the_automatic_search_states_the_pruning_once():
+    class Bounded(Silent):
+        def within_boundary(self, world):
+            return not world["A"].is_on
+
+    found = climb(Bounded(), within=math.inf, max_work=1, workers=1)
+    assert sum("within_boundary" in text for text in found.assumptions) == 1
 
 
 def test_pruning_is_an_assumption_and_no_fault_is_called_impossible_beyond_it():

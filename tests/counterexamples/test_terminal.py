@@ -21,7 +21,7 @@ def far_east():
     script.choose("東京", "候補者", ("a", "Zoë", "投票してください"), ("b", "Zoë", accent))
     script.deliver("a", "賛成", ("c", "東京", "票"))
     script.deliver("b", note="無視")
-    script.deliver("c", "指導者" * 9)
+    script.deliver("c", "指導者" * 3)
     return script.trace(
         "安全性 violated", "東京", "二人の指導者。", "安全性。", guilty=("東京",), tones={"候補者": "wait"}
     )
@@ -94,13 +94,12 @@ FAR_EAST = """\
   安全性。
   東京 · 4 steps
 
-                  東京                               Zoë
-                  領導                             leader
-  1             [候補者] acts                         ┃
-  2                 ┃│╰──────── 投票してください ─▶[賛成]
-  3                 ┃╰ e\N{COMBINING ACUTE ACCENT}lan \\x1b[31mred\\x1b[0m\\nnext ▶●
-                    ┃                               無視
-  4   [指導者指導者指導者指導者指…]◀─ 票 ────────────╯┃
+              東京                                  Zoë
+              領導                                leader
+  1         [候補者] acts                            ┃
+  2             ┃│╰─────────── 投票してください ─▶[賛成]
+  3             ┃╰── e\N{COMBINING ACUTE ACCENT}lan \\x1b[31mred\\x1b[0m\\nnext ─▶● 無視
+  4   [指導者指導者指導者]◀─ 票 ────────────────────╯┃
 """
 
 

@@ -1,0 +1,135 @@
+"""A violation is traced to the fault or the race behind it, and steps that it does not depend on are folded."""
+
+from attrs import evolve, frozen
+from outside_models.lost_update import Counter, Set, Store
+
+from everyway import Message, Network, Node, Protocol, always, check, choice, durable, eventually, on, timeout
+from everyway.counterexamples.explanation import cause_sections
+from everyway.counterexamples.folding import describe_fold, folds
+from everyway.counterexamples.terminal import to_text
+
+
+def counterexample(model, *names, **options):
+    report = check(model, *names, deadlock=False, **options)
+    return report.trace(report.shown())
+
+
+def causes(trace):
+    return dict(cause_sections(trace)).get("what broke it", [])
+
+
+class Hello(Message): ...
+
+
+class Credit(Message):
+    cents: int
+
+
+@frozen
+class Teller(Node):
+    has_sent: bool = durable(False)
+
+    @choice
+    def send_credit(self):
+        if not self.has_sent:
+            step = self.become(has_sent=True).send("ledger", Hello()).send("ledger", Hello())
+            return step.send("ledger", Credit(5))
+
+
+@frozen
+class Ledger(Node):
+    is_open: bool = True
+    balance_cents: int = durable(0)
+
+    @on(Credit)
+    def book_credit(self, message):
+        if self.is_open:
+            return self.become(balance_cents=self.balance_cents + message.cents)
+
+
+class Bank(Protocol):
+    def nodes(self):
+        return {"teller": Teller(), "ledger": Ledger()}
+
+    def promises(self):
+        return [
+            always(lambda world: world["ledger"].balance_cents <= 5, name="once"),
+            always(lambda world: world["ledger"].balance_cents == 0, name="empty"),
+        ]
+
+
+class ClosedBank(Protocol):
+    def nodes(self):
+        return {"teller": Teller(), "ledger": Ledger(is_open=False)}
+
+    def promises(self):
+        return [eventually(lambda world: world["ledger"].balance_cents > 0, name="booked")]
+
+
+def test_a_request_that_is_ignored_is_the_cause_of_waiting():
+    trace = counterexample(ClosedBank(), network=Network.FIFO)
+    assert list(cause_sections(trace)) == [
+        ("what broke it", ["step 4: ledger receives credit cents=5 from teller and ignores it"]),
+        ("initial values", ["ledger.balance_cents = 0"]),
+    ]
+
+
+def test_a_duplicate_is_a_cause_and_an_increment_is_no_lost_update():
+    trace = counterexample(Bank(), "once", duplicates=1)
+    assert [line.partition(": ")[2] for line in causes(trace)] == [
+        "The network duplicates credit cents=5 from teller to ledger",
+        "ledger receives credit cents=5 from teller: book_credit (balance_cents 5 → 10)",
+    ]
+    assert "book_credit (again)" in to_text(trace, 120)
+
+
+def test_ignored_deliveries_are_folded():
+    trace = counterexample(Bank(), "empty", network=Network.FIFO)
+    assert [(list(fold), describe_fold(trace, fold)) for fold in folds(trace)] == [
+        ([2, 3], "2 steps: ledger ignores hello")
+    ]
+    assert folds(evolve(trace, unrelated=frozenset())) == ()
+
+
+@frozen
+class AddingStore(Store):
+    def serve_write(self, message: Set, worker):
+        return self.become(page_views=self.page_views + 2, writers_served=self.writers_served | {worker})
+
+
+class WrongSum(Counter):
+    def nodes(self):
+        return super().nodes() | {"store": AddingStore()}
+
+
+def test_a_wrong_sum_is_no_lost_update():
+    assert counterexample(WrongSum()).root_causes == ()
+
+
+@frozen
+class ImpatientLedger(Node):
+    waits_for: str | None = durable(None)
+    has_given_up: bool = durable(False)
+
+    @on(Hello)
+    def expect_credit(self, _, teller):
+        return self.become(waits_for=teller)
+
+    @timeout(awaiting="waits_for")
+    def give_up(self):
+        if self.waits_for:
+            return self.become(has_given_up=True)
+
+
+class ImpatientBank(Protocol):
+    def nodes(self):
+        return {"teller": Teller(), "ledger": ImpatientLedger()}
+
+    def promises(self):
+        return [always(lambda world: not world["ledger"].has_given_up, name="patient")]
+
+
+def test_a_timeout_is_a_cause_if_an_awaited_message_is_in_flight():
+    assert causes(counterexample(ImpatientBank(), timeouts="early")) == [
+        "step 3: ledger times out: give_up (nothing from teller), while credit cents=5 from teller is in flight"
+    ]
