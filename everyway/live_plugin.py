@@ -18,7 +18,7 @@ from .pytest_plugin import PROPERTY as DIAGRAM_PROPERTY
 
 if TYPE_CHECKING:
     from .live import Live, Progress
-    from .live.session import Session
+    from .live.environment.session import Session
 
 VERDICT_PROPERTY = "everyway_live_verdict"
 """The name under which a verdict travels with a test's report."""
@@ -37,7 +37,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def _session(config: pytest.Config) -> Session:
     if config not in _sessions:
-        from .live.session import Session
+        from .live.environment.session import Session
 
         _sessions[config] = Session()
         config.add_cleanup(lambda: _sessions.pop(config).close())
@@ -99,8 +99,8 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     tests = list(filter(_uses_fixture, session.items))
     if tests and not session.config.option.collectonly:
         from .language import UsageError
-        from .live.guard import GuardPlugin
-        from .live.start_date import StartDatePlugin
+        from .live.environment.guard import GuardPlugin
+        from .live.environment.start_date import StartDatePlugin
 
         try:
             servers = _session(session.config)

@@ -20,6 +20,7 @@ from .actors import messages
 from .actors.cache import CachedProcess
 from .actors.messages import CallService, Ending, Exit, RunCheck
 from .actors.process import CONTROL, Opened, Stimulus
+from .audits.timestamps import TICK_NANOSECONDS
 from .connection_log import Inherited
 from .control_links import ControlLink, RecordLink
 from .errors import UnsupportedError
@@ -35,7 +36,6 @@ from .search.footprint import Access
 from .search.schedule import Move
 from .shim import MILLISECOND
 from .stores import Stores
-from .timestamps import TICK_NANOSECONDS
 
 OVERSLEEP = MILLISECOND
 """A timer fires this long after its deadline, so that a key with the same time to live has expired."""

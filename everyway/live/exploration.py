@@ -16,8 +16,9 @@ from everyway.explorer.executors.local import processes
 from everyway.explorer.executors.pool import Job, Workers
 from everyway.support.naming import counted
 
-from .audit import is_unpredicted, run_random_schedules
-from .divergence import explain_divergence
+from .audits.divergence import explain_divergence
+from .audits.reduction import is_unpredicted, run_random_schedules
+from .audits.timestamps import schema_uses_time
 from .errors import DivergedError, EndlessError, OutOfTimeError
 from .report import LiveReport, Progress
 from .runner import Runner
@@ -27,7 +28,6 @@ from .search.schedule import Branch, FollowLoosely, FollowSaved, Option
 from .search.shrink import shrink
 from .tally import Tally
 from .text import shorten
-from .timestamps import schema_uses_time
 
 SOLO_SECONDS = 2.0
 """How long the search stays in this process. Copies of the servers are not worth starting for less."""

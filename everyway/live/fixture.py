@@ -18,13 +18,13 @@ from everyway.language import EverywayError, UsageError
 from everyway.testing import CounterexampleFound, NoticeWarning
 
 from .actors import child, messages
+from .environment.session import Session
 from .http.apps import Fake, interface_of
 from .postgres.cleanup import Baseline
 from .redis.store import Snapshot as RedisSnapshot
 from .report import LiveReport, Progress, read_schedule
 from .run import pack
 from .scenario import Check, Code, LiveOptions, Scenario
-from .session import Session
 from .shim import Guard, Role, load_shim
 
 _ACCEPTED_IN_A_HUNT = ("max_seconds", "max_schedules", "diverged")

@@ -18,13 +18,13 @@ from .actors.cache import CachedProcess, ReactionCache
 from .actors.files import FileLedger
 from .actors.process import Launcher
 from .actors.zygote import Zygote
+from .environment.session import Session
 from .errors import DivergedError, NeedsCopyError, UnsupportedError
 from .execution import Execution
 from .postgres.libraries import outside_test_transactions
 from .scenario import Scenario
 from .scheduler import Result, Scheduler
 from .search.schedule import TICK, Branch, FollowBranch, FollowLoosely, Policy
-from .session import Session
 from .shim import SECOND
 from .stores import StartingData, Stores
 

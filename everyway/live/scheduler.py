@@ -12,6 +12,7 @@ from everyway.language import UsageError
 from everyway.support.naming import counted, enumerated
 
 from .actors.messages import Exit
+from .audits.timestamps import mentions_time
 from .errors import EndlessError, OutOfTimeError
 from .events import Event, Failure
 from .execution import OVERSLEEP, Execution
@@ -22,7 +23,6 @@ from .run import pack
 from .search.footprint import EVERYTHING, Access, Footprint, Mode
 from .search.schedule import CLOCK, FAULTS, TICK, Move, Option, Options, Policy, Taken
 from .shim import SECOND
-from .timestamps import mentions_time
 
 IDLE_WAITS_PER_STEP = 10
 """Times ``max_steps``, how often actors may wake without sending anything before each time counts as a step."""

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from attrs import frozen
 
+from .environment.session import Session
 from .errors import UnsupportedError
 from .postgres.server import PostgresServer
 from .postgres.starting_data import Database, read_databases
@@ -15,7 +16,6 @@ from .postgres.store import PostgresStore
 from .redis.server import RedisServer
 from .redis.store import RedisStore
 from .redis.store import Snapshot as RedisSnapshot
-from .session import Session
 from .shim import MILLISECOND, map_page
 
 

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import live_support  # noqa: F401  # skips this module without the servers
 import pytest
 
-from everyway.live.start_date import holds_expiry
+from everyway.live.environment.start_date import holds_expiry
 
 NOW = 1_790_000_001
 TESTS = """

@@ -14,7 +14,7 @@ from everyway.counterexamples.engines import available
 @command("doctor", examples=["everyway doctor"])
 def doctor() -> None:
     """Show which programs and libraries were found for pictures, proofs and tests against real servers."""
-    from everyway.live.requirements import list_requirements
+    from everyway.live.environment.requirements import list_requirements
 
     terminal = console()
     say(terminal, f"everyway {__version__}, Python {platform.python_version()}, {platform.system()}", "bold")

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from everyway.language import UsageError
+from everyway.live.redis.server import find_program
+from everyway.live.shim import load_shim
 from everyway.postgres.programs import find_programs
-
-from .redis.server import find_program
-from .shim import load_shim
 
 
 def list_requirements() -> Iterator[tuple[str, bool, str]]:

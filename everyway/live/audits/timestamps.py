@@ -10,8 +10,8 @@ import re
 import time
 from functools import lru_cache
 
-from .shim import SECOND
-from .stores import Stores
+from everyway.live.shim import SECOND
+from everyway.live.stores import Stores
 
 TICK_NANOSECONDS = 1000
 """The resolution of Python's and PostgreSQL's timestamps. It is too short to make a lease or a timer expire."""

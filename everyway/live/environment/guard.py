@@ -11,8 +11,9 @@ from typing import Any
 
 import pytest
 
+from everyway.live.shim import Guard
+
 from .session import Session
-from .shim import Guard
 
 
 class GuardPlugin:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import itertools
 from collections.abc import Collection, Iterator
 
-from .errors import DivergedError
-from .runner import Runner
-from .scheduler import Result
-from .search.schedule import FollowLoosely, FollowRandomly
-from .tally import Tally
+from everyway.live.errors import DivergedError
+from everyway.live.runner import Runner
+from everyway.live.scheduler import Result
+from everyway.live.search.schedule import FollowLoosely, FollowRandomly
+from everyway.live.tally import Tally
 
 SHARE_OF_WORK = 0.1
 

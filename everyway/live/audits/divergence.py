@@ -6,11 +6,11 @@ import itertools
 from collections.abc import Sequence
 from contextlib import suppress
 
-from .errors import EndlessError, OutOfTimeError
-from .events import Event
-from .runner import Runner
-from .search.schedule import FollowLoosely, Option
-from .text import common_length
+from everyway.live.errors import EndlessError, OutOfTimeError
+from everyway.live.events import Event
+from everyway.live.runner import Runner
+from everyway.live.search.schedule import FollowLoosely, Option
+from everyway.live.text import common_length
 
 MAX_RUNS = 6
 MAX_CHARACTERS, CONTEXT_CHARACTERS = 150, 60

@@ -21,9 +21,9 @@ from typing import Any
 import pytest
 
 from everyway.inspection.attributes import attributes_of
+from everyway.live.shim import EPOCH, SECOND
 
 from .session import Session
-from .shim import EPOCH, SECOND
 
 MAX_LIFETIME_SECONDS = 400 * 86_400
 MAX_DEPTH, MAX_VALUES = 4, 5000

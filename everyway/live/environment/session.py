@@ -14,15 +14,24 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from everyway.language import UsageError
-
-from . import routes
-from .connection_log import ConnectionLog
-from .postgres import server as postgres
-from .postgres.server import PostgresServer
-from .redis import server as redis
-from .redis.server import RedisServer
-from .refusals import explain_refusal
-from .shim import EPOCH, LIBRARY_PATH, MAX_ROUTES, Callback, Guard, Role, attach, load_shim, map_page
+from everyway.live import routes
+from everyway.live.connection_log import ConnectionLog
+from everyway.live.postgres import server as postgres
+from everyway.live.postgres.server import PostgresServer
+from everyway.live.redis import server as redis
+from everyway.live.redis.server import RedisServer
+from everyway.live.refusals import explain_refusal
+from everyway.live.shim import (
+    EPOCH,
+    LIBRARY_PATH,
+    MAX_ROUTES,
+    Callback,
+    Guard,
+    Role,
+    attach,
+    load_shim,
+    map_page,
+)
 
 _OVERRIDING_VARIABLES = ("PGHOSTADDR", "PGSERVICE", "PGSSLMODE", "PGGSSENCMODE")
 """They would lead libpq to another server, or make it refuse ours."""

@@ -1,0 +1,1 @@
+"""Further schedules that test what a search relies on: its reduction, determinism, and tied timestamps."""
