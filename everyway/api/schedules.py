@@ -98,7 +98,7 @@ def _spell_envelope(envelope: Envelope) -> str:
 
 
 @frozen
-class Run:
+class ScheduledRun:
     """A run that follows the first steps of a schedule, or all of them."""
 
     path: Path
@@ -152,18 +152,18 @@ def _ends_in_violation(prop: Property, path: Path) -> bool:
     return prop.is_premise_met(*step) and prop.judge(*step) is not None
 
 
-def _trace(check: Check, prop: Property, run: Run, loop: int | None) -> Trace:
+def _trace(check: Check, prop: Property, run: ScheduledRun, loop: int | None) -> Trace:
     steps = [(visit.action, visit.state) for visit in run.path]
     return replayed(check.system, prop, steps, loop=loop, is_shortest=False)
 
 
-def follow(system: Any, schedule: Sequence[str]) -> Iterator[Run]:
+def follow(system: Any, schedule: Sequence[str]) -> Iterator[ScheduledRun]:
     """Yield the runs that follow each prefix of a schedule, shortest first.
 
     Runs of equal length that reach the same state are merged. If no step matches the text exactly, any step with the
     same delivery, timeout, suspicion or restart matches, whatever the node's reaction.
     """
-    runs = [Run((Visit(None, state),)) for state in system.initial()]
+    runs = [ScheduledRun((Visit(None, state),)) for state in system.initial()]
     yield from runs
     for text in schedule:
         distinct = {(run.path[-1].state, run.is_exact): run for run in reversed(runs)}
@@ -171,12 +171,14 @@ def follow(system: Any, schedule: Sequence[str]) -> Iterator[Run]:
         yield from runs
 
 
-def _extend(system: Any, run: Run, text: str) -> list[Run]:
+def _extend(system: Any, run: ScheduledRun, text: str) -> list[ScheduledRun]:
     steps = [Visit(action, state) for action, state in system.steps(run.path[-1].state)]
     same = [step for step in steps if text in (spell(step.action), str(step.action))]
     if same:
-        return [Run((*run.path, step), run.is_exact) for step in same]
-    return [Run((*run.path, step), is_exact=False) for step in steps if _is_same_event(step.action, text)]
+        return [ScheduledRun((*run.path, step), run.is_exact) for step in same]
+    return [
+        ScheduledRun((*run.path, step), is_exact=False) for step in steps if _is_same_event(step.action, text)
+    ]
 
 
 def _is_same_event(action: Any, text: str) -> bool:

@@ -24,7 +24,7 @@ from .messages import at_node
 from .program import History
 from .progress import with_run
 from .runner import Runner, effects_of
-from .runtime.execution import Effects, Run
+from .runtime.execution import Effects, ProcessRun
 
 MAX_REPLAYS = 6
 """The number of histories that are replayed for each node."""
@@ -137,7 +137,7 @@ class CleanReplay:
         """Return how a replay differs from the search; empty if it does not."""
         id, runner = self._runners[number]
 
-        def compare(run: Run, sandbox: Any) -> str:
+        def compare(run: ProcessRun, sandbox: Any) -> str:
             with sandbox.traced():
                 for turn, before in zip(history, expected, strict=True):
                     effects = effects_of(run, turn)

@@ -13,7 +13,7 @@ from everyway.support.naming import enumerated
 from .messages import Failure
 from .program import Event, Fired, History, Program, Requested, Started
 from .progress import Progress
-from .runtime.execution import Effects, Run
+from .runtime.execution import Effects, ProcessRun
 
 
 class Coverage:
@@ -33,7 +33,7 @@ class Coverage:
         self._skipped_replays: dict[str, None] = {}
         """The reasons why histories could not be replayed in a fresh interpreter (``clean_replay.py``)."""
 
-    def record_run(self, event: Event, run: Run) -> None:
+    def record_run(self, event: Event, run: ProcessRun) -> None:
         """Record how the functions and tasks of a run have ended."""
         if isinstance(event, (Started, Requested)):
             self._endings.setdefault(event.name if isinstance(event, Started) else event.request.method, {})

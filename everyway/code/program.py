@@ -16,7 +16,7 @@ from everyway.language.purity.model_code import ModelCode
 
 from .messages import Request
 from .state.memory import Memory
-from .state.snapshot import Snapshot
+from .state.snapshot import ValueSnapshot
 
 
 @frozen
@@ -124,7 +124,7 @@ class Program:
         if not isinstance(other, Program) or tuple(self.functions) != tuple(other.functions):
             return False
         if all(other is not one for one in self._equal):
-            mine, theirs = Snapshot({}, None), Snapshot({}, None)
+            mine, theirs = ValueSnapshot({}, None), ValueSnapshot({}, None)
             if mine.of(self.__reduce__()) != theirs.of(other.__reduce__()):
                 return False
             if mine.unknown and self.__reduce__() != other.__reduce__():

@@ -9,7 +9,7 @@ from everyway.language import NodeId
 from everyway.support.naming import enumerated, spaced
 
 from .program import History, Program
-from .runtime.execution import Run
+from .runtime.execution import ProcessRun
 from .runtime.sandbox import Sandbox, run_sandboxed
 
 T = TypeVar("T")
@@ -35,7 +35,7 @@ class Progress:
         *("snapshot", "unknown"),
     )
 
-    def __init__(self, run: Run, history: History) -> None:
+    def __init__(self, run: ProcessRun, history: History) -> None:
         self._program, self._id, self.history = run.program, run.id, history
         self.positions, self.due, self.is_paused = run.positions, run.due, run.is_paused
         self.callers, self.callees = run.callers, run.callees
@@ -87,13 +87,13 @@ def with_run(
     program: Program,
     id: NodeId,
     history: History,
-    work: Callable[[Run, Sandbox], T],
+    work: Callable[[ProcessRun, Sandbox], T],
     records_last_lines: bool = False,
 ) -> T:
     """Replay a history in a sandbox, and return the result of ``work(run, sandbox)``."""
 
     def sandboxed(sandbox: Sandbox) -> T:
-        run = Run(program, id, sandbox, records_last_lines)
+        run = ProcessRun(program, id, sandbox, records_last_lines)
         try:
             run.replay(history)
             program.traced.add(history)

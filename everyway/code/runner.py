@@ -18,7 +18,7 @@ from .coverage import Coverage
 from .messages import Request, at_node
 from .program import Answered, Event, History, Program, Requested, Resumed, Turn
 from .progress import Progress, with_run
-from .runtime.execution import Effects, Run
+from .runtime.execution import Effects, ProcessRun
 from .runtime.sandbox import Sandbox
 
 MAX_PAUSES = 32
@@ -30,7 +30,7 @@ SPIN_CHECK_INTERVAL = 10_000
 Successors = tuple[tuple[Effects, Progress], ...]
 
 
-def effects_of(run: Run, turn: Turn) -> Effects:
+def effects_of(run: ProcessRun, turn: Turn) -> Effects:
     """Repeat a recorded step, and return its effects."""
     run.take(turn)
     effects = run.effects()
@@ -38,14 +38,14 @@ def effects_of(run: Run, turn: Turn) -> Effects:
     return effects
 
 
-def _step(run: Run, sandbox: Sandbox, turn: Turn) -> tuple[Effects, Progress]:
+def _step(run: ProcessRun, sandbox: Sandbox, turn: Turn) -> tuple[Effects, Progress]:
     """Return the effects and the state of a run that is within a step, or at its end."""
     with sandbox.untraced():
         return run.effects(), Progress(run, (*run.history, turn))
 
 
 def _paused_steps(
-    event: Event, choices: Choices, pauses: Sequence[int], run: Run, sandbox: Sandbox
+    event: Event, choices: Choices, pauses: Sequence[int], run: ProcessRun, sandbox: Sandbox
 ) -> list[tuple[Effects, Progress]]:
     """Return the steps that pause after each of the given numbers of callbacks."""
     steps = []
@@ -153,7 +153,7 @@ class Runner:
         return tuple(sorted(found, key=lambda step: step[0].is_paused))
 
     def _run_to_end(
-        self, event: Event, choices: Choices, run: Run, sandbox: Sandbox
+        self, event: Event, choices: Choices, run: ProcessRun, sandbox: Sandbox
     ) -> tuple[list[tuple[Effects, Progress]], list[int]]:
         """Return the step that runs until every task waits, and the callback counts at which it may pause instead.
 

@@ -25,7 +25,7 @@ from .runtime.event_loop import ControlledLoop
 from .runtime.sandbox import Sandbox, run_sandboxed
 from .state.locations import Cache
 from .state.memory import Memory, describe_change
-from .state.snapshot import Snapshot
+from .state.snapshot import ValueSnapshot
 
 _ATOMIC = "but a service answers at once and no other call comes in between; as a process(...)"
 
@@ -43,7 +43,7 @@ class ServiceState:
 
     def __init__(self, value: Any, history: tuple[Hashable, ...] = ()) -> None:
         self._value, self.history = value, history
-        self._snapshot = Snapshot({}, history).of(value)
+        self._snapshot = ValueSnapshot({}, history).of(value)
         self._hash = hash(self._snapshot)
 
     def copy(self) -> Any:

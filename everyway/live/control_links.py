@@ -7,7 +7,7 @@ from typing import Any
 
 from .actors import messages
 from .actors.messages import Ending, Exit
-from .link import Client, Context, Job, Link, Step
+from .link import Client, Context, Job, Link, LinkStep
 from .search.footprint import Access, Mode
 
 _RECORDS = Access("records", "", Mode.EXCLUSIVE)
@@ -48,7 +48,7 @@ class ControlLink(_MessageLink):
             self.responses.append(message)
             return
         if self._may_crash and message.exit in (Exit.RETURNED, Exit.RAISED):
-            yield Step("ends", "done")  # so that it can crash after its last request
+            yield LinkStep("ends", "done")  # so that it can crash after its last request
         self._end(message)
 
 
@@ -61,7 +61,7 @@ class RecordLink(_MessageLink):
 
     def _handle(self, message: tuple[str, bytes]) -> Job:
         text, value = message
-        yield Step("records a value", "record", lambda: f"records {text}", value)
+        yield LinkStep("records a value", "record", lambda: f"records {text}", value)
         self.execution.touch([_RECORDS])
         self._records.append(value)
         self.reply(b".")

@@ -10,7 +10,7 @@ from fractions import Fraction
 from everyway.counterexamples.trace import Cause, Kind, Lifeline, Tone, Trace, TraceStep
 from everyway.support.naming import counted
 
-from .events import Event, Failure
+from .events import LiveEvent, ScheduleFailure
 from .scenario import Scenario
 from .search.schedule import CLOCK, FAULTS, TICK, Move
 from .shim import SECOND
@@ -36,7 +36,7 @@ _PROMISES = {
 }
 
 
-def describe_failure(failure: Failure) -> str:
+def describe_failure(failure: ScheduleFailure) -> str:
     """Return a failure in one line."""
     message = failure.message.partition("\n")[0]
     place = f" at {failure.source}" if failure.source else ""
@@ -46,18 +46,18 @@ def describe_failure(failure: Failure) -> str:
     return f"{failure.actors[0] if failure.actors else checker} fails{place}: {message}"
 
 
-def _action(event: Event) -> str:
+def _action(event: LiveEvent) -> str:
     phrase = _PHRASES.get(event.option.move)
     return phrase.format(event.request) if phrase else shorten(event.request, MAX_REQUEST_CHARACTERS)
 
 
-def _consequences(event: Event) -> list[str]:
+def _consequences(event: LiveEvent) -> list[str]:
     answer = shorten(event.answer, MAX_ANSWER_CHARACTERS)
     lost = "the answer is lost" if event.option.move is Move.LOSS else ""
     return [part for part in (answer, lost, shorten(event.ending, MAX_ANSWER_CHARACTERS)) if part]
 
 
-def format_listing(events: Sequence[Event], width: int = 76) -> Iterator[str]:
+def format_listing(events: Sequence[LiveEvent], width: int = 76) -> Iterator[str]:
     """Yield the lines of a schedule: for each step the actor, its source line, the request and the answer."""
     for number, event in enumerate(events, 1):
         head = f"{number:>3}  {event.option.actor}" + (f"  {event.source}" if event.source else "")
@@ -67,7 +67,7 @@ def format_listing(events: Sequence[Event], width: int = 76) -> Iterator[str]:
             yield from textwrap.wrap(text, width, initial_indent=" " * 6 + "-> ", subsequent_indent=" " * 9)
 
 
-def make_trace(scenario: Scenario, events: Sequence[Event], failure: Failure) -> Trace:
+def make_trace(scenario: Scenario, events: Sequence[LiveEvent], failure: ScheduleFailure) -> Trace:
     """Return a failing schedule as a trace with one lifeline for each actor."""
     steps: list[TraceStep] = []
     tones: dict[str, Tone] = {"started": "idle"}

@@ -8,7 +8,7 @@ from .search.schedule import Option
 
 
 @define
-class Event:
+class LiveEvent:
     """One step of a counterexample."""
 
     option: Option
@@ -26,7 +26,7 @@ class Event:
 
 
 @frozen
-class Failure:
+class ScheduleFailure:
     """Why a schedule is a counterexample."""
 
     kind: str
@@ -39,7 +39,7 @@ class Failure:
     service: str = ""
     """The fake in which an assertion failed; the kind is then ``check``."""
 
-    def is_like(self, other: Failure | None) -> bool:
+    def is_like(self, other: ScheduleFailure | None) -> bool:
         """Return whether another schedule fails at the same place, if perhaps with other values."""
         return other is not None and self._place == other._place
 

@@ -24,7 +24,7 @@ from .audits.timestamps import TICK_NANOSECONDS
 from .connection_log import Inherited
 from .control_links import ControlLink, RecordLink
 from .errors import UnsupportedError
-from .events import Event, Failure
+from .events import LiveEvent, ScheduleFailure
 from .http.apps import Request, Response
 from .http.link import HttpLink
 from .link import Link
@@ -72,11 +72,11 @@ class Execution:
         """``calm_since`` is when the last fault struck or the last actor ended."""
         self.step_number = 0
         self.footprint: set[Access] = set()
-        self.event: Event | None = None
+        self.event: LiveEvent | None = None
         """The description of the current step, if the schedule is being recorded."""
         self.records: list[bytes] = []
         self.crashed: list[str] = []
-        self.failure: Failure | None = None
+        self.failure: ScheduleFailure | None = None
         self.check_has_requested = False
         """Whether the check or a fake has sent a request to a server."""
         self.read_by_check: int | None = None
@@ -119,7 +119,7 @@ class Execution:
         actor.stop(drop_requests=False)
         if ending.exit is Exit.FAILED and self.failure is None:
             kind, actors = ("check", ()) if actor is self._checker else ("exception", (actor.name,))
-            self.failure = Failure(
+            self.failure = ScheduleFailure(
                 kind, ending.text, actors, ending.source, ending.value.decode(), ending.traceback
             )
         if self.event is not None and self.event.option.actor == actor.name:

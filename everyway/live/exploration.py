@@ -22,7 +22,7 @@ from .audits.timestamps import schema_uses_time
 from .errors import DivergedError, EndlessError, OutOfTimeError
 from .report import LiveReport, Progress
 from .runner import Runner
-from .scheduler import Result
+from .scheduler import ScheduleResult
 from .search.dpor import Search, Ticket
 from .search.schedule import Branch, FollowLoosely, FollowSaved, Option
 from .search.shrink import shrink
@@ -45,7 +45,7 @@ _runner: Runner | None = None
 """Workers inherit it through the fork, because actors are closures that cannot be pickled."""
 
 
-def _run_task(task: _Task, report: Any = None) -> Result:
+def _run_task(task: _Task, report: Any = None) -> ScheduleResult:
     assert _runner is not None
     return _runner.run_branch(*task)
 
@@ -68,9 +68,9 @@ class Exploration:
         self._began = self._last_progress = time.monotonic()
         self._give_up = self._began + self._scenario.within
         self._tally = Tally()
-        self._failed: Result | None = None
-        self._diverged: list[Result] = []
-        self._unpredicted: Result | None = None
+        self._failed: ScheduleResult | None = None
+        self._diverged: list[ScheduleResult] = []
+        self._unpredicted: ScheduleResult | None = None
 
     def explore(self) -> LiveReport:
         """Search all schedules."""
@@ -117,8 +117,8 @@ class Exploration:
 
     def _find_failure(self, poll: Callable[[], None]) -> bool:
         """Run the search. Returns True if it must start again, because fewer steps commute than it has assumed."""
-        workers: Workers[_Task, Result] = Workers(_run_task, None, poll)
-        running: deque[tuple[Ticket, Job[_Task, Result]]] = deque()
+        workers: Workers[_Task, ScheduleResult] = Workers(_run_task, None, poll)
+        running: deque[tuple[Ticket, Job[_Task, ScheduleResult]]] = deque()
         capacity, tally = 1, self._tally
         with ExitStack() as stack:
             while len(self._diverged) < MAX_DIVERGENCES:
@@ -148,7 +148,7 @@ class Exploration:
                     self._is_decisive(self._runner.run_branch(Branch(prefix), self._give_up))
         return False
 
-    def _is_decisive(self, result: Result) -> bool:
+    def _is_decisive(self, result: ScheduleResult) -> bool:
         """Keep a schedule if it has failed or diverged, and return whether it ends the search."""
         if result.divergence:
             self._diverged.append(result)
@@ -199,7 +199,7 @@ class Exploration:
 
     # A counterexample.
 
-    def _shrink(self, failed: Result) -> list[Option]:
+    def _shrink(self, failed: ScheduleResult) -> list[Option]:
         failure, stop = failed.failure, time.monotonic() + SHRINK_SECONDS
         assert failure is not None
 
@@ -213,7 +213,7 @@ class Exploration:
         return shrink(failed.choices, attempt)
 
     def _report_failure(
-        self, failed: Result, shrunk: list[Option], *, merges_steps: bool = True
+        self, failed: ScheduleResult, shrunk: list[Option], *, merges_steps: bool = True
     ) -> LiveReport:
         """Replay a failure with new processes. Only one that happens again is reported as a counterexample."""
         assert failed.failure is not None
@@ -248,7 +248,7 @@ class Exploration:
         return self._report()
 
     def _report(
-        self, stopped_by: str = "", why: str = "", counterexample: Result | None = None
+        self, stopped_by: str = "", why: str = "", counterexample: ScheduleResult | None = None
     ) -> LiveReport:
         tally = self._tally
         return LiveReport(

@@ -21,7 +21,7 @@ from .actors import child, messages
 from .environment.session import Session
 from .http.apps import Fake, interface_of
 from .postgres.cleanup import Baseline
-from .redis.store import Snapshot as RedisSnapshot
+from .redis.store import RedisSnapshot
 from .report import LiveReport, Progress, read_schedule
 from .run import pack
 from .scenario import Check, Code, LiveOptions, Scenario

@@ -14,7 +14,7 @@ from .stores import Stores
 
 
 @frozen
-class Step:
+class LinkStep:
     """Something that a link is about to do, once the scheduler allows it."""
 
     label: str
@@ -42,9 +42,9 @@ class Step:
         return zlib.crc32(self.content)
 
 
-_ANSWER = Step("receives the answer", "answer")
+_ANSWER = LinkStep("receives the answer", "answer")
 
-Job = Iterator[Step]
+Job = Iterator[LinkStep]
 """Handles one request. It yields before each step, and the scheduler resumes it to take that step."""
 
 
@@ -95,7 +95,7 @@ class Link:
         self.is_open = True
         """Whether the actor still has its end."""
         self.loses_answer = False
-        self.step: Step | None = None
+        self.step: LinkStep | None = None
         self.ticket = 0
         """Orders the pending steps of one actor by age."""
         self.source = ""

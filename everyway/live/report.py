@@ -14,7 +14,7 @@ from everyway.support.naming import counted, enumerated
 from everyway.support.printable import printable_lines
 
 from .counterexample import describe_failure, format_listing, make_trace
-from .events import Event, Failure
+from .events import LiveEvent, ScheduleFailure
 from .run import unpack
 from .scenario import Scenario
 from .search.schedule import Move
@@ -52,8 +52,8 @@ class LiveReport:
     "interrupt", "diverged", "not_reproduced" or "audit"."""
     why: str
     """Why the outcome is unknown."""
-    failure: Failure | None
-    steps: tuple[Event, ...]
+    failure: ScheduleFailure | None
+    steps: tuple[LiveEvent, ...]
     """The counterexample."""
     _moves: frozenset[Move]
     _has_timers: bool
@@ -145,7 +145,7 @@ class LiveReport:
             + f" Not explored: {'; '.join(self.not_explored)}."
         )
 
-    def _failure_lines(self, failure: Failure, stopped: str) -> list[str]:
+    def _failure_lines(self, failure: ScheduleFailure, stopped: str) -> list[str]:
         lines = [describe_failure(failure)]
         lines += failure.message.splitlines()[1:] if failure.exception == "AssertionError" else []
         lines += ["", *format_listing(self.steps), ""]

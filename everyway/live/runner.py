@@ -23,7 +23,7 @@ from .errors import DivergedError, NeedsCopyError, UnsupportedError
 from .execution import Execution
 from .postgres.libraries import outside_test_transactions
 from .scenario import Scenario
-from .scheduler import Result, Scheduler
+from .scheduler import Scheduler, ScheduleResult
 from .search.schedule import TICK, Branch, FollowBranch, FollowLoosely, Policy
 from .shim import SECOND
 from .stores import StartingData, Stores
@@ -80,7 +80,7 @@ class Runner:
         reuses: bool = True,
         is_recording: bool = False,
         merges_steps: bool = True,
-    ) -> Result:
+    ) -> ScheduleResult:
         """Run one schedule from the starting data.
 
         Args:
@@ -121,7 +121,7 @@ class Runner:
         give_up: float,
         is_recording: bool,
         merges_steps: bool,
-    ) -> Result | None:
+    ) -> ScheduleResult | None:
         """Run a schedule and reset the servers. Returns None if it must be run again on a copy of PostgreSQL."""
         execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
         execution.merges_steps = merges_steps
@@ -139,7 +139,7 @@ class Runner:
         self.stores.reset()
         return result
 
-    def run_branch(self, branch: Branch, give_up: float) -> Result:
+    def run_branch(self, branch: Branch, give_up: float) -> ScheduleResult:
         """Run a branch of the search. If it diverges, a similar schedule is run, which may still find a bug."""
         try:
             return self.run(FollowBranch(branch), give_up)

@@ -14,7 +14,7 @@ from everyway.support.naming import counted, enumerated
 from .actors.messages import Exit
 from .audits.timestamps import mentions_time
 from .errors import EndlessError, OutOfTimeError
-from .events import Event, Failure
+from .events import LiveEvent, ScheduleFailure
 from .execution import OVERSLEEP, Execution
 from .link import Link
 from .postgres.link import PostgresLink
@@ -29,13 +29,13 @@ IDLE_WAITS_PER_STEP = 10
 
 
 @define
-class Result:
+class ScheduleResult:
     """What one schedule did."""
 
     steps: list[Taken] = field(factory=list)
     last_options: Options = ()
     """What was still possible at the end; empty unless the schedule was abandoned or an actor failed."""
-    failure: Failure | None = None
+    failure: ScheduleFailure | None = None
     returned: bytes | None = None
     """What the check returned, packed."""
     is_false_value: bool = False
@@ -45,7 +45,7 @@ class Result:
     work: int = 0
     """The steps, plus a number of steps for each process."""
     ticks: bool = False
-    events: list[Event] = field(factory=list)
+    events: list[LiveEvent] = field(factory=list)
     mentions_time: bool = False
     """Whether a request may have contained a timestamp."""
     uses_postgres: bool = False
@@ -79,15 +79,15 @@ class Scheduler:
         self._execution, self._scenario = execution, execution.scenario
         self._is_recording = is_recording
         self._spent: Counter[Move] = Counter()
-        self._result = Result()
+        self._result = ScheduleResult()
         self._idle_waits = 0
 
-    def run(self, policy: Policy) -> Result:
+    def run(self, policy: Policy) -> ScheduleResult:
         """Run the schedule that a policy chooses."""
         execution, result = self._execution, self._result
         result.ticks = policy.ticks
         if policy.ticks and self._is_recording:
-            result.events.append(Event(TICK, 0, ""))
+            result.events.append(LiveEvent(TICK, 0, ""))
         for actor in execution.actors.values():
             if policy.ticks:  # an actor may read the clock before its first request
                 execution.tick()
@@ -193,7 +193,7 @@ class Scheduler:
         execution.step_number += 1
         execution.footprint = set()
         if self._is_recording:
-            execution.event = Event(choice, execution.now - execution.stores.start.now, choice.label)
+            execution.event = LiveEvent(choice, execution.now - execution.stores.start.now, choice.label)
             self._result.events.append(execution.event)
         if choice.move not in (Move.STEP, Move.WAIT):
             self._spent[choice.move] += 1
@@ -282,12 +282,14 @@ class Scheduler:
                 f"schedule. Check that the code uses DATABASE_URL, PGHOST or REDIS_URL, and is not mocked."
             )
         if stuck := self._unfinished():
-            execution.failure = Failure("stuck", "; ".join(map(self._describe_wait, stuck)), tuple(stuck))
+            execution.failure = ScheduleFailure(
+                "stuck", "; ".join(map(self._describe_wait, stuck)), tuple(stuck)
+            )
             return
         if (ending := execution.run_check()) is not None and ending.exit in (Exit.RETURNED, Exit.REJECTED):
             self._result.returned = ending.value
             if ending.exit is Exit.REJECTED:
-                execution.failure = Failure("check", f"it returned {ending.text}")
+                execution.failure = ScheduleFailure("check", f"it returned {ending.text}")
                 self._result.is_false_value = ending.value != pack(False)
             elif ending.is_blind and not execution.check_has_requested and not self._scenario.services:
                 raise UsageError(

@@ -14,8 +14,7 @@ from .postgres.server import PostgresServer
 from .postgres.starting_data import Database, read_databases
 from .postgres.store import PostgresStore
 from .redis.server import RedisServer
-from .redis.store import RedisStore
-from .redis.store import Snapshot as RedisSnapshot
+from .redis.store import RedisSnapshot, RedisStore
 from .shim import MILLISECOND, map_page
 
 

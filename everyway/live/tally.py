@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from .scheduler import Result
+from .scheduler import ScheduleResult
 from .search.footprint import Access, conflict
 from .search.schedule import CLOCK, Move
 
@@ -14,7 +14,7 @@ _BOOKKEEPING = ("budget", "scripts")
 
 
 class Tally:
-    """Sums, unions and disjunctions of the fields of ``Result``."""
+    """Sums, unions and disjunctions of the fields of ``ScheduleResult``."""
 
     def __init__(self) -> None:
         self.schedules = self.longest = self.work = self.audited = 0
@@ -25,7 +25,7 @@ class Tally:
         self.uses_time = self.uses_postgres = self.has_choices = False
         self._accesses: defaultdict[str, set[Access]] = defaultdict(set)
 
-    def add(self, result: Result) -> None:
+    def add(self, result: ScheduleResult) -> None:
         """Count a schedule."""
         self.schedules += 1
         self.longest = max(self.longest, len(result.steps))

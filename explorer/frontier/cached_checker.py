@@ -70,7 +70,7 @@ def _load_effort(stored: Effort | Mapping[str, Any]) -> Effort:
 
 
 @frozen
-class Result:
+class CheckResult:
     """The result of one check."""
 
     states: int
@@ -98,7 +98,7 @@ class Result:
     difference: str = ""
     """How the search differs from the reference semantics, if the audit found that it does."""
 
-    def revised(self, audited: Audit) -> Result:
+    def revised(self, audited: Audit) -> CheckResult:
         """Return the result with what an audit has refuted, and without any claim if that found a difference."""
         if not audited.difference:
             return self
@@ -106,13 +106,13 @@ class Result:
         return evolve(self, is_complete=False, broken=broken, held=frozenset(), difference=audited.difference)
 
     @classmethod
-    def aborted(cls, stopped_by: str) -> Result:
+    def aborted(cls, stopped_by: str) -> CheckResult:
         """Return the result of a check that a limit ended before it had any results."""
         return cls(0, False, True, stopped_by, {}, frozenset())
 
 
 @frozen
-class AttemptResult(Result):
+class AttemptResult(CheckResult):
     """The result of an attempt of the novelty search. It decides no promise, and is not stored in a journal."""
 
     work: float = 0.0
@@ -167,7 +167,7 @@ class CachedChecker:
         *,
         reduces: bool = False,
         samples_predicates: bool = True,
-    ) -> Result:
+    ) -> CheckResult:
         """Search until every promise that is not skipped is decided.
 
         Symmetry reduction is off: in small state spaces it costs more than it saves.
@@ -231,7 +231,7 @@ class CachedChecker:
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
         discarded = search.discarded if isinstance(search, ReducedSearch) else Statistics()
-        result = Result(
+        result = CheckResult(
             search.statistics.states,
             search.is_complete and not stopped_by,
             bool(search.statistics.cut) or stopped_by.startswith("max_"),

@@ -29,7 +29,7 @@ from everyway.explorer.implicit import is_implicit
 from everyway.language import EverywayError, Faults, Model
 
 from .axes import Axis
-from .cached_checker import Result
+from .cached_checker import CheckResult
 from .configurations import Configuration
 from .diagram_checks import DIAGRAM_WIDTH, DiagramPolicy
 from .evidence import Evidence
@@ -102,7 +102,7 @@ class _Running(NamedTuple):
     """A check that was submitted."""
 
     planned: _Planned
-    job: Job[Task, Result | TaskFailure]
+    job: Job[Task, CheckResult | TaskFailure]
     is_recalled: bool
     """Whether the result comes from the journal."""
 
@@ -163,7 +163,7 @@ class Climb(Evidence):
         self._max_raises, self._goals, self._stop_at_bug = max_raises, goals, stop_at_bug
         self._max_memory, self._on_progress = max_memory, on_progress
         self._safety = SafetyLimits.for_budget(work) if within == math.inf else SafetyLimits()
-        self._workers: Workers[Task, Result | TaskFailure] = Workers(run, executor, self._report)
+        self._workers: Workers[Task, CheckResult | TaskFailure] = Workers(run, executor, self._report)
         self._novelty = NoveltyTasks(self, self.budget, self._workers, self._make_task, novelty_seed)
         self._started, self._ended, self._deadline = time.monotonic(), math.inf, math.inf
         self._is_finishing = False
@@ -330,7 +330,7 @@ class Climb(Evidence):
         task = Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs, reduces)
         return evolve(task, is_lowered=self.space.is_lowered(config))
 
-    def _recall(self, config: Configuration, task: Task) -> Result | None:
+    def _recall(self, config: Configuration, task: Task) -> CheckResult | None:
         """Return the result of a task from the journal; None if it must run."""
         known = None if self.journal is None else self.journal.recall(_key(config, task))
         if known is not None and known.coverage is None and self.space.raises(config) <= 1:
@@ -350,7 +350,7 @@ class Climb(Evidence):
             result = self._workers.result(job, deadline + ABORT_AFTER_SECONDS)
         except AbortedError:
             job.future.cancel()
-            result = Result.aborted(StopReason.MAX_SECONDS)
+            result = CheckResult.aborted(StopReason.MAX_SECONDS)
         self._running.popleft()
         if planned.postponed_work is not None:  # it is dropped later if the diagrams have decided everything
             self._push(config, planned.width, planned.postponed_work)
@@ -374,7 +374,7 @@ class Climb(Evidence):
         else:
             self._diagrams.record(result)
 
-    def _charge(self, config: Configuration, result: Result, *, is_recalled: bool) -> float:
+    def _charge(self, config: Configuration, result: CheckResult, *, is_recalled: bool) -> float:
         """Count the work of a check, and return it."""
         parameters = self.space.parameters_of(config)
         self._warm_parameters.add(parameters)
@@ -395,7 +395,7 @@ class Climb(Evidence):
                 heapq.heapify(self._heap)
             self._enqueue(simpler, is_urgent=True)
 
-    def _plan_after(self, planned: _Planned, result: Result, work: float) -> None:
+    def _plan_after(self, planned: _Planned, result: CheckResult, work: float) -> None:
         """Plan the checks that follow a result: a wider beam, and the neighbouring configurations."""
         config, width = planned.config, planned.width
         if result.is_cut:
@@ -422,7 +422,7 @@ class Climb(Evidence):
         else:
             self._push(config, width, work)
 
-    def _lacks_implicit(self, config: Configuration, result: Result) -> bool:
+    def _lacks_implicit(self, config: Configuration, result: CheckResult) -> bool:
         """Return whether a check ended before it had decided the implicit promises."""
         implicit = {name for name, prop in self.properties.items() if is_implicit(prop)}
         return config not in self._repeated and not implicit <= result.broken.keys()

@@ -18,7 +18,7 @@ from everyway.explorer.purity import Purity
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome
 
-from .cached_checker import MIN_AUDIT_WORK, Result, violations_in
+from .cached_checker import MIN_AUDIT_WORK, CheckResult, violations_in
 from .configurations import Configuration
 from .coverage import measure_coverage
 from .work import Effort
@@ -58,7 +58,7 @@ class DiagramPolicy:
         self._credit -= 1
         return work
 
-    def record(self, result: Result) -> None:
+    def record(self, result: CheckResult) -> None:
         """Record the result of a try."""
         if result.is_complete and result.states >= BEAM_STATES_PER_WORK * result.effort.diagram_work:
             self._credit += 2
@@ -72,7 +72,7 @@ def check_with_diagrams(
     on_progress: ProgressCallback | None = None,
     *,
     tests_purity: bool = True,
-) -> Result:
+) -> CheckResult:
     """Decide the promises that are not skipped by saturation.
 
     If the engine does not support the check or exceeds ``max_work``, the result is incomplete and has only the
@@ -97,12 +97,14 @@ def check_with_diagrams(
         # Running out of memory is the diagrams' failure only; a beam search may still fit.
         stopped_by = search.time_limit.reason or StopReason.MAX_STATES
         stuck_call = search.time_limit.stuck_call
-        return Result(0, False, True, stopped_by, broken, frozenset(), stuck_call=stuck_call, effort=effort)
+        return CheckResult(
+            0, False, True, stopped_by, broken, frozenset(), stuck_call=stuck_call, effort=effort
+        )
     held = frozenset(one.property.name for one in verdicts if one.outcome is Outcome.HOLDS)
     assert search.space is not None
     # Saturation learns an event only in a state that enables it.
     actions = {event.action for _, events in search.space.groups() for event in events}
     coverage = measure_coverage(check.system, properties, search.statistics, actions, audited.findings)
-    return Result(search.statistics.states, True, False, "", broken, held, coverage, effort=effort).revised(
-        audited
-    )
+    return CheckResult(
+        search.statistics.states, True, False, "", broken, held, coverage, effort=effort
+    ).revised(audited)

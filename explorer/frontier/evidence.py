@@ -11,7 +11,7 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
 
 from .axes import Axis, axes_of
-from .cached_checker import Result, Violation
+from .cached_checker import CheckResult, Violation
 from .configurations import Configuration, ConfigurationSpace, is_below, moved
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
 from .tasks import CheckTemplate, TaskFailure
@@ -68,7 +68,7 @@ class Evidence:
         parameters, faults = self.space.subject(config)
         return self.template.check(evolve(self.model, **parameters), faults)
 
-    def add_result(self, config: Configuration, result: Result) -> bool:
+    def add_result(self, config: Configuration, result: CheckResult) -> bool:
         """Record the result of a check; return whether it has a violation that was not implied by earlier ones."""
         self.checks += 1
         self.states += result.states

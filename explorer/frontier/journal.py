@@ -35,7 +35,7 @@ from everyway.explorer.tables.checkpoints.identity import budgets, changed_setti
 from everyway.language import EverywayError, Faults, System, UsageError
 
 from .axes import Axis, axes_of
-from .cached_checker import CachedChecker, Result
+from .cached_checker import CachedChecker, CheckResult
 from .diagram_checks import DIAGRAM_WIDTH
 
 FORMAT = "everyway-climb/3"
@@ -85,7 +85,7 @@ class Journal:
     problem: str = field(init=False, default="")
     """Why results were not used or not stored; empty if all were."""
     _lock: FileLock = field(init=False)
-    _results: dict[str, Result] = field(init=False, factory=dict)
+    _results: dict[str, CheckResult] = field(init=False, factory=dict)
     _provenance: Provenance = field(init=False)
     _axes: Sequence[Axis] = field(init=False)
 
@@ -152,7 +152,7 @@ class Journal:
                 if isinstance(line, dict):
                     merge_inputs(then.inputs, line["inputs"])
                 else:
-                    self._results[line[0]] = Result(**{**line[1], "held": frozenset(line[1]["held"])})
+                    self._results[line[0]] = CheckResult(**{**line[1], "held": frozenset(line[1]["held"])})
             levels = {key: _parse(key)[0] for key in self._results}
         except (LookupError, TypeError, ValueError, SyntaxError):
             raise _damaged(self.folder) from None
@@ -248,11 +248,11 @@ class Journal:
                 yield key
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too
 
-    def recall(self, key: str) -> Result | None:
+    def recall(self, key: str) -> CheckResult | None:
         """Return the stored result of a check; None if there is none."""
         return self._results.get(key)
 
-    def record(self, key: str, result: Result) -> None:
+    def record(self, key: str, result: CheckResult) -> None:
         """Store the result of a check. Its inputs are always stored, since later checks reuse its cached responses."""
         self.record_inputs(result.inputs)
         if (
@@ -294,11 +294,11 @@ def _parse(key: str) -> tuple[tuple[int, ...], int, frozenset[str]]:
     return ast.literal_eval(match[1]), int(match[2]), frozenset(ast.literal_eval(match[3]))
 
 
-def _facts(result: Result) -> tuple[int, bool, frozenset[str]]:
+def _facts(result: CheckResult) -> tuple[int, bool, frozenset[str]]:
     return result.states, result.is_complete, result.held
 
 
-def _stored(result: Result) -> dict[str, Any]:
+def _stored(result: CheckResult) -> dict[str, Any]:
     transient = ("inputs", "stuck_call", "cpu_seconds", "difference")
     return {name: value for name, value in asdict(result).items() if name not in transient}
 

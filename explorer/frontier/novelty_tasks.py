@@ -20,7 +20,7 @@ from everyway.explorer.frontier.novelty_bounds import Bounds, choose_bounds
 from everyway.explorer.frontier.novelty_schedule import FIRST_WORK, Attempt, Schedule
 from everyway.explorer.shrinking.violations import SAFETY
 
-from .cached_checker import AttemptResult, Result
+from .cached_checker import AttemptResult, CheckResult
 from .configurations import Configuration
 from .evidence import Evidence
 from .journal import Journal
@@ -38,7 +38,7 @@ MAX_RUNNING = 3
 
 class _Running(NamedTuple):
     attempt: Attempt
-    job: Job[Task, Result | TaskFailure]
+    job: Job[Task, CheckResult | TaskFailure]
 
 
 class NoveltyTasks:
@@ -56,7 +56,7 @@ class NoveltyTasks:
         self,
         evidence: Evidence,
         budget: WorkBudget,
-        workers: Workers[Task, Result | TaskFailure],
+        workers: Workers[Task, CheckResult | TaskFailure],
         make_task: Callable[[Configuration, float], Task | None],
         seed: int | None,
     ) -> None:
@@ -129,7 +129,7 @@ class NoveltyTasks:
             result = self._workers.result(job, limit + ABORT_AFTER_SECONDS)
         except AbortedError:
             job.future.cancel()
-            result = Result.aborted(StopReason.MAX_SECONDS)
+            result = CheckResult.aborted(StopReason.MAX_SECONDS)
         self._running.popleft()
         if isinstance(result, TaskFailure):
             self._evidence.add_failure(attempt.bounds.levels, result)
@@ -157,7 +157,7 @@ class NoveltyTasks:
         while self._running and self._running[0].job.result_if_ready() is not None:
             self.take_result(deadline, None)
 
-    def drop_running(self) -> list[Job[Task, Result | TaskFailure]]:
+    def drop_running(self) -> list[Job[Task, CheckResult | TaskFailure]]:
         """Make no further attempts; return the running jobs, which the caller must cancel."""
         jobs, self._is_finished = [one.job for one in self._running], True
         self._running.clear()

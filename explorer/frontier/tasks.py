@@ -27,7 +27,7 @@ from everyway.inspection.places import forbid_exit
 from everyway.language import EverywayError, Faults
 from everyway.support.errors import UndeclaredFieldError
 
-from .cached_checker import CachedChecker, Result
+from .cached_checker import CachedChecker, CheckResult
 from .diagram_checks import check_with_diagrams
 
 MAX_CACHED_CHECKERS = 12
@@ -101,11 +101,11 @@ class TaskFailure:
 _checkers: OrderedDict[tuple[CheckTemplate, Any], CachedChecker] = OrderedDict()
 
 
-def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | TaskFailure:
+def run(task: Task, on_progress: ProgressCallback | None = None) -> CheckResult | TaskFailure:
     """Run one check. ``on_progress`` is called several times a second and may raise ``KeyboardInterrupt``."""
     seconds = seconds_left(task.limits.max_seconds, task.deadline)
     if seconds <= 0 or is_cancelled():
-        return Result.aborted(StopReason.MAX_SECONDS)
+        return CheckResult.aborted(StopReason.MAX_SECONDS)
     task = evolve(task, limits=evolve(task.limits, max_seconds=seconds))
     deadline = time.monotonic() + seconds
     try:
@@ -116,23 +116,23 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> Result | Tas
         )
     except AbortedError:
         clear_cache()  # the tables may be inconsistent
-        result = Result.aborted(
+        result = CheckResult.aborted(
             StopReason.MAX_SECONDS if time.monotonic() >= deadline else StopReason.MAX_MEMORY
         )
-    if isinstance(result, Result) and result.stopped_by == StopReason.MAX_MEMORY:
+    if isinstance(result, CheckResult) and result.stopped_by == StopReason.MAX_MEMORY:
         clear_cache()
         release_freed_memory()
     return result
 
 
-def _run(task: Task, on_progress: ProgressCallback) -> Result | TaskFailure:
+def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure:
     checker, started = None, time.process_time()
     try:
         with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
             checker = _checker(task)
             faults = task.faults or Faults()
             if task.attempt is not None:
-                result: Result = checker.run_attempt(task.attempt, faults, task.limits, on_progress)
+                result: CheckResult = checker.run_attempt(task.attempt, faults, task.limits, on_progress)
             elif task.diagram_work:
                 result = _run_diagrams(task, on_progress)
             else:
@@ -150,7 +150,7 @@ def _run(task: Task, on_progress: ProgressCallback) -> Result | TaskFailure:
         return TaskFailure(error, isinstance(error, UndeclaredFieldError), checker is not None)
 
 
-def _run_diagrams(task: Task, on_progress: ProgressCallback) -> Result:
+def _run_diagrams(task: Task, on_progress: ProgressCallback) -> CheckResult:
     check, tests_purity = task.template.check(task.model, task.faults), task.template.tests_purity
     return check_with_diagrams(
         check, task.skipped, task.diagram_work, task.limits, on_progress, tests_purity=tests_purity

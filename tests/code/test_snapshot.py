@@ -10,7 +10,7 @@ from decimal import Decimal
 import pytest
 from attrs import define
 
-from everyway.code.state.snapshot import Snapshot
+from everyway.code.state.snapshot import ValueSnapshot
 
 
 class Word(str):
@@ -61,7 +61,7 @@ def begun(*arguments, **named):
 
 
 def of(value):
-    return Snapshot({}, None).of(value)
+    return ValueSnapshot({}, None).of(value)
 
 
 @pytest.mark.parametrize(

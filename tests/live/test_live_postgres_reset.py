@@ -5,7 +5,7 @@ from contextlib import suppress
 import pytest
 from live_support import ACCOUNTS, outcomes, psycopg, sql
 
-from everyway.live.postgres.snapshot import Snapshot
+from everyway.live.postgres.snapshot import PostgresSnapshot
 
 SCHEMA = f"""{ACCOUNTS}; CREATE VIEW current AS SELECT 1 AS x; CREATE SEQUENCE s;
 CREATE MATERIALIZED VIEW drawn AS SELECT nextval('s') AS x; CREATE UNIQUE INDEX ON drawn (x);
@@ -72,7 +72,7 @@ def test_after_an_error_only_the_tables_that_were_written_are_restored(live, mon
     sql(f"{ACCOUNTS}; CREATE TABLE item (id serial, owner int REFERENCES account, n int UNIQUE)")
     if int(sql("SHOW server_version_num")[0][0]) < 150000:
         pytest.skip("needs PostgreSQL 15")
-    restored, restore = [], Snapshot.restore
+    restored, restore = [], PostgresSnapshot.restore
 
     def note(snapshot, admin, oids):
         restored.append({snapshot.relations[oid].name for oid in oids if snapshot.relations[oid].kind == "r"})
@@ -83,7 +83,7 @@ def test_after_an_error_only_the_tables_that_were_written_are_restored(live, mon
             db.execute(ending)
             db.execute("INSERT INTO item (owner, n) VALUES (1, 0), (1, 0)")
 
-    monkeypatch.setattr(Snapshot, "restore", note)
+    monkeypatch.setattr(PostgresSnapshot, "restore", note)
     assert outcomes(live, {"a": fail, "b": fail}, lambda: sql("SELECT last_value FROM item_id_seq")) == [
         [(4,)]
     ]

@@ -7,7 +7,7 @@ import pytest
 from async_programs import Requests, observed, random_script, run_for_real
 
 from everyway import Faults, Limits, System
-from everyway.code.runtime.execution import Run
+from everyway.code.runtime.execution import ProcessRun
 from everyway.explorer import Exploration
 
 pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
@@ -43,7 +43,7 @@ def test_what_happens_on_a_real_loop_is_explored(seed):
 def test_merging_histories_changes_no_outcome(seed):
     scripts, faults = scripts_of(seed, (2, 1)), Faults(premature=seed % 2)
     merged, few = explored(scripts, faults=faults)
-    with patch.object(Run, "snapshot", lambda run: ((), frozenset({"anything"}))):
+    with patch.object(ProcessRun, "snapshot", lambda run: ((), frozenset({"anything"}))):
         separate, many = explored(scripts, faults=faults)
     assert merged == separate
     assert few < many

@@ -12,7 +12,7 @@ from random_cases import tried
 
 from everyway import Faults, Limits, Protocol, System, at_most
 from everyway.code import client, process, service
-from everyway.code.runtime.execution import Run
+from everyway.code.runtime.execution import ProcessRun
 from everyway.explorer import Exploration
 
 
@@ -101,7 +101,7 @@ faults = st.sampled_from(
 @tried(1, 6, scripts=st.tuples(scripts, scripts), faults=faults)
 def test_merging_histories_preserves_the_outcomes(scripts, faults):
     plainly = outcomes(Played(scripts), faults)
-    with patch.object(Run, "snapshot", lambda run: ((), frozenset({"anything"}))):
+    with patch.object(ProcessRun, "snapshot", lambda run: ((), frozenset({"anything"}))):
         apart = outcomes(Played(scripts), faults)
     if plainly is None or apart is None:
         return

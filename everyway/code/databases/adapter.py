@@ -14,7 +14,7 @@ from functools import cache, lru_cache
 from typing import Any, TypeVar
 
 from everyway.code.messages import Failure, Request, Result, answer, method_of
-from everyway.code.state.snapshot import Snapshot
+from everyway.code.state.snapshot import ValueSnapshot
 from everyway.inspection.attributes import attributes_of
 from everyway.language import ModelError
 
@@ -96,7 +96,7 @@ async def snapshot_adapter(adapter: Any, connections: Sequence[Any]) -> tuple[An
         with suppress(Exception):  # closed, or without a result
             rows = [row if isinstance(row, dict) else tuple(row) for row in await resolve(cursor.fetchall())]
         known.setdefault(id(cursor), ("cursor", number, repr(rows)))
-    snapshot = Snapshot(known, "unknown")
+    snapshot = ValueSnapshot(known, "unknown")
     taken = snapshot.of(adapter)
     return taken, frozenset([*snapshot.unknown, *_function_caches(adapter, connections)])
 

@@ -38,7 +38,7 @@ from everyway.code.program import (
     parameters_of,
 )
 from everyway.code.programming_errors import describe_error, origin_of
-from everyway.code.state.snapshot import Snapshot
+from everyway.code.state.snapshot import ValueSnapshot
 from everyway.inspection.ownership import Owner, owner_of
 from everyway.language import ModelError, NodeId
 from everyway.language.call_changes import CallEnd, Change, RequestNumbering
@@ -108,7 +108,7 @@ class Effects:
 class Remote:
     """A proxy for another node: each method call sends a request to that node."""
 
-    def __init__(self, run: Run, id: NodeId) -> None:
+    def __init__(self, run: ProcessRun, id: NodeId) -> None:
         self._run, self._id = run, id
 
     def __getattr__(self, method: str) -> Callable[..., Any]:
@@ -126,7 +126,7 @@ class Remote:
         return call
 
 
-class Run:
+class ProcessRun:
     """A process that runs in a sandbox. ``close`` must be called before the sandbox is left.
 
     Args:
@@ -352,7 +352,7 @@ class Run:
             ("timer", [one.handle for one in timers]),
         ):
             known |= {id(one): (name, number) for number, one in enumerate(objects)}
-        snapshot = Snapshot(self.program.memory.known, "unknown")
+        snapshot = ValueSnapshot(self.program.memory.known, "unknown")
         snapshot.name(known)
         snapshot.inherited = self._inherited
         snapshot.stands_for = {_Job: "ended job", _OpenCall: "closed call"}

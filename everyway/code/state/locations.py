@@ -28,7 +28,7 @@ from everyway.inspection.attributes import (
     slots_of,
 )
 
-from .snapshot import Snapshot, is_known_type
+from .snapshot import ValueSnapshot, is_known_type
 
 
 class Location:
@@ -249,7 +249,7 @@ class Fingerprint(Location):
         elif type(self.owner).__module__ == "itertools" and "0x" not in repr(self.owner):
             return [repr(self.owner)]
         else:
-            return [Snapshot({}, None).of(self.owner)]
+            return [ValueSnapshot({}, None).of(self.owner)]
         return []
 
     def has_changed(self) -> bool:

@@ -40,7 +40,7 @@ from everyway.language.purity.determinism import _is_nondeterministic
 from everyway.language.purity.model_code import ModelCode
 
 from .locations import Cache, Location, Locations, Namespace, locations_of
-from .snapshot import Snapshot, is_defined_once, is_known_type
+from .snapshot import ValueSnapshot, is_defined_once, is_known_type
 
 _IGNORED = (
     logging.Logger,
@@ -226,7 +226,7 @@ class Memory:
         """Return the locations whose content is not the initial one."""
         return self._locations.changed()
 
-    def changes(self, snapshot: Snapshot) -> tuple[Any, ...]:
+    def changes(self, snapshot: ValueSnapshot) -> tuple[Any, ...]:
         """Return the changes since the process started. Raises ``ModelError`` if one cannot be undone."""
         changed = sorted(self.changed(), key=lambda one: repr(one.name))
         for one in changed:

@@ -81,7 +81,7 @@ _BY_PICKLE = frozenset(
 """Types whose ``__reduce_ex__`` returns their whole state, as that of Python's own iterators does."""
 
 
-class Snapshot:
+class ValueSnapshot:
     """Takes one snapshot of one or more values.
 
     Args:
@@ -200,7 +200,7 @@ class Snapshot:
 
     def _sort_key(self, item: Any) -> str:
         """Return a key by which the items of a set are in the same order in every run."""
-        alone = Snapshot(ChainMap(self._numbers, self._known), self._otherwise)  # type: ignore[arg-type]
+        alone = ValueSnapshot(ChainMap(self._numbers, self._known), self._otherwise)  # type: ignore[arg-type]
         alone._sorts_sets, alone.inherited, alone.stands_for = False, self.inherited, self.stands_for
         return repr(alone.of(item))
 
@@ -275,10 +275,10 @@ class _UnreadableError(Exception):
     """The state of an object of a known type cannot be read."""
 
 
-Reader = Callable[[Snapshot, Any], Any]
+Reader = Callable[[ValueSnapshot, Any], Any]
 _READERS: dict[type, Reader] = {
-    object: Snapshot._nothing,
-    types.SimpleNamespace: Snapshot._nothing,
+    object: ValueSnapshot._nothing,
+    types.SimpleNamespace: ValueSnapshot._nothing,
     threading.local: lambda snapshot, value: snapshot._all(vars(value).items()),
     str: lambda _, value: str.__str__(value),
     bytes: lambda _, value: bytes.hex(value),
@@ -290,24 +290,24 @@ _READERS: dict[type, Reader] = {
     dict: lambda snapshot, value: snapshot._all(dict.items(value)),
     OrderedDict: lambda snapshot, value: snapshot._all(OrderedDict.items(value)),
     defaultdict: lambda snapshot, value: snapshot._all((value.default_factory, *dict.items(value))),
-    set: Snapshot._set,
-    frozenset: Snapshot._set,
-    type: Snapshot._class,
-    types.CoroutineType: Snapshot._coroutine,
-    types.GeneratorType: Snapshot._coroutine,
-    types.AsyncGeneratorType: Snapshot._coroutine,
-    types.FunctionType: Snapshot._function,
-    types.CellType: Snapshot._cell,
-    types.TracebackType: Snapshot._traceback,
+    set: ValueSnapshot._set,
+    frozenset: ValueSnapshot._set,
+    type: ValueSnapshot._class,
+    types.CoroutineType: ValueSnapshot._coroutine,
+    types.GeneratorType: ValueSnapshot._coroutine,
+    types.AsyncGeneratorType: ValueSnapshot._coroutine,
+    types.FunctionType: ValueSnapshot._function,
+    types.CellType: ValueSnapshot._cell,
+    types.TracebackType: ValueSnapshot._traceback,
     types.BuiltinFunctionType: lambda snapshot, value: (value.__name__, snapshot._reference(value.__self__)),
     types.MethodWrapperType: lambda snapshot, value: (value.__name__, snapshot._reference(value.__self__)),
-    contextvars.Context: Snapshot._context,
+    contextvars.Context: ValueSnapshot._context,
     contextvars.ContextVar: lambda snapshot, value: (value.name, snapshot._referents(value)),
     contextvars.Token: lambda snapshot, value: (
         " used " in repr(value),
         snapshot._all((value.var, value.old_value)),
     ),
-    type(contextvars.Token.MISSING): Snapshot._nothing,
+    type(contextvars.Token.MISSING): ValueSnapshot._nothing,
     weakref.ReferenceType: lambda snapshot, value: snapshot._all(
         (weakref.ref.__call__(value), value.__callback__)
     ),
@@ -335,10 +335,10 @@ def _reader(kind: type) -> Reader | None:
     if kind is Deadline:
         return lambda _, value: (float.__repr__(value), value.has_passed)
     if issubclass(kind, asyncio.Handle):
-        return Snapshot._handle
+        return ValueSnapshot._handle
     base = native_base(kind)
     if base in (asyncio.Future, asyncio.Task):
-        return Snapshot._future
+        return ValueSnapshot._future
     if issubclass(base, types.BuiltinFunctionType):
         base = types.BuiltinFunctionType
     if base in _READERS:
@@ -347,12 +347,12 @@ def _reader(kind: type) -> Reader | None:
         return lambda _, value: base.__repr__(value)
     module = base.__module__
     if issubclass(base, BaseException) and module == "builtins":
-        return Snapshot._exception
+        return ValueSnapshot._exception
     if base.__name__ in _BY_REFERENTS and module in ("builtins", "_asyncio", "types", "typing"):
-        return Snapshot._referents
+        return ValueSnapshot._referents
     # Not the iterators of a deque: they raise if it has changed, but their pickle does not show that.
     is_iterator = hasattr(base, "__next__") and module in ("builtins", "itertools")
-    return Snapshot._pickled if is_iterator or f"{module}.{base.__name__}" in _BY_PICKLE else None
+    return ValueSnapshot._pickled if is_iterator or f"{module}.{base.__name__}" in _BY_PICKLE else None
 
 
 def is_known_type(kind: type) -> bool:

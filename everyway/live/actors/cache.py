@@ -15,7 +15,7 @@ from attrs import define, field
 
 from ..errors import DivergedError
 from ..text import common_length, shorten
-from .process import ActorProcess, Launcher, Reaction, Stimulus
+from .process import ActorProcess, ActorReaction, Launcher, Stimulus
 
 MAX_CACHE_BYTES = 16 << 20
 _NODE_BYTES = 800
@@ -23,7 +23,7 @@ _NODE_BYTES = 800
 
 @define
 class _Node:
-    reaction: Reaction | None = None
+    reaction: ActorReaction | None = None
     is_confirmed: bool = False
     children: dict[Stimulus, _Node] = field(factory=dict)
 
@@ -78,7 +78,7 @@ class CachedProcess:
         self._skipped: list[tuple[Stimulus, _Node]] = []
         self._process: ActorProcess | None = None
 
-    def react(self, stimulus: Stimulus, give_up: float) -> Reaction:
+    def react(self, stimulus: Stimulus, give_up: float) -> ActorReaction:
         """See ``ActorProcess``. Raises ``DivergedError`` if a process contradicts the cache."""
         if self._node is None:
             return self._run(stimulus, _Node(), give_up)
@@ -92,7 +92,7 @@ class CachedProcess:
             self._run(*self._skipped.pop(0), give_up)
         return self._run(stimulus, node, give_up)
 
-    def _run(self, stimulus: Stimulus, node: _Node, give_up: float) -> Reaction:
+    def _run(self, stimulus: Stimulus, node: _Node, give_up: float) -> ActorReaction:
         if self._process is None:
             self._cache.forks += 1
             self._process = ActorProcess(
@@ -125,7 +125,7 @@ class CachedProcess:
             self._process = None
 
 
-def _difference(first: Reaction, second: Reaction) -> str:
+def _difference(first: ActorReaction, second: ActorReaction) -> str:
     """Return the difference in the raw bytes, for one that the steps do not show, as in a header."""
     before, after = (_words(b"".join(data for _, data in one.sent)) for one in (first, second))
     if first.sent == second.sent:

@@ -48,7 +48,7 @@ class Opened(NamedTuple):
     """The inode of the test's connection that it replaces, or 0."""
 
 
-class Reaction(NamedTuple):
+class ActorReaction(NamedTuple):
     """What an actor did until it was idle again."""
 
     opened: tuple[Opened, ...]
@@ -103,7 +103,7 @@ class ActorProcess:
         launch = messages.Launch(name, seed, page_path, self._sources_path if finds_sources else None)
         self._unsent = {CONTROL: messages.encode(launch)}
 
-    def react(self, stimulus: Stimulus, give_up: float) -> Reaction:
+    def react(self, stimulus: Stimulus, give_up: float) -> ActorReaction:
         """Deliver a stimulus, and then fire the timers that are due, one at a time.
 
         Raises ``OutOfTimeError`` if the actor is still busy at ``give_up``, a value of ``time.monotonic()``.
@@ -125,7 +125,7 @@ class ActorProcess:
         self._refuse_foreign_data()
         sent = tuple((number, bytes(data)) for number, data in sorted(self._received.items()))
         deadline = timer[0] if timer else None
-        return Reaction(
+        return ActorReaction(
             tuple(self._opened), sent, tuple(sorted(self._closed)), deadline, self._family.is_alive
         )
 

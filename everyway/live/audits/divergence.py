@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from everyway.live.errors import EndlessError, OutOfTimeError
-from everyway.live.events import Event
+from everyway.live.events import LiveEvent
 from everyway.live.runner import Runner
 from everyway.live.search.schedule import FollowLoosely, Option
 from everyway.live.text import common_length
@@ -19,7 +19,7 @@ MAX_CHARACTERS, CONTEXT_CHARACTERS = 150, 60
 def explain_divergence(runner: Runner, steps: Sequence[Option], give_up: float) -> str:
     """Return the difference between two runs of a schedule in words, or "" if none is visible."""
 
-    def record() -> list[Event]:
+    def record() -> list[LiveEvent]:
         return runner.run(FollowLoosely(steps), give_up, is_fresh=True, is_recording=True).events
 
     with suppress(EndlessError, OutOfTimeError):
@@ -30,7 +30,7 @@ def explain_divergence(runner: Runner, steps: Sequence[Option], give_up: float) 
     return ""
 
 
-def _compare(first: Sequence[Event], second: Sequence[Event]) -> str:
+def _compare(first: Sequence[LiveEvent], second: Sequence[LiveEvent]) -> str:
     cause = ""
     for one, other in itertools.zip_longest(first, second):
         event = one or other

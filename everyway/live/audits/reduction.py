@@ -7,14 +7,14 @@ from collections.abc import Collection, Iterator
 
 from everyway.live.errors import DivergedError
 from everyway.live.runner import Runner
-from everyway.live.scheduler import Result
+from everyway.live.scheduler import ScheduleResult
 from everyway.live.search.schedule import FollowLoosely, FollowRandomly
 from everyway.live.tally import Tally
 
 SHARE_OF_WORK = 0.1
 
 
-def run_random_schedules(runner: Runner, tally: Tally, give_up: float) -> Iterator[Result]:
+def run_random_schedules(runner: Runner, tally: Tally, give_up: float) -> Iterator[ScheduleResult]:
     """Yield random schedules while they stay within their share of the work in ``tally``.
 
     A wrong footprint makes a search small, so even that gets one, unless its actors write files or start programs.
@@ -33,7 +33,9 @@ def run_random_schedules(runner: Runner, tally: Tally, give_up: float) -> Iterat
         spent, largest = spent + result.work, max(largest, result.work)
 
 
-def is_unpredicted(runner: Runner, result: Result, seen: Collection[int | None], give_up: float) -> bool:
+def is_unpredicted(
+    runner: Runner, result: ScheduleResult, seen: Collection[int | None], give_up: float
+) -> bool:
     """Return whether a schedule has an outcome that the search should have seen, but has not.
 
     An outcome that differs each time, as with a transaction id in it, says nothing about the reduction.

@@ -9,7 +9,7 @@ from http.client import responses
 import h11
 
 from ..errors import UnsupportedError
-from ..link import Client, Context, Job, Link, Step
+from ..link import Client, Context, Job, Link, LinkStep
 from ..search.footprint import Access, Mode
 from ..text import format_bytes
 from .apps import Request, Response
@@ -64,7 +64,7 @@ class HttpLink(Link):
 
     def _handle(self, head: h11.Request, body: bytes) -> Job:
         request = Request(head.method.decode(), head.target.decode("latin-1"), _join_headers(head), body)
-        yield Step(
+        yield LinkStep(
             f"{request.method} {self.server}{re.sub(r'[^/]*[0-9][^/]*', '?', request.path)}",
             f"{request.method} {self.server}",
             lambda: (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from .borrowing import EMPTY_TRANSACTION, Connections, borrow
 from .server import DEFAULT_DATABASE, PostgresServer
-from .snapshot import FIRST_USER_OID, Snapshot
+from .snapshot import FIRST_USER_OID, PostgresSnapshot
 
 _CATALOGS = {
     "pg_extension": "true",
@@ -49,7 +49,7 @@ class Baseline:
 
     def __init__(self, server: PostgresServer | None) -> None:
         self._objects = _objects(server) if server else []
-        self._snapshot = Snapshot.take(server.admin()) if server and self._objects else None
+        self._snapshot = PostgresSnapshot.take(server.admin()) if server and self._objects else None
         self._roles = server.admin().query(_ROLES) if server else []
 
     def restore(self, server: PostgresServer, connections: Connections) -> None:

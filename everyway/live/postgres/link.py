@@ -13,7 +13,7 @@ import zlib
 from collections.abc import Generator, Iterable, Sequence
 
 from ..errors import UnsupportedError
-from ..link import Client, Context, Job, Link, Step
+from ..link import Client, Context, Job, Link, LinkStep
 from ..search.footprint import Access
 from ..shim import MILLISECOND
 from . import sql, waiting
@@ -46,7 +46,7 @@ _GRANTED, _VICTIM = "gets the lock", "checks for a deadlock"
 _TIMED_OUT, _CANCELLED = "stops waiting for the lock", "is cancelled"
 _NO_STEP = (Category.LOCAL, Category.BEGIN)
 
-Answers = Generator[Step, None, list[bytes]]
+Answers = Generator[LinkStep, None, list[bytes]]
 
 
 class PostgresLink(Link):
@@ -110,7 +110,7 @@ class PostgresLink(Link):
         if code in _ENCRYPTION_REQUESTS:
             self.reply(b"N")
         elif code == _CANCEL_REQUEST:
-            yield Step("cancels a statement", "cancel")
+            yield LinkStep("cancels a statement", "cancel")
             self.execution.touch([ALL_TABLES])
             for link in self._peers():
                 link._is_cancelled |= link._is_busy and link._key == int.from_bytes(packet[8:12])
@@ -195,7 +195,7 @@ class PostgresLink(Link):
         """
         text = portal.statement.sql
         if self._prepared_in_step != self.execution.step_number:
-            yield Step(
+            yield LinkStep(
                 sql.label(text),
                 sql.summarize(text),
                 portal.describe,
@@ -332,7 +332,7 @@ class PostgresLink(Link):
 
     def _await_commit(self) -> Job:
         if self._locks.affects_others:
-            yield Step("commits the statement", "autocommit", is_server_side=True)
+            yield LinkStep("commits the statement", "autocommit", is_server_side=True)
 
     def _after_statement(self, portal: Portal, category: Category, answers: list[bytes]) -> None:
         portal.note_types(answers)
@@ -396,7 +396,7 @@ class PostgresLink(Link):
         execution.stores.page.now = execution.now
         return answers
 
-    def _wait(self, began: int) -> Generator[Step, None, None]:
+    def _wait(self, began: int) -> Generator[LinkStep, None, None]:
         execution, store, pid = self.execution, self.execution.stores.postgres, self._backend.pid
         execution.stores.page.now = execution.now
         if store.awaits_snapshot(pid):
@@ -417,7 +417,7 @@ class PostgresLink(Link):
             return _VICTIM if store.is_deadlocked(pid) else ""
 
         waits_for = frozenset({*self._locks.held, READ_ADVISORY})
-        yield Step(
+        yield LinkStep(
             "waits", "lock", is_server_side=True, enabled_as=reason, deadline=deadline, waits_for=waits_for
         )
         execution.stores.page.entropy = entropy + (1 << 15)
@@ -447,7 +447,7 @@ class PostgresLink(Link):
     def _deliver_notifications(self) -> Job:
         if pending := self._backend.notifications:
             texts = [one[9:-1].replace(b"\0", b" ").decode(errors="replace").strip() for one in pending]
-            yield Step("receives a notification", "notified")
+            yield LinkStep("receives a notification", "notified")
             self.execution.note(answer=lambda: "; ".join(texts))
             self.reply(self._take_notifications())
 
@@ -468,7 +468,7 @@ class PostgresLink(Link):
     def disconnect(self) -> Job:
         """See ``Link``."""
         if self._is_connected and (self._locks.held or self._locks.affects_others):
-            yield Step("its connection to PostgreSQL closes", "disconnect", is_server_side=True)
+            yield LinkStep("its connection to PostgreSQL closes", "disconnect", is_server_side=True)
             self._roll_back()
             self._backend.query("SELECT pg_advisory_unlock_all()")
             self.execution.touch(self._locks.after_transaction())

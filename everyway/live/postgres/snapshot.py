@@ -30,7 +30,7 @@ class Relation:
 
 
 @frozen
-class Snapshot:
+class PostgresSnapshot:
     """The rows and sequences of one database."""
 
     relations: dict[int, Relation]
@@ -38,7 +38,7 @@ class Snapshot:
     """All schemas, because the functions in constraints and indexes may rely on the application's path."""
 
     @classmethod
-    def take(cls, admin: Backend) -> Snapshot:
+    def take(cls, admin: Backend) -> PostgresSnapshot:
         """Read the snapshot of the database that a session is connected to."""
         relations = {}
         for oid, name, kind in admin.query(RELATIONS):

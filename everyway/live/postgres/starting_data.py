@@ -12,7 +12,7 @@ from ..errors import UnsupportedError
 from .borrowing import EMPTY_TRANSACTION, Connections, borrow
 from .catalog import Catalog, schema_digest
 from .server import PostgresServer
-from .snapshot import Snapshot
+from .snapshot import PostgresSnapshot
 from .wire import READING_SETTINGS, Backend
 
 _OPEN_TRANSACTIONS = f"""
@@ -26,7 +26,7 @@ _DATABASES = "SELECT datname FROM pg_database WHERE datallowconn AND NOT datiste
 class Database:
     """The starting data of one database."""
 
-    snapshot: Snapshot
+    snapshot: PostgresSnapshot
     catalog: Catalog
     is_committed: bool = True
     """If not, the test's transaction is still open, and schedules can run only on a copy of the server."""
@@ -61,7 +61,9 @@ def read_databases(
     for [name] in server.admin().query(_DATABASES):
         if name not in databases:
             admin = server.admin(name)
-            databases[name] = Database(Snapshot.take(admin), Catalog.read(admin, schema_digest(admin)))
+            databases[name] = Database(
+                PostgresSnapshot.take(admin), Catalog.read(admin, schema_digest(admin))
+            )
     for descriptor, history in connections:
         functions = databases[history.database].catalog.setting_code if history.database in databases else ""
         if (history.may_have_state or functions) and descriptor not in test_transactions:
@@ -92,6 +94,6 @@ def _read_uncommitted(session: Backend, admin: Backend) -> Database:
                 "the test has changed the schema in the transaction that wraps it. Only its rows can be handed to "
                 "the actors. Change the schema in a migration, or use a TransactionTestCase."
             )
-        return Database(Snapshot.take(session), Catalog.read(session, digest), is_committed=False)
+        return Database(PostgresSnapshot.take(session), Catalog.read(session, digest), is_committed=False)
     finally:
         session.query("ROLLBACK TO everyway", "RELEASE everyway")

@@ -15,7 +15,7 @@ from contextlib import suppress
 
 from .. import procfs
 from ..errors import OutOfTimeError, UnsupportedError
-from ..link import Step
+from ..link import LinkStep
 from .store import PostgresStore
 from .wire import Backend
 
@@ -27,9 +27,9 @@ def exchange(
     backend: Backend,
     data: bytes,
     is_complete: Callable[[list[bytes]], bool],
-    wait: Callable[[], Generator[Step, None, None]],
+    wait: Callable[[], Generator[LinkStep, None, None]],
     give_up: float,
-) -> Generator[Step, None, list[bytes]]:
+) -> Generator[LinkStep, None, list[bytes]]:
     """Send messages and return the answers.
 
     Args:

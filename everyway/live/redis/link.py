@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Any
 
 from ..errors import UnsupportedError
-from ..link import Client, Context, Job, Link, Step
+from ..link import Client, Context, Job, Link, LinkStep
 from ..search.footprint import Access, Mode
 from ..text import format_bytes
 from .blocking import Blocking
@@ -158,9 +158,9 @@ class RedisLink(Link):
             return frozenset({PUBLISH if self._subscribers() else SUBSCRIBED})
         return self.execution.stores.redis.footprint(command)
 
-    def _step(self, commands: list[Command], **waiting: Any) -> Step:
+    def _step(self, commands: list[Command], **waiting: Any) -> LinkStep:
         first = commands[0]
-        return Step(
+        return LinkStep(
             " ".join(map(_name, commands)),
             f"{_name(first)} {format_bytes(first[1])}"
             if first[1:] and " " not in _name(first)
@@ -195,7 +195,7 @@ class RedisLink(Link):
             return _name(blocking.command) if is_over or blocking.would_answer(call) else ""
 
         if blocking.reads_from_now:
-            yield Step("starts to wait for a stream", "XREAD")
+            yield LinkStep("starts to wait for a stream", "XREAD")
             execution.touch(waits_for)
             blocking = blocking.with_current_ids(call)
         self._is_blocked = True
@@ -240,7 +240,7 @@ class RedisLink(Link):
 
     def _deliver_messages(self) -> Job:
         if self._messages:
-            yield Step("receives a message", "message")
+            yield LinkStep("receives a message", "message")
             messages = self._messages
             self.execution.note(answer=lambda: "; ".join(format_reply(one.value[-2:]) for one in messages))
             self._answer(b"")
@@ -271,7 +271,7 @@ class RedisLink(Link):
     def disconnect(self) -> Job:
         """See ``Link``."""
         if self._is_subscribed:
-            yield Step("its subscription ends", "disconnect", is_server_side=True)
+            yield LinkStep("its subscription ends", "disconnect", is_server_side=True)
             self.execution.touch([PUBLISH])
         self.release()
 

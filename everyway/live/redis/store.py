@@ -28,7 +28,7 @@ _ONLY_READS = re.compile(
 
 
 @frozen
-class Snapshot:
+class RedisSnapshot:
     """The starting data, as the commands that restore it."""
 
     commands: tuple[Command, ...] = ()
@@ -43,7 +43,7 @@ class Snapshot:
         return not set(self.settings.get(b"notify-keyspace-events", b"")).isdisjoint(b"xA")
 
     @classmethod
-    def take(cls, server: RedisServer, scripts: Iterable[bytes] = ()) -> Snapshot:
+    def take(cls, server: RedisServer, scripts: Iterable[bytes] = ()) -> RedisSnapshot:
         """Read all keys. The server cannot list its ``scripts``, so the caller must know them."""
         admin = server.admin
         commands: list[Command] = []
@@ -83,7 +83,7 @@ class Snapshot:
 class RedisStore:
     """One server, and what must be undone in it before the next schedule."""
 
-    def __init__(self, server: RedisServer, snapshot: Snapshot) -> None:
+    def __init__(self, server: RedisServer, snapshot: RedisSnapshot) -> None:
         self.server, self._snapshot = server, snapshot
         self.is_changed = False
         self.scripts = ScriptCache(snapshot.scripts)

@@ -11,7 +11,7 @@ from transfer import Transfer
 from everyway import Faults, Limits, Outcome, climb
 from everyway.explorer import Check
 from everyway.explorer.frontier import diagram_checks
-from everyway.explorer.frontier.cached_checker import CachedChecker, Result
+from everyway.explorer.frontier.cached_checker import CachedChecker, CheckResult
 from everyway.explorer.frontier.diagram_checks import DiagramPolicy, check_with_diagrams
 from everyway.models.duel import Duel
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -45,7 +45,7 @@ def test_an_unsupported_or_unfinished_check_decides_nothing():
 def test_diagrams_are_abandoned_after_two_failures_except_for_the_default_configuration():
     policy = DiagramPolicy((0,))
     assert [policy.plan((level,), 10**6, 80) for level in (1, 1, 2, 3)] == [2, 0, 2, 0]
-    policy.record(Result(1, True, False, "", {}, frozenset()))
+    policy.record(CheckResult(1, True, False, "", {}, frozenset()))
     assert [policy.plan((level,), 10**6, 80) for level in (3, 4, 5, 0)] == [2, 2, 0, 5]
 
 

@@ -30,7 +30,7 @@ from everyway import (
 )
 from everyway.code import client, process, service
 from everyway.explorer import Check
-from everyway.explorer.frontier.cached_checker import CachedChecker, Result
+from everyway.explorer.frontier.cached_checker import CachedChecker, CheckResult
 from everyway.explorer.frontier.climb import stop_after
 from everyway.explorer.mutation import strength as mutation
 from everyway.reports.frontier_json import exit_code
@@ -220,7 +220,7 @@ def test_an_impure_promise_is_refused():
 def test_coverage_survives_the_journal():
     result = CachedChecker(Check.of(Sleeping())).run(Faults(crashes=1, losses=1))
     stored = json.loads(json.dumps(asdict(result), default=sorted))
-    assert Result(**stored).coverage == result.coverage
+    assert CheckResult(**stored).coverage == result.coverage
 
 
 # Production code.
