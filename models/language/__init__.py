@@ -1,4 +1,4 @@
-"""Deprecated alias of ``everyway.language`` and its submodules, as they were named in release 0c5600c."""
+"""Deprecated alias of ``everyway.language`` and its submodules, as they were named in release 0.1."""
 
 import importlib
 import sys

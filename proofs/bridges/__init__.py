@@ -1,4 +1,7 @@
-"""The built-in bridges, one per file, registered under the model names of ``everyway list``."""
+"""The built-in bridges, one per file, registered under the model names of ``everyway list``.
+
+The mechanism that they are written with is in ``proofs/bridge/``.
+"""
 
 from __future__ import annotations
 
