@@ -153,8 +153,9 @@ class CachedChecker:
         self._system = _with_every_fault(check.system) if isinstance(check.system, System) else check.system
         self._worker: Any = None
         self._tests_purity = tests_purity
-        self._is_sampled = False
-        """Whether the predicates were tested for purity. Handlers are tested after every check."""
+        self._sampled: set[bool] = set()
+        """Whether nodes could crash, for each check that tested the predicates for purity and slips. Many conditions
+        are evaluated only once a node is down. Handlers are tested after every check."""
 
     @reduced_gc()
     def run(
@@ -214,7 +215,7 @@ class CachedChecker:
                     held.add(prop.name)
         audited = Audit(())
         if purity is not None:
-            is_sampled = samples_predicates and not self._is_sampled
+            is_sampled = samples_predicates and bool(faults.crashes) not in self._sampled
             audited = audit(
                 system,
                 search,
@@ -223,7 +224,8 @@ class CachedChecker:
                 starts=search._initial(),
                 min_work=None if is_sampled and purity.has_user_code else MIN_AUDIT_WORK,
             )
-            self._is_sampled |= is_sampled and audited.is_finished
+            if is_sampled and audited.is_finished:
+                self._sampled.add(bool(faults.crashes))
         is_pure = audited.is_finished
         stopped_by = search.stopped_by
         needed = {prop.name for prop in properties if prop.kind is not PropertyKind.POSSIBLE}

@@ -507,6 +507,12 @@ def test_the_command_prints_the_notice(options):
     assert NOTICE in json.loads(CliRunner().invoke(app, [*command, "--json"]).stdout)["notices"]
 
 
+@pytest.mark.slow
+def test_the_automatic_search_finds_a_slip_that_only_a_crash_reaches():
+    promise = ew.always(lambda world: world.is_up("a") or not is_inside(world), name="is inside")
+    assert NOTICE in ew.climb(Lock(), promise, max_work=0.5, workers=1).notices
+
+
 @pytest.mark.parametrize("decorator", [every, every_pair])
 def test_a_promise_about_every_message_is_refused(decorator):
     with pytest.raises(ModelError, match=r"Grant is a class of messages.\n.*world.in_flight\(Grant\)"):
