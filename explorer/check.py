@@ -216,7 +216,7 @@ class Check:
         return {
             "model": model,
             "bounds": {
-                "faults": {kind: {"count": b.count, "only": list(b.only)} for kind, b in self.system.faults},
+                "faults": {kind: {"count": b.limit, "only": list(b.only)} for kind, b in self.system.faults},
                 "timeouts": self.system.timeouts.value,
                 "network": self.system.network.value,
                 "timing": str(self.timing) if self.timing else None,

@@ -186,7 +186,7 @@ def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Ite
             plural = FAULTS[kind].plural
             text = f"{kind if plural.endswith(kind) else plural} cannot occur in this model: {reason}"
         else:
-            text = f"{kind} ≤ {getattr(system.faults, kind)} was allowed, but none has struck"
+            text = f"{getattr(system.faults, kind).describe(kind)} was allowed, but none has struck"
         yield Finding("fault-never-spent", text)
 
 

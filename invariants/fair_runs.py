@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Any
 
+from everyway.language.action import Action
 from everyway.language.fairness import FairnessClass, Strength
 
 from .property import Property, PropertyKind, Role
@@ -105,6 +106,8 @@ def unfairness(system: Any, run: Run, loop: int, class_of: ClassOf) -> str:
             if one.is_urgent:
                 return f"it ends although {one.key} can still be done"
         return ""
+    if any(isinstance(action, Action) and action.is_fault for action, _ in around[1:]):
+        return "its loop has a fault, but faults eventually stop"
     taken = {kind.key for action, _ in around[1:] if (kind := class_of(action)) is not None}
     enabled = [_enabled(system, state, class_of) for _, state in around[1:]]
     kinds = {key: kind for here in enabled for key, kind in here.items()}

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from enum import Enum
-from typing import Any, Literal, TypedDict
+from typing import Any, Literal, TypedDict, cast
 
 import attrs
 from attrs import field, frozen
@@ -35,12 +36,16 @@ class Timeouts(Enum):
         }[self]
 
 
+UNLIMITED = cast(int, math.inf)
+"""The count of a budget without a limit, written "any". Spending a fault leaves it unchanged."""
+
+
 @frozen
 class Budget:
     """The maximum number of faults of one kind in a run, and where they may occur.
 
     ``only`` names nodes, roles or message classes; empty means any. A message fault applies to messages whose
-    class, sender or receiver is named.
+    class, sender or receiver is named. Without a limit, ``count`` is ``math.inf``.
     """
 
     count: int = 0
@@ -48,37 +53,63 @@ class Budget:
 
     @classmethod
     def parsed(cls, text: str, what: str = "a budget") -> Budget:
-        """Parse a budget as it is written on the command line: "2", or "1:C,participant" to restrict it.
+        """Parse a budget as it is written on the command line: "2", "any", or "1:C,participant" to restrict it.
 
-        Raises ``UsageError`` if it is neither; the message begins with ``what``.
+        Raises ``UsageError`` for any other text; the message begins with ``what``.
         """
         number, is_restricted, listed = text.partition(":")
         names = [name.strip() for name in listed.split(",") if name.strip()]
         try:
-            count = parse_count(number, what)
+            count = _parse_limit(number, what)
         except UsageError:
             count = -1
         if count < 0 or (is_restricted and not names):
-            raise UsageError(f"{what} needs a number, or number:names such as 1:C,participant, not '{text}'.")
+            raise UsageError(
+                f"{what} needs a number, or number:names such as 1:C,participant, not '{text}'. "
+                f"For no limit, write any."
+            )
         return at_most(count, *names)
+
+    @property
+    def is_unlimited(self) -> bool:
+        """Whether any number of such faults may occur."""
+        return self.count == UNLIMITED
+
+    @property
+    def limit(self) -> int | str:
+        """The count as it is written in options and JSON: a number, or "any"."""
+        return "any" if self.is_unlimited else self.count
+
+    def describe(self, kind: str) -> str:
+        """Return it as a bound on a kind of fault: "crashes ≤ 1 (C only)", or "any number of crashes"."""
+        if self.is_unlimited:
+            return f"any number of {FAULTS[kind].plural}{str(self).removeprefix('any')}"
+        return f"{kind} ≤ {self}"
 
     def __bool__(self) -> bool:
         return self.count > 0
 
     def __str__(self) -> str:
-        return f"{self.count} ({', '.join(self.only)} only)" if self.only and self.count else str(self.count)
+        return f"{self.limit} ({', '.join(self.only)} only)" if self.only and self.count else str(self.limit)
+
+
+def _parse_limit(count: Count, what: str) -> int:
+    return (
+        UNLIMITED if isinstance(count, str) and count.strip().lower() == "any" else parse_count(count, what)
+    )
 
 
 def at_most(count: Count, *only: str | type) -> Budget:
     """Return a budget of ``count`` faults, restricted to the nodes, roles or message classes named in ``only``.
 
-    Without names, the faults may occur anywhere. Raises ``UsageError`` if ``count`` is text but not a whole number.
+    Without names, the faults may occur anywhere. ``count`` may be ``"any"``; other text that is not a whole
+    number raises ``UsageError``.
 
     >>> str(at_most(1, "C"))
     '1 (C only)'
     """
     return Budget(
-        parse_count(count, "the first argument of at_most"),
+        _parse_limit(count, "the first argument of at_most"),
         tuple(one.__name__ if isinstance(one, type) else one for one in only),
     )
 
@@ -87,7 +118,13 @@ def _budget(value: Any) -> Any:
     if isinstance(value, str):
         return Budget.parsed(value)
     value = parse_count(value, "a budget")
-    return Budget(value) if isinstance(value, int) and not isinstance(value, bool) else value
+    is_count = value == UNLIMITED or (isinstance(value, int) and not isinstance(value, bool))
+    return Budget(value) if is_count else value
+
+
+def _heals(value: Any) -> Any:
+    budget = _budget(value)
+    return None if isinstance(budget, Budget) and budget.is_unlimited else budget
 
 
 def _not_negative(_: Any, attribute: attrs.Attribute[Any], value: Any) -> None:
@@ -95,7 +132,7 @@ def _not_negative(_: Any, attribute: attrs.Attribute[Any], value: Any) -> None:
         return
     if not isinstance(value, Budget):
         raise UsageError(f"{attribute.name} must be a whole number or at_most(...), not {value!r}.")
-    if not isinstance(value.count, int) or isinstance(value.count, bool):
+    if not value.is_unlimited and (not isinstance(value.count, int) or isinstance(value.count, bool)):
         raise UsageError(
             f"{attribute.name} must be a whole number or at_most(...), not at_most({value.count!r})."
         )
@@ -103,17 +140,16 @@ def _not_negative(_: Any, attribute: attrs.Attribute[Any], value: Any) -> None:
         raise UsageError(f"{attribute.name} must be 0 or more, not {value.count}.")
 
 
-def _budget_field(default: int | None = 0) -> Any:
-    converter = attrs.converters.optional(_budget)
-    return field(default=default, converter=converter, validator=_not_negative)
+def _budget_field() -> Any:
+    return field(default=0, converter=attrs.converters.optional(_budget), validator=_not_negative)
 
 
 @frozen
 class Faults:
     """The fault budget of a run: how many faults of each kind may occur, at any point.
 
-    Each field accepts a number, ``at_most(...)``, or text such as ``"1:C"``. Raises ``UsageError`` for any other value,
-    or a negative number.
+    Each field accepts a number, ``at_most(...)``, ``"any"`` for no limit, or text such as ``"1:C"``. Raises
+    ``UsageError`` for any other value, or a negative number.
 
     >>> Faults(crashes=1, losses=at_most(2, "Abort")).losses.count
     2
@@ -129,7 +165,7 @@ class Faults:
     """Node restarts."""
     partitions: Budget = _budget_field()
     """Partitions of the network into two sides; one at a time."""
-    heals: Budget | None = _budget_field(None)
+    heals: Budget | None = field(default=None, converter=_heals, validator=_not_negative)
     """Partitions and cut links that heal; None means all may."""
     suspicions: Budget = _budget_field()
     """False suspicions: a failure detector suspects a node that is up."""
@@ -139,6 +175,11 @@ class Faults:
     """Cut links: the messages from one node to another wait until the link heals; the other direction still works."""
     wipes: Budget = _budget_field()
     """Restarts with an empty disk: the node loses its durable fields too. One that is down also uses a restart."""
+
+    @property
+    def unlimited(self) -> tuple[str, ...]:
+        """The kinds of which any number may occur."""
+        return tuple(kind for kind, budget in self if budget.is_unlimited)
 
     @property
     def resets_nodes(self) -> bool:
@@ -156,16 +197,16 @@ class Faults:
 class FaultKeywords(TypedDict, total=False):
     """The fields of ``Faults`` as keyword arguments."""
 
-    losses: int | Budget
-    duplicates: int | Budget
-    crashes: int | Budget
-    restarts: int | Budget
-    partitions: int | Budget
-    heals: int | Budget
-    suspicions: int | Budget
-    premature: int | Budget
-    cuts: int | Budget
-    wipes: int | Budget
+    losses: int | str | Budget
+    duplicates: int | str | Budget
+    crashes: int | str | Budget
+    restarts: int | str | Budget
+    partitions: int | str | Budget
+    heals: int | str | Budget
+    suspicions: int | str | Budget
+    premature: int | str | Budget
+    cuts: int | str | Budget
+    wipes: int | str | Budget
 
 
 @frozen

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 from attrs import evolve
 
 from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean
-from everyway.support.naming import hyphenated, order_key
+from everyway.support.naming import enumerated, hyphenated, order_key
 
 from .action import Action, Kind
 from .behaviour import NOTHING, Answer, Behaviour, NeedsCell, check_hashable
@@ -872,7 +872,11 @@ class System:
     @property
     def fault_bounds(self) -> str:
         """The fault budget as text, e.g. "crashes ≤ 1, restarts ≤ 1" or "no faults"."""
-        limits = [f"{kind} ≤ {budget}" for kind, budget in self.faults if budget or kind == "heals"]
+        free = [kind for kind, budget in self.faults if budget.is_unlimited and not budget.only]
+        limits = [
+            one.describe(kind) for kind, one in self.faults if (one or kind == "heals") and kind not in free
+        ]
+        limits += [f"any number of {enumerated([FAULTS[kind].plural for kind in free])}"] if free else []
         return ", ".join(limits) or "no faults"
 
     @property

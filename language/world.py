@@ -149,9 +149,9 @@ class World:
         return is_same_side and (sender, to) not in self.cut_links
 
     def faults_left(self, kind: str) -> int:
-        """Return the remaining budget of one kind of fault, e.g.
+        """Return the remaining budget of one kind of fault, such as ``"losses"``; ``math.inf`` if it has no limit.
 
-        ``"losses"``; raise ``UsageError`` if it is unknown.
+        Raises ``UsageError`` if the kind is unknown.
         """
         if kind not in FAULT_KINDS:
             known = ", ".join(FAULT_KINDS)

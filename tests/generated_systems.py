@@ -549,11 +549,12 @@ def _faults(draw: Any, protocol: Scripted, timeouts: Timeouts) -> Faults:
 
 @st.composite
 def _budgets(draw: Any, protocol: Scripted, kind: str) -> Budget:
-    kind = "Caller" if protocol.has_calls else "Actor"
-    words = [*protocol.names, kind.lower(), kind, f"{kind}{protocol.names[-1]}"]
+    base = "Caller" if protocol.has_calls else "Actor"
+    words = [*protocol.names, base.lower(), base, f"{base}{protocol.names[-1]}"]
     if kind in ("losses", "duplicates"):
         for handler, message in MESSAGE_HANDLERS.items():
             if any(handler not in script.without for _, script in protocol.scripts):
                 words += [message.__name__, message.__name__.lower()]
-    count = draw(st.sampled_from([1, 1, 2]))
+    unlimited = [] if kind in ("duplicates", "wipes") else ["any"]  # these would make most cases infinite
+    count = draw(st.sampled_from([1, 1, 2, *unlimited]))
     return at_most(count, *draw(st.lists(st.sampled_from(words), max_size=2 if draw(st.booleans()) else 0)))

@@ -25,7 +25,7 @@ from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, Viol
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol, System, Timeouts
-from everyway.language.faults import FAULTS
+from everyway.language.faults import FAULTS, UNLIMITED
 
 if TYPE_CHECKING:
     from everyway.explorer.timed.search import TimedSearch
@@ -190,7 +190,7 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
         return found
     until = time.monotonic() + seconds
     asked = [kind for kind, budget in system.faults if budget and FAULTS[kind].is_on_request]
-    kinds = [*_MARGIN_FAULTS, *asked]
+    kinds = [kind for kind in (*_MARGIN_FAULTS, *asked) if kind not in system.faults.unlimited]
     for number, kind in enumerate(kinds):
         left = (until - time.monotonic()) / (len(kinds) - number)
         if left <= 0:
@@ -244,9 +244,13 @@ def _experiments(
         spent = zip(FAULT_KINDS, trace.states[0].left, trace.states[-1].left, strict=True)
         for kind, first, last in spent:
             budget = getattr(system.faults, kind)
-            if kind != "heals" and first != last:
-                fewer = evolve(system.faults, **{kind: evolve(budget, count=first - last - 1)})
-                without = "without one" if first - last == 1 else "with one fewer"
+            is_spent_by = FAULTS[kind].is_spent_by
+            used = (
+                sum(is_spent_by(step.action) for step in trace.steps) if first == UNLIMITED else first - last
+            )
+            if kind != "heals" and used:
+                fewer = evolve(system.faults, **{kind: evolve(budget, count=used - 1)})
+                without = "without one" if used == 1 else "with one fewer"
                 yield FAULTS[kind].indefinite, without, partial(checked, faults=fewer)
         fired = any(step.kind is Kind.TIMEOUT for step in trace.steps)
         if fired and system.timeouts is Timeouts.EARLY and check.timing is None:

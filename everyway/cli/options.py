@@ -15,7 +15,7 @@ from everyway.language import UsageError, did_you_mean
 from everyway.language.faults import FAULTS, FaultKind
 from everyway.support.spelling import match_case
 
-_FAULTS, _TIME, _SEARCH, _OUTPUT = "Faults", "Time bounds", "Search", "Output"
+_FAULTS, _TIME, _SEARCH, _OUTPUT = "Faults (N is a number, or any)", "Time bounds", "Search", "Output"
 
 
 def limit(what: str) -> Any:

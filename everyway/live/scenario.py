@@ -205,6 +205,8 @@ def _parse_budgets(options: Mapping[str, Any], actors: Collection[str]) -> dict[
     for option, (move, _, _) in _BUDGETS.items():
         try:
             budgets[move] = Faults(crashes=options.get(option, 0)).crashes
+            if budgets[move].is_unlimited:
+                raise UsageError("each schedule must end")
         except UsageError:
             raise UsageError(
                 f"{option} must be a number, at_most(1, 'actor') or '1:actor', not {options[option]!r}."

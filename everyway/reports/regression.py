@@ -179,8 +179,8 @@ def _system_options(system: Any) -> Iterator[str]:
         return
     for kind, budget in system.faults:
         if budget or kind == "heals":  # without a budget, every partition may heal
-            only = _string_literal(f"{budget.count}:{','.join(budget.only)}")
-            yield f"{kind}={only if budget.only else budget.count}"
+            text = f"{budget.limit}:{','.join(budget.only)}".removesuffix(":")
+            yield f"{kind}={text if text.isdecimal() else _string_literal(text)}"
     defaults = System(system.protocol)
     for name in ("timeouts", "network"):
         if getattr(system, name) is not getattr(defaults, name):

@@ -200,7 +200,7 @@ def describe_coverage(report: Report) -> Iterator[str]:
             yield f"a shorter schedule may exist for {enumerated(longer)}"
     if isinstance(report.system, System):
         for kind, budget in report.system.faults:
-            if budget:
+            if budget and not budget.is_unlimited:
                 spent = report.statistics.spent[kind]
                 yield f"{kind} ≤ {budget}: used up in {spent:,} of {states}"
 

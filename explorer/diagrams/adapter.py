@@ -27,7 +27,7 @@ from everyway.explorer.tables.verdicts import _lasting_violation as lasting_viol
 from everyway.explorer.time_limit import TimeLimit
 from everyway.invariants.consistency import EverSeen
 from everyway.language.behaviour import NeedsCell
-from everyway.language.faults import FAULT_KINDS
+from everyway.language.faults import FAULT_KINDS, UNLIMITED
 from everyway.language.observer import Event
 from everyway.language.shared import Act, Shared, acts
 from everyway.language.system import System
@@ -179,9 +179,10 @@ class ModelAdapter:
         if self.budgets is None:
             return []
         initial = self.values(self.budgets)[0]
-        if math.prod(count + 1 for count in initial) > MAX_TABULATED_BUDGETS:
+        counts = [[count] if count == UNLIMITED else range(count, -1, -1) for count in initial]
+        if math.prod(map(len, counts)) > MAX_TABULATED_BUDGETS:
             return []
-        combinations = itertools.product(*(range(count, -1, -1) for count in initial))
+        combinations = itertools.product(*counts)
         return [self._model.number(self.budgets, left) for left in combinations]
 
     # Parts.

@@ -7,6 +7,7 @@ states that lead to it. That path may be longer than the shortest.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import pairwise
@@ -68,7 +69,7 @@ class PathFinder:
             return states
         level = self._space.events.level[model.budgets]
         values = np.unique(states.edges()[level].values).tolist()
-        best = max(values, key=lambda value: sum(model.faults_left(value).values()))
+        best = max(values, key=lambda value: sum(filter(math.isfinite, model.faults_left(value).values())))
         return states.image(self._manager.chain([(level, best, best)]))
 
     def _trace_back(self, layers: Sequence[StateSet], target: StateSet) -> list[Vector]:

@@ -49,6 +49,7 @@ class Axis:
 def axes_of(system: Any) -> tuple[Axis, ...]:
     """Return the axes of a system. Its own parameters and faults are the default levels."""
     if isinstance(system, System):
+        _require_numbers(system.faults)
         parameters, faults = tuple(_parameter_axes(system.protocol)), tuple(_applicable_fault_axes(system))
         for name in {axis.name for axis in parameters} & {axis.name for axis in faults}:
             if FAULTS[name].is_on_request:
@@ -59,6 +60,14 @@ def axes_of(system: Any) -> tuple[Axis, ...]:
         # Axes are known by name, so a parameter that is called like a fault keeps its value.
         return (*(axis for axis in parameters if axis.name not in {one.name for one in faults}), *faults)
     return tuple(_parameter_axes(system)) if isinstance(system, Model) else ()
+
+
+def _require_numbers(faults: Faults) -> None:
+    for kind in faults.unlimited:
+        raise UsageError(
+            f"the automatic search raises each budget from a number, but {kind} has no limit. Give a number, or run a "
+            f"single check."
+        )
 
 
 def _parameter_axes(model: Model) -> Iterator[Axis]:
@@ -134,6 +143,7 @@ def fault_axes(system: Any, max_faults: Faults) -> tuple[Axis, ...]:
     """
     if not isinstance(system, System):
         raise UsageError("faults are for protocols with nodes.")
+    _require_numbers(max_faults)
     # Each restart needs a crash.
     restarts = min(max_faults.restarts.count, max_faults.crashes.count)
     budgets = dict(evolve(max_faults, restarts=evolve(max_faults.restarts, count=restarts)))

@@ -86,7 +86,7 @@ class CandidateGraph:
         )
 
 
-def candidate_graph(product: Product, group: list[int]) -> CandidateGraph:
+def candidate_graph(product: Product, group: list[int], has_faults: bool = False) -> CandidateGraph:
     """Return the places that may lie on a cycle within a group of automaton states, with the steps between them."""
     graph, states = product.graph, product.graph.states
     is_reached = np.array([product.distance[q * states : (q + 1) * states] >= 0 for q in group])
@@ -103,6 +103,9 @@ def candidate_graph(product: Product, group: list[int]) -> CandidateGraph:
         for first in range(0, len(mine), BLOCK_SIZE):
             state = mine[first : first + BLOCK_SIZE] - q * states
             steps, origins = graph.steps_of(state)
+            if has_faults:
+                may_repeat = graph.classes[steps] != NO_CLASS
+                steps, origins = steps[may_repeat], origins[may_repeat]
             resting = np.flatnonzero(product.rests[state])
             found = []
             for after in successors:

@@ -43,15 +43,16 @@ class Component:
         return int(self.arena.product.distance[self.arena.places[self.entry]])
 
 
-def fair_component(product: Product) -> Component | None:
+def fair_component(product: Product, *, has_faults: bool = False) -> Component | None:
     """Return a fair accepting component close to an initial state; None if there is none.
 
     Strong fairness may take several passes of decomposition; the first pass that finds a component ends the search, so
-    a nearer one may exist.
+    a nearer one may exist. With ``has_faults``, the steps without a fairness class are faults, which no cycle may take:
+    even without a limit, a run has finitely many.
     """
     best: Component | None = None
     for group in _accepting_groups(product.automaton):
-        found = _fair_component(product, group)
+        found = _fair_component(product, group, has_faults)
         if found is not None and (best is None or found.distance < best.distance):
             best = found
     return best
@@ -72,11 +73,11 @@ def _accepting_groups(automaton: Automaton) -> list[list[int]]:
     return groups
 
 
-def _fair_component(product: Product, group: list[int]) -> Component | None:
+def _fair_component(product: Product, group: list[int], has_faults: bool) -> Component | None:
     graph = product.graph
     is_weak, is_strong = graph.strengths(Strength.WEAK), graph.strengths(Strength.STRONG)
     kinds = max(1, len(graph.kinds))
-    arena = candidate_graph(product, group)
+    arena = candidate_graph(product, group, has_faults)
     while len(arena):
         labels, cyclic, taken = _cyclic(arena, kinds)
         if not cyclic:

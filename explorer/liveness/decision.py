@@ -10,6 +10,7 @@ from everyway.invariants.automaton import automaton_of
 from everyway.invariants.fair_runs import ClassOf, lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property
 from everyway.invariants.temporal import Formula, negated
+from everyway.language.system import System
 from everyway.support.errors import EverywayError
 
 from .cycles import fair_component
@@ -47,7 +48,7 @@ def decide(
     formula: Formula = prop.formula
     automaton = automaton_of(negated(formula))
     product = Product(graph, automaton, [letter_of(atom) for atom in automaton.atoms], claim)
-    component = fair_component(product)
+    component = fair_component(product, has_faults=isinstance(system, System))
     if component is None:
         return Verdict(prop, Outcome.UNKNOWN, why=limit) if limit else Verdict(prop, Outcome.HOLDS)
     path, loop = _run(lasso_of(component), graph, state_of, system, class_of)

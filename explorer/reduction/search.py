@@ -205,7 +205,7 @@ class ReducedSearch(TableSearch):
     def _with_more_message_faults(self, world: World) -> Iterator[World]:
         """Yield a world with every remaining budget of message faults that a run to it has passed through."""
         ranges = [
-            range(left, (first if FAULTS[kind].target == "message" else left) + 1)
+            range(left, first + 1) if FAULTS[kind].target == "message" and left < first else [left]
             for kind, left, first in zip(FAULT_KINDS, world.left, self.starts[0].left, strict=True)
         ]
         return (evolve(world, left=left) for left in itertools.product(*ranges))

@@ -151,7 +151,7 @@ def _lower(
     model, faults = model_and_faults(found.system)
     is_safety = found.property.kind in SAFETY
     for kind, budget in faults or ():
-        if faults is not None and (is_safety or kind != "restarts"):
+        if faults is not None and not budget.is_unlimited and (is_safety or kind != "restarts"):
             for count in range(lowest.get(kind, budget.count), budget.count):
                 yield {}, evolve(faults, **{kind: evolve(budget, count=count)})
     for parameter in type(model).parameters() if is_safety and isinstance(model, Model) else ():

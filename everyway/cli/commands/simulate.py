@@ -131,6 +131,6 @@ def _coverage(report: Simulation) -> Iterator[str]:
     if isinstance(report.system, System):
         first = "the first " if report.distinct is None else ""
         for kind, budget in report.system.faults:
-            if budget:
+            if budget and not budget.is_unlimited:
                 spent = report.statistics.spent[kind]
                 yield f"{kind} ≤ {budget}: used up in {spent:,} of {first}{report.statistics.states:,} states"
