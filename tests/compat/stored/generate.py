@@ -66,12 +66,18 @@ def digest(text):
     return hashlib.blake2b(text.encode()).hexdigest()
 
 
+def forget_folder(stored):
+    if stored.get("provenance", {}).get("folder"):
+        stored["provenance"]["folder"] = "."
+
+
 def make_portable(folder):
     (folder / "lock").unlink(missing_ok=True)
     if (journal := folder / "climb.jsonl").exists():
         first, rest = journal.read_text().split("\n", 1)
         head = json.loads(first)
         head["request"]["folder"] = "."
+        forget_folder(head)
         journal.write_text(f"{json.dumps(head)}\n{rest}")
         return
     files = {file: json.loads(file.read_text()) for file in folder.glob("*/contents.json")}
@@ -83,6 +89,7 @@ def make_portable(folder):
     else:
         newest = max(files, key=lambda file: files[file]["contents"]["number"])
         files[newest]["contents"]["request"]["folder"] = "."
+        forget_folder(files[newest]["contents"])
         files[newest]["digest"] = digest(json.dumps(files[newest]["contents"]))
     newest.write_text(json.dumps(files[newest]))
     for file in files.keys() - {newest}:
