@@ -5,6 +5,8 @@ from shortcut_models import Inboxes, Stream, Tank, is_above_floor
 
 from everyway import Outcome, always, every_step
 from everyway.explorer import Check, explore
+from everyway.explorer.provenance.corrections import corrections_since
+from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 def result(model, properties=None, **options):
@@ -36,3 +38,17 @@ def test_the_entries_of_a_split_map_of_sets_are_pairs():
     search = explore(Check.of(Inboxes()))
     assert search.tables.variables.elements
     assert [verdict.length for verdict in search.verdicts()] == [8]
+
+
+@pytest.mark.parametrize(
+    ("model", "reasons"),
+    [
+        (Tank(), ["a cached helper of a promise could confuse states"]),
+        (Inboxes(), ["the entries of a split Map were wrong if its values were sets"]),
+        (Stream(), ["an observer that changed its class could miss dead messages"]),
+        (TwoPhaseCommit(), []),
+    ],
+)
+def test_results_that_an_earlier_version_stored_are_corrected(model, reasons):
+    asked = Check.of(model)
+    assert [one.reason for one in corrections_since(2, asked.system, asked.properties)] == reasons

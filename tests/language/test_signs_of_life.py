@@ -1,9 +1,12 @@
 """Which replies to a heartbeat reset a late timeout, and what the report says where they do not."""
 
+import warnings
+
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway import (
+    Limits,
     Message,
     Node,
     NodeId,
@@ -19,6 +22,8 @@ from everyway import (
     on,
     timeout,
 )
+from everyway.explorer.provenance.provenance import Provenance
+from everyway.explorer.tables.search import TableSearch
 
 
 class Beat(Message): ...
@@ -128,3 +133,22 @@ def test_the_report_says_why_it_fires_whatever_the_verdict(engine, promise):
 def test_the_automatic_search_says_it_too():
     frontier = climb(Office("send"), "is replaced", workers=1, max_work=0.2)
     assert "timeout-despite-messages" in [finding.code for finding in frontier.findings]
+
+
+@pytest.mark.parametrize(("max_states", "restarts"), [(2, False), (100, True)])
+def test_an_older_checkpoint_restarts_if_it_has_found_a_livelock(tmp_path, monkeypatch, max_states, restarts):
+    def stop_in_the_second_pass(search):
+        reset(search)
+        if len(search.worker.expander.livelocks):
+            search.limits = Limits(max_states=2)
+
+    reset, subject = TableSearch._reset, (Office("send"), "is replaced")
+    with monkeypatch.context() as older:
+        older.setattr(TableSearch, "_reset", stop_in_the_second_pass)
+        older.setattr(Provenance, "of", lambda *given, of=Provenance.of: evolve(of(*given), revision=2))
+        check(*subject, checkpoints=tmp_path, limits=Limits(max_states=max_states))
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        report = check(*subject, checkpoints=tmp_path, resumes=True)
+    assert report.outcome is Outcome.HOLDS
+    assert ("an answered heartbeat did not reset" in report.statistics.checkpoint_error) is restarts

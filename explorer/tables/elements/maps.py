@@ -190,7 +190,7 @@ class MapView(View):
         new |= split_map(Map({key: _EMPTY}, default=self.default))
         return MapView(self._elements._without(parts.keys() - kept)._with(new), self.default)
 
-    def merged(self, other: Mapping[Any, Any]) -> MapView:
+    def merged(self, other: Any) -> MapView:
         """Return the map with the entries of another one."""
         if type(other) is not MapView and not other:
             return self
