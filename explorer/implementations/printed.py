@@ -84,9 +84,12 @@ def parse_printed(text: str) -> Printed | None:
     >>> parse_printed("shop.Vote[term=3, granted=true]")
     Printed(name='Vote', parts={'term': '3', 'granted': 'true'})
     """
+    text = text.replace(":struct {}{}", ":{}").replace("]struct {}{", "]struct{")  # a set in Go
     opening = _OPENING.match(text)
     if opening and text.endswith(_CLOSERS[text[opening.end()]]):
         name, content = re.split(r"[.$:]", opening[1] or "")[-1], text[opening.end() + 1 : -1]
+        if "]" in opening[0] and text.endswith("}"):  # Go names the type of the items
+            name = ""
     elif re.match(r"\w+=", text):  # as pydantic and logback print fields
         name, content = "", text
     else:
@@ -104,6 +107,8 @@ def _split(text: str) -> dict[str, str] | list[str] | None:
     if any(cut[0] in "])}" for cut in cuts):
         return None
     commas = [cut for cut in cuts if cut[0] == ","]
+    if not commas and _KEY.match(text):  # a string in a field may have spaces
+        cuts = [cut for cut in cuts if _KEY.match(text, cut.end())]
     for own in [commas] if commas else [commas, cuts]:
         starts, ends = [0, *(cut.end() for cut in own)], [*(cut.start() for cut in own), len(text)]
         items = [text[start:end].strip() for start, end in zip(starts, ends, strict=True)] if text else []

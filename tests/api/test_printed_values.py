@@ -128,6 +128,13 @@ def test_a_value_that_cannot_be_interpreted_makes_the_outcome_unknown(change, tm
     }
 
 
+@pytest.mark.parametrize("form", ["*main.#", "com.shop.#@1b6d", "class com.shop.Messages$#"])
+def test_a_message_may_be_named_by_its_qualified_class(form, tmp_path):
+    for name, expected in (("Commit", Outcome.HOLDS), ("Abort", Outcome.VIOLATED)):
+        log = json_lines([*CORRECT[:-1], CORRECT[-1] | {"message": form.replace("#", name)}])
+        assert outcome_of(log, tmp_path) is expected
+
+
 def test_fields_beside_a_label_are_checked(tmp_path):
     for vote, expected in (("yes", Outcome.HOLDS), ("no", Outcome.VIOLATED)):
         log = json_lines([CORRECT[0], CORRECT[1] | {"state": "prepared", "vote": vote}])
@@ -225,11 +232,42 @@ PEERS = frozenset({"P1", "P2"})
             ["{1 a}", {"index": 1}],
         ),
         (Ballot(1, "P1"), ["Ballot(number=1, node='P1')", "{1 P1}"], ["Ballot[number=2]"], ["Ballot@1b"]),
+        (
+            (1, 2),
+            ["[]uint{0x1, 0x2}", "List(1, 2)"],
+            ["[]int{1}", "[]int(nil)", "List(1)", [1, 2, 3]],
+            ["Log([1, 2])", "Log()", "range(1, 2)", "List([1, 2])", "SomeLog(1)", "[Array]", [[1, 2]]],
+        ),
+        (
+            PEERS,
+            ['map[string]struct {}{"P1":struct {}{}, "P2":struct {}{}}'],
+            ['map[string]bool{"P1":true}'],
+            [
+                "dict_keys(['P1', 'P2'])",
+                "frozenset(Votes({'P1'}))",
+                "Votes{P1:true}",
+                {"set": {}},
+                {},
+                "Counter(2)",
+            ],
+        ),
+        (frozenset(), [], [{"P1": True}], ["dict_keys([])", "[]string(nil)", "[REDACTED]", {"empty": True}]),
+        ({"x": 1, "y": 2}, [], [{"x": 1}], ["Table(size=2)", {"data": {"x": 1, "y": 2}}]),
+        ({}, [], [{"x": 1}, {"P1": 0}], [{"data": {}}, {"type": "Map", "entries": []}]),
+        (
+            None,
+            ["(*string)(nil)"],
+            [{"term": 0, "value": ""}, [1, "P1"]],
+            [{"String": "", "Valid": False}, {"present": False, "empty": True}, ["None"], "Nothing"],
+        ),
+        ("a", [], [], ['Just "a"', "Some(value='a')"]),
+        (Entry(1, "a b"), ["{Value:a b Term:0x1}"], [], ["{Term:0xc000012345}"]),
+        (Entry(1, "a"), [], ["{Value:b c Term:1}"], ["Versioned(term=7, data=Entry(term=1))"]),
         (Commit(), ["Commit[]", "Kind.COMMIT", {"type": "commit"}], ["Abort()", "abort"], ["Decision{}"]),
     ],
 )
 def test_a_comparison_has_three_results(value, same, different, unclear):
-    compare = Comparison(["P1", "P2"], ["Commit", "Abort"]).compare
+    compare = Comparison(["P1", "P2"], ["Commit", "Abort"], modules=[__name__]).compare
     results = [[compare(data, value) for data in group] for group in (same, different, unclear)]
     assert results == [[True] * len(same), [False] * len(different), [None] * len(unclear)]
 

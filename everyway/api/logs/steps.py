@@ -42,6 +42,8 @@ LOGGER_KEYS = ("level", "log", "process", "pid", "service")
 RECEIVE_WORDS = ("received", "receives", "receiving", "recv", "got")
 _PRINTED_OBJECT = re.compile(r"&?\{|(?:\[|[\w.$]*[A-Z]\w*(?:[(\[]| ?\{)).*[)\]}]$", re.S)
 """Tells a printed message, whose content must not be ignored, from a log text."""
+_CLASS_NAME = re.compile(r"(?:class |\*)?(?:\w+[.$])*([A-Z]\w*)(?:@[0-9a-f]+)?")
+"""A class as Go's ``%T`` and Java print it."""
 MIN_TYPO_SIMILARITY = 0.8
 """How similar an unknown event must be to a known one to count as a typo, as a ratio of ``difflib``."""
 
@@ -150,7 +152,8 @@ class StepReader:
         self._messages = {
             name_key(k.__name__): tuple(c for c in classes if c.__name__ == k.__name__) for k in classes
         }
-        self._comparison = Comparison(system.roster.names, self._messages, names)
+        modules = {kind.__module__ for kind in (*system.node_classes, *classes)}
+        self._comparison = Comparison(system.roster.names, self._messages, names, modules)
         self._handlers = {k: {name_key(h.name): h for h in handlers_of(k)} for k in system.node_classes}
         self._fields = {
             kind: {name_key(f.name): f.name for f in attrs.fields(kind) if not is_managed_field(f)}
@@ -328,7 +331,11 @@ class StepReader:
                 content = self._content(record, content, known)
                 step |= {"kinds": frozenset({Kind.DELIVERY}), "messages": known, "content": content}
             elif event == "receive" or isinstance(message, dict) or _PRINTED_OBJECT.match(str(message)):
-                self._reject(record, f"unknown message '{str(name)[:40]}'")
+                advice = "; if another key has it, use --field message=KEY" if " " in str(name) else ""
+                self._reject(
+                    record,
+                    f"unknown message '{str(name)[:40]}'{advice}",
+                )
                 return None
         if handler := handlers.get(name_key(_name(values.get("name", "")))):
             step["handlers"] = frozenset({handler.name})
@@ -358,6 +365,8 @@ class StepReader:
         value = parse_structured(value)
         if not isinstance(value, str):
             return value
+        if (named := _CLASS_NAME.fullmatch(value)) and name_key(named[1]) in self._messages:
+            return named[1]
         printed = parse_printed(value)
         if printed and isinstance(printed.parts, dict):
             fields = self._comparison.parse(value)
@@ -439,7 +448,8 @@ class StepReader:
                 *(name for name in names if name in missing.values()),
             ]
             if near or isinstance(value, dict) or _find_state(key, value, fields):
-                self._reject(record, f"{reason}. Did you mean '{near[0]}'?" if near else reason)
+                advice = f"Did you mean '{near[0]}'?" if near else "Omit it from the log"
+                self._reject(record, f"{reason}. {advice}")
             else:
                 self.left_out[reason] += 1
         if state and not found and not others and not self.unreadable:
