@@ -113,7 +113,8 @@ def causes_and_writes(trace: Trace) -> tuple[list[tuple[int, str]], list[tuple[i
     for number, text in blamed_steps(trace):
         if number in certain and number not in causes:
             edits = trace.blamed_edits(number)
-            causes[number] = f"{trace.steps[number - 1].description} ({', '.join(edits)})" if edits else text
+            changes = ", ".join([*trace.blamed_writes(number), *edits])
+            causes[number] = f"{trace.steps[number - 1].description} ({changes})" if edits else text
         elif number not in causes:
             writes.append((number, text))
     return sorted(causes.items()), writes

@@ -133,3 +133,31 @@ def test_a_timeout_is_a_cause_if_an_awaited_message_is_in_flight():
     assert causes(counterexample(ImpatientBank(), timeouts="early")) == [
         "step 3: ledger times out: give_up (nothing from teller), while credit cents=5 from teller is in flight"
     ]
+
+
+@frozen
+class Reader(Node):
+    found: int | None = durable(10)
+
+    @choice
+    def fill_cache(self, now):
+        if self.found is not None:
+            now.cache = self.found
+            return self.become(found=None)
+
+
+class StaleCache(Protocol):
+    def nodes(self):
+        return {"reader": Reader()}
+
+    def variables(self):
+        return {"cache": None}
+
+    def promises(self):
+        return [always(lambda world: world["reader"].found is not None or world.cache is None, name="fresh")]
+
+
+def test_a_cause_lists_the_shared_variables_beside_the_fields():
+    assert causes(counterexample(StaleCache())) == [
+        "step 1: reader: fill_cache (cache = 10, found 10 → none)"
+    ]
