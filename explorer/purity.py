@@ -99,6 +99,7 @@ class Purity:
                 if not set_order_was_used():
                     break
             functions = self._system_code.functions | self._code.functions
+            self.clear_cached_states()  # or cached helpers would not run
             self._slips = find_slips(self._system, self._promises, sample, functions)
         self._code.check_unchanged()
         self._system_code.check_unchanged()

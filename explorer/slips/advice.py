@@ -33,8 +33,10 @@ _NAMES: Mapping[type, str] = {
     World: "a world",
     State: "a state",
     Property: "a promise",
+    property: "the declaration of a field",
 }
 _ON_MISMATCH: Mapping[Kind, str] = {
+    property: "Read it from an instance, not from the class",
     FunctionType: "Call it: add the parentheses",
     Iterator: "Apply any(...), all(...), sum(...) or list(...) to it",
     Cells: "Select a key with [...], or use .values()",
@@ -45,6 +47,7 @@ _ON_MISMATCH: Mapping[Kind, str] = {
 }
 """What to write instead of a value of each kind; the first that applies is shown."""
 _ON_TRUTH: Mapping[Kind, str] = {
+    property: _ON_MISMATCH[property],
     FunctionType: "Call it: add the parentheses",
     Iterator: "Apply any(...) or all(...) to it",
     Cells: "Select a key with [...], or apply any(...) or all(...) to its .values()",

@@ -24,6 +24,8 @@ from .stored import UNRESOLVED, StoredValues
 from .truth import truth_slip, truth_slip_in_items
 
 Place = ast.expr | ast.pattern
+_SIGNS = {ast.Lt: {-1}, ast.LtE: {-1, 0}, ast.Eq: {0}, ast.NotEq: {-1, 1}, ast.GtE: {0, 1}, ast.Gt: {1}}
+"""The signs of the difference between two numbers for which each comparison is true."""
 
 
 def slips_in(record: Record, stored: StoredValues) -> Iterator[tuple[str, Place, str]]:
@@ -84,8 +86,14 @@ class _Judge:
         return self._overlap(left, right) if operands.are_all(right, Set) else ""
 
     def _is_new(self, node: ast.expr) -> bool:
-        """Return whether an expression creates a message, or a similar object."""
-        cls = self._operands.resolve(node.func) if isinstance(node, ast.Call) else None
+        """Return whether an expression creates a collection, a message, or a similar object."""
+        if isinstance(node, ast.Set | ast.List | ast.Dict):
+            return True
+        if not isinstance(node, ast.Call):
+            return False
+        cls = self._operands.resolve(node.func)
+        if cls is frozenset:
+            return any(map(self._is_new, node.args))
         return isinstance(cls, type) and kind_of(cls) is Message and "__new__" not in vars(cls)
 
     def _membership(self, item: ast.expr, collection: ast.expr) -> str:
@@ -133,7 +141,8 @@ class _Judge:
             case ast.BinOp(left, _, right):
                 return self._overlap(left, right)
             case ast.BoolOp(operator, values):
-                return self._combination(values, is_or=isinstance(operator, ast.Or))
+                is_or = isinstance(operator, ast.Or)
+                return self._combination(values, is_or=is_or) or self._opposites(values, is_or=is_or)
         return ""
 
     def _classes(self, node: ast.expr) -> list[Any]:
@@ -188,6 +197,27 @@ class _Judge:
                 if isinstance(member, Enum) and member and type(resolve(right)) is type(member):
                     return f"is always true. Write {ast.unparse(left)} in {ast.unparse(ast.Tuple([right, last]))}"
         return ""
+
+    def _opposites(self, values: list[ast.expr], *, is_or: bool) -> str:
+        """Judge ``p and not p``, ``n > 1 and n < 1``, and their counterparts with ``or``."""
+        is_constant = False
+        bounds: dict[tuple[str, str], list[tuple[set[int], int]]] = {}
+        for value in values:
+            match value:
+                case ast.UnaryOp(ast.Not(), negated):
+                    is_constant |= ast.dump(negated) in map(ast.dump, values)
+                case ast.Compare(left, [operator], [right]) if type(
+                    operator
+                ) in _SIGNS and self._operands.are_all(left, int):
+                    limit = getattr(right, "value", None)
+                    other, limit = ("", limit) if type(limit) is int else (ast.dump(right), 0)
+                    bounds.setdefault((ast.dump(left), other), []).append((_SIGNS[type(operator)], limit))
+        for tests in bounds.values():
+            points = [limit + offset for _, limit in tests for offset in (-0.5, 0, 0.5)]
+            results = ({(at > limit) - (at < limit) in signs for signs, limit in tests} for at in points)
+            is_constant |= all(is_or in one for one in results)
+        outcome = "is always true: one part holds" if is_or else "is never true: one part fails"
+        return f"{outcome} whenever the others do not. Check the names and operators" if is_constant else ""
 
 
 def _because(outcome: str, reason: str) -> str:

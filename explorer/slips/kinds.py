@@ -5,9 +5,9 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator, Mapping, Set, ValuesView
 from enum import Enum
-from functools import partial
+from functools import cached_property, partial
 from numbers import Number
-from types import BuiltinFunctionType, FunctionType, MethodType, NoneType, UnionType
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 
 import attrs
@@ -27,7 +27,7 @@ Kind = type
 UNKNOWN: Kind = object
 """The kind of values that may equal anything, as far as everyway can tell."""
 STRUCTURAL: frozenset[Kind] = frozenset(
-    {World, State, Node, Envelope, Action, Act, Cells, Property, FunctionType, Iterator, ValuesView}
+    {World, State, Node, Envelope, Action, Act, Cells, Property, FunctionType, Iterator, ValuesView, property}
 )
 """The kinds that are not data. An expression that has one of them has no other, except for None."""
 
@@ -36,6 +36,7 @@ _KINDS: Mapping[Kind, tuple[type, ...]] = {
     **{kind: (kind,) for kind in (NoneType, type, Number, str, tuple, list, Set, Mapping, ValuesView)},
     FunctionType: (FunctionType, MethodType, BuiltinFunctionType, partial),
     Iterator: (Iterator,),
+    property: (property, cached_property, MemberDescriptorType),  # a field that is read from its class
 }
 """The classes of each kind; the first match counts. ``Message`` also stands for other attrs classes and dataclasses."""
 

@@ -92,9 +92,12 @@ def _has_held(operand: Operand, other: Operand, stored: StoredValues) -> bool:
 
 def _is_never_none(operand: Operand, other: Operand, stored: StoredValues) -> bool:
     """Return whether the other operand is the constant None, and this one cannot be None."""
-    if other.kinds != {NoneType} or not other.is_constant or NoneType in operand.kinds or operand.is_constant:
+    if other.kinds != {NoneType} or not other.is_constant or NoneType in operand.kinds:
         return False
-    return operand.is_fixed or (bool(operand.declared or operand.is_variable) and not stored.may_store(None))
+    if operand.is_constant:
+        return operand.kinds == {property}
+    is_stored = bool(operand.declared or operand.is_variable)
+    return operand.is_fixed or (is_stored and not stored.may_store(None, operand.slots))
 
 
 def _cannot_hold(operand: Operand, other: Operand, stored: StoredValues) -> bool:

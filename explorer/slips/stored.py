@@ -15,6 +15,7 @@ from typing import Any
 
 import attrs
 
+from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.system import System
 from everyway.language.world import World
@@ -38,6 +39,12 @@ class _Fragment(str):
     __slots__ = ()
 
 
+class _Cleared(str):
+    """The name of a keyword argument that is given None."""
+
+    __slots__ = ()
+
+
 class StoredValues:
     """The values and the annotated classes in a sample of states, and the constants in the code that computes states.
 
@@ -53,10 +60,17 @@ class StoredValues:
     ) -> None:
         self._system, self._functions, self._states, self._record = system, functions, states, record
 
-    def may_store(self, value: Any) -> bool:
-        """Return whether the model may store a value, or an instance of its class if that has fields."""
+    def may_store(self, value: Any, slots: Collection[Slot] = ()) -> bool:
+        """Return whether the model may store a value, or an instance of its class, in these slots or else anywhere."""
         if isinstance(self._system, System) and any(node._runs() for node in self._system.start.values()):
             return True  # production code computes its results in any way
+        if value is None:
+            fields = {name for owner, name in self._kinds_by_slot if owner and issubclass(owner, Node)}
+            others = (
+                fields - {name for _, name in slots} if slots and all(owner for owner, _ in slots) else ()
+            )
+            if any(isinstance(one, _Cleared) and one not in others for one in self._constants):
+                return True
         if isinstance(value, str) and any(
             isinstance(one, _Fragment) and one in value for one in self._constants
         ):
@@ -158,6 +172,9 @@ def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
     """Yield the constants and the classes of collections in a piece of code, except those that it only tests for."""
     match node:
         case ast.Compare() | ast.pattern() | ast.arg() | ast.Return(ast.Constant(None)):
+            return
+        case ast.keyword(str(name), ast.Constant(None)):
+            yield _Cleared(name)
             return
         case ast.JoinedStr(parts):
             texts = (str(one.value) for one in parts if isinstance(one, ast.Constant))

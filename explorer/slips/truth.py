@@ -62,7 +62,7 @@ def truth_slip_in_items(node: ast.expr, operands: Operands) -> str:
             are_nodes = operands.are_all(owner, World)
         case _:
             are_nodes = operands.are_all(node, World)
-    if items.values and (are_nodes or items.kinds <= {FunctionType, Iterator}):
+    if items.values and (are_nodes or items.kinds <= {FunctionType, Iterator, property}):
         return f"tests {describe(items)}, which is always true. {advice_on_truth(items)}"
     return ""
 
@@ -82,7 +82,7 @@ def _is_literal(node: ast.expr) -> bool:
 
 
 def _is_true_by_class(operand: Operand, stored: StoredValues) -> bool:
-    if operand.kinds <= {FunctionType, Iterator, Property, Cells, World}:
+    if operand.kinds <= {FunctionType, Iterator, Property, Cells, World, property}:
         return True
     are_true = all(
         (issubclass(cls, (Node, Envelope, Message, Enum)) or (cls is type and operand.is_constant))

@@ -3,6 +3,7 @@
 import json
 from collections import Counter
 from enum import Enum, IntEnum, StrEnum
+from functools import cache
 from typing import Any
 
 import pytest
@@ -74,7 +75,7 @@ class Client(Node):
     @ew.on(Grant)
     def enter(self):
         if self.entries > 5:
-            return self.become(result="overflow", payload="overflow")
+            return self.become(result="overflow", payload="overflow", level=None)
         return self.become(
             phase=Phase.INSIDE, is_inside=True, ticket=1, entries=1, log=(1,), result=1, payload=1
         )
@@ -187,6 +188,11 @@ def matches_a_keyword(world):
     match world["a"]:
         case Client(phase="inside"):
             return False
+
+
+@cache
+def is_anybody_inside(world):
+    return any(one.phase == "inside" for one in clients(world))
 
 
 def count_in(world, phase):
@@ -306,6 +312,19 @@ OF_NODES = [
     ),
     (lambda w: w["a"].phase != Phase.IDLE or w["a"].phase != Phase.INSIDE, "Write 'and'"),
     (lambda w: all(x.entries == x.entries for x in clients(w)), "compares a value with itself"),
+    (
+        lambda w: any(Client.phase is Phase.INSIDE for _ in w),
+        "a field with a Phase. Read it from an instance",
+    ),
+    (lambda w: Server.holder in ("a", "b"), "Read it from an instance"),
+    (lambda w: Server.holder is None, "Read it from an instance"),
+    (lambda w: "a" in {Server.holder for _ in w}, "Read it from an instance"),
+    (lambda w: not Client.is_inside, "always true: it is the declaration of a field"),
+    (lambda w: w["server"].granted is frozenset({"a"}), "Compare with =="),
+    (lambda w: w["a"].phase is None, "compares a Phase with None"),
+    (lambda w: w["a"].entries > 0 and w["a"].entries < 0, "is never true"),
+    (lambda w: w["a"].entries >= w["b"].entries or w["a"].entries < w["b"].entries, "is always true"),
+    (lambda w: w["a"].is_calm() and not w["a"].is_calm(), "is never true"),
     (lambda w: len(w.in_flight()) >= 0, "a length is never negative"),
 ]
 OF_VARIABLES = [
@@ -367,6 +386,7 @@ def test_a_slip_gets_one_notice_with_its_line(model, condition, words):
         (matches_a_keyword, matches_a_keyword, 2, "Write Phase.INSIDE"),
         (lambda w: count_in(w, "critical"), count_in, 1, "compares a Phase with a string"),
         (lambda w: count_in(w, Vote.YES), count_in, 1, "compares a Phase with a Vote"),
+        (is_anybody_inside, is_anybody_inside.__wrapped__, 2, "Write Phase.INSIDE"),
         (matches_a_string, matches_a_string, 2, "Write Phase.WAITING"),
     ],
 )
@@ -399,6 +419,9 @@ SOUND_OF_NODES = [
     lambda w: ("vote", 7) in {("ack", one.id) for one in w},
     lambda w: w["a"].is_inside and w["a"].ticket is not None,
     lambda w: not [one.is_inside for one in clients(w) if one.entries < 9],
+    lambda w: w["a"].vote is not None or w["server"].holder is not None or w["a"].level is None,
+    lambda w: (w["a"].entries >= 0 and w["a"].entries <= 0) or w["a"].entries > 1 or w["a"].entries < 1,
+    lambda w: w["a"].entries <= w["b"].entries and w["a"].entries > 0,
     matches_messages,
 ]
 SOUND_OF_VARIABLES = [
