@@ -67,13 +67,15 @@ def decision_stability(before: World, action: Action, after: World) -> Any:
 @always
 def commit_validity(world: World) -> Any:
     """Nobody commits unless every participant voted yes."""
+    # A wipe erases the evidence of a vote, so protocols list this promise in assume(..., wipes=0).
     committed = deciders(world, Decision.COMMIT)
     unwilling = [node for node in participants(world) if node.vote is not Vote.YES]
     if not committed or not unwilling:
         return True
     names = enumerated([node.id for node in unwilling])
+    doubt = ", or lost the vote" if any(node.vote is None for node in unwilling) else ""
     return broken(
-        f"{enumerated([node.id for node in committed])} committed although {names} did not vote yes",
+        f"{enumerated([node.id for node in committed])} committed although {names} did not vote yes{doubt}",
         [*committed, *unwilling],
     )
 

@@ -236,6 +236,8 @@ def validity(world: World) -> Any:
     """Only a proposed value is chosen."""
     own = {proposer.own.value for proposer in world.nodes(Proposer) if proposer.is_used}
     unproposed = {proposal.value for proposal in chosen(world)} - own
+    if unproposed:  # a proposer may have forgotten its request, but the network keeps it
+        unproposed -= {envelope.message.proposal.value for envelope in world.in_flight(Prepare)}
     return not unproposed or f"{', '.join(sorted(unproposed))} was chosen but never proposed"
 
 

@@ -66,6 +66,10 @@ def _uses(module: str) -> Callable[[Subject], bool]:
     return lambda subject: any(f"{kind.__module__}.".startswith(f"{module}.") for kind in subject.classes)
 
 
+def _reuses_numbers(subject: Subject) -> bool:
+    return any(kind.__name__ == "ForgetfulProposer" for kind in subject.classes)
+
+
 def _has_restarts(subject: Subject) -> bool:
     return bool(subject.faults.crashes and subject.faults.restarts)
 
@@ -149,6 +153,7 @@ CORRECTIONS = (
     Correction(2, "the Kafka model has been corrected", _uses("everyway.models.kafka_isr")),
     Correction(2, "the ask-first account has been corrected", _uses("everyway.models.replicated_account")),
     Correction(3, "a step that changed only an observer hid a deadlock", _has_observers_and_deadlocks),
+    Correction(3, "the validity of Paxos missed forgotten proposals", _reuses_numbers, False),
     Correction(3, "an answered heartbeat did not reset a late timeout", _may_answer_heartbeats),
     Correction(3, "an observer that changed its class could miss dead messages", _has_own_observers, False),
     Correction(3, "a cached helper of a promise could confuse states", _may_cache_shared_states, False),

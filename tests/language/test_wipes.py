@@ -22,7 +22,7 @@ from everyway import (
     volatile,
 )
 from everyway.code import client, service
-from everyway.models.paxos import Paxos
+from everyway.models.paxos import Paxos, ReuseNumber
 from everyway.models.raft import Raft
 
 WIPE = "A restarts with an empty disk: greet"
@@ -128,3 +128,8 @@ def test_a_service_loses_its_state_and_code_has_no_disk():
     assert check(Numbers(), wipes=1)["repeats"].outcome is Outcome.VIOLATED
     with pytest.raises(UsageError, match="wipes: 'user' runs code and has no disk"):
         check(Numbers(), wipes="1:user")
+
+
+def test_a_proposal_stays_valid_when_its_proposer_forgets_it():
+    for model, faults in ((Paxos, Faults(wipes=1)), (ReuseNumber, Faults(crashes=1))):
+        assert check(model(acceptors=1, learners=0), "validity", faults=faults).outcome is Outcome.HOLDS
