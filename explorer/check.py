@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import islice
 from pathlib import Path
 from typing import Any, Literal, Unpack, get_args
 
@@ -33,6 +34,7 @@ from everyway.language.assumption import check_assumptions
 from everyway.language.declaration import call_declaration, check_arguments, check_not_hidden
 from everyway.language.fairness import describe_fairness
 from everyway.language.faults import FaultKeywords
+from everyway.language.shared import State
 from everyway.language.time.timing import Timing
 from everyway.support.deprecation import warn
 from everyway.support.naming import enumerated, shown
@@ -281,6 +283,10 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
         )
     check_arguments(subject, "initial")
     check_arguments(subject, "steps", "state")
+    if issubclass(cls, Shared) and cls.initial is not Shared.initial and cls.steps is Shared.steps:
+        states = subject.initial()
+        if not isinstance(states, Iterable) or not all(isinstance(one, State) for one in islice(states, 1)):
+            raise ModelError(f"{cls.__name__}.initial must yield states of super().initial().")
     return subject
 
 

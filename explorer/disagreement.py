@@ -25,6 +25,8 @@ def disagreement(prop: Property, evaluated: Iterable[tuple[Any, ...]], text: str
     for arguments in evaluated:
         if len({holds(arguments), holds(arguments), holds(rebuild(arguments))}) > 1:
             return impure_property(prop.name, arguments[0])
+    if {"type", "World"} <= set(getattr(getattr(prop.predicate, "__code__", None), "co_names", ())):
+        return ModelError(f"property '{prop.name}' may get a subclass of World. Use isinstance, not type.")
     return EverywayError(f"internal error: {text}")
 
 

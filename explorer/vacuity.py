@@ -14,7 +14,7 @@ from everyway.language.faults import FAULTS, Timeouts
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.network import Network
-from everyway.language.node import Process, Server, role_of
+from everyway.language.node import Node, Process, Server, role_of
 from everyway.language.shared import Shared, action_names
 from everyway.language.system import System
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
@@ -114,10 +114,9 @@ def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Fi
     arrived = {action.message for action in statistics.action_counts if action.kind is Kind.DELIVERY}
     for message in handled:
         if not any(issubclass(sent, message) for sent in statistics.sent):
-            yield (
-                message,
-                Finding("message-never-sent", f"message {hyphenated(message.__name__)} was never sent"),
-            )
+            text = f"message {hyphenated(message.__name__)} was never sent"
+            hint = f": {message.__name__} is a class of nodes" if issubclass(message, Node) else ""
+            yield message, Finding("message-never-sent", text + hint)
     for message in sorted(statistics.sent, key=lambda kind: kind.__name__):
         if message in taken:
             continue

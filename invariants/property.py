@@ -15,7 +15,7 @@ from typing import Any, NoReturn, overload
 
 from attrs import field, frozen
 
-from everyway.inspection.places import origin
+from everyway.inspection.places import origin, place_in_model
 from everyway.language.node import Node
 from everyway.support.errors import EverywayError, ModelError
 from everyway.support.naming import function_name
@@ -80,7 +80,7 @@ def broken(reason: str, nodes: Any = ()) -> Broken:
     """
     if not isinstance(reason, str):
         raise ModelError(f"broken({reason!r}) needs the reason as a string first, and then the nodes.")
-    several = (nodes,) if isinstance(nodes, (str, Node)) else nodes
+    several = (nodes,) if isinstance(nodes, (str, Node, int)) else nodes
     return Broken(reason, tuple(node.id if isinstance(node, Node) else str(node) for node in several))
 
 
@@ -157,9 +157,8 @@ class Property:
         try:
             answer = predicate(*arguments)
         except EverywayError as error:
-            raise ModelError(
-                f"property '{self.name}'{_where(predicate)}: {error}", code=error.code
-            ) from error
+            place = f" ({origin(error)})" if place_in_model(error) else _where(predicate)
+            raise ModelError(f"property '{self.name}'{place}: {error}", code=error.code) from error
         except Exception as error:
             if isinstance(error, AssertionError) and self.kind in _ASSERTING_KINDS and not is_premise:
                 message = str(error).partition("\n")[0]

@@ -483,9 +483,8 @@ class Behaviour:
         self, sender: NodeId, place: Callable[[], str], send: Any
     ) -> tuple[list[Envelope], bool]:
         if isinstance(send.message, type):
-            raise ModelError(
-                f"{place()} sends the class {send.message.__name__}; send a message of it: {send.message.__name__}()."
-            )
+            name, fields = send.message.__name__, "..." if getattr(send.message, "__match_args__", ()) else ""
+            raise ModelError(f"{place()} sends the class {name}; send a message of it: {name}({fields}).")
         if attrs.has(type(send.message)):
             check_declared(send.message)
         message = self._intern(send.message, place)

@@ -57,6 +57,10 @@ def _marked(method: Method, trigger: Trigger) -> Method:
         raise ModelError(
             f"a decorator such as @choice must be directly above the def, not above a {type(method).__name__}."
         )
+    if inspect.iscoroutinefunction(method):
+        raise ModelError(
+            f"{method.__qualname__}: a handler returns its steps; define it with def, not async def."
+        )
     if hasattr(method, _MARK):
         raise ModelError(
             f"{method.__qualname__} has two decorators, but only one can apply. For several messages write "

@@ -24,7 +24,7 @@ from .boundary import boundary_of
 from .call_changes import Change
 from .calls import changes, endings
 from .code_timers import Clock, TimerUpdate, Wait, advance
-from .declaration import call_declaration, check_declared, own_annotations
+from .declaration import call_declaration, check_arguments, check_declared, own_annotations
 from .fairness import Fairness
 from .faults import FAULT_KINDS, FAULTS, NO_FAULTS, Budget, Faults, Timeouts
 from .handler import Occasion, handler_groups, handlers_for, handlers_of, message_types
@@ -75,6 +75,7 @@ class System:
         self.network: Network = _setting(protocol, "network", network, partial(_member, Network))
         self.fairness: Fairness = _setting(protocol, "fairness", fairness, Fairness.parsed)
         check_declared(protocol)
+        check_arguments(protocol, "is_final", "world")
         _check_tones(protocol)
         self._starts = [_name_nodes(protocol, start) for start in _starts(protocol)]
         first = self._starts[0]
@@ -817,6 +818,10 @@ class System:
         for fault, budget in self.faults:
             known = nodes | messages if FAULTS[fault].target == "message" else nodes
             for word in budget.only:
+                if word not in known and word in messages:
+                    raise UsageError(
+                        f"{fault}: '{word}' is a message, but {fault} take only nodes and roles."
+                    )
                 if word not in known:
                     raise UsageError(
                         f"{fault}: {self.protocol.title()} has nothing called '{word}'.{did_you_mean(word, known)} "

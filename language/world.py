@@ -192,7 +192,11 @@ class World:
     def _position(self, node: NodeId) -> int:
         try:
             return self.roster.position[node]
-        except KeyError:
+        except (KeyError, TypeError):
+            if not isinstance(node, str):
+                raise UsageError(
+                    f"a node's name is needed, such as node.id, not {node!r}.", code="unknown-node"
+                ) from None
             names = self.roster.names
             raise UsageError(
                 f"there is no node '{node}'.{did_you_mean(str(node), names)} The nodes are {', '.join(names)}.",

@@ -42,17 +42,13 @@ def place_in_model(error: BaseException) -> str:
 
 
 def origin(error: BaseException) -> str:
-    """Return the file and line where an error was raised; for a missing attribute, where it was accessed."""
-    trace = error.__traceback__
-    while trace and trace.tb_next and not _looks_up_attribute(trace.tb_next.tb_frame):
-        trace = trace.tb_next
-    return place_of(trace.tb_frame, trace.tb_lineno) if trace else "unknown place"
-
-
-def _looks_up_attribute(frame: FrameType) -> bool:
-    """Return whether a frame is that of one of our own ``__getattr__`` methods."""
-    module = str(frame.f_globals.get("__name__"))
-    return frame.f_code.co_name == "__getattr__" and module.startswith("everyway.")
+    """Return the innermost line of the user's code that an error passed, or else the line that raised it."""
+    frames = list(walk_tb(error.__traceback__))
+    for owner in (Owner.USER, Owner.LIBRARY):
+        for frame, line in reversed(frames):
+            if owner_of(frame.f_globals, _DEPENDENCIES) is owner:
+                return place_of(frame, line)
+    return place_of(*frames[-1]) if frames else "unknown place"
 
 
 def place_of(frame: FrameType, line: int | None = None) -> str:
