@@ -1,4 +1,4 @@
-"""Deprecated names from release 0c5600c. Each still works, with a ``DeprecationWarning``.
+"""Deprecated names from release 0.1. Each still works, with a ``DeprecationWarning``.
 
 ``docs/upgrading.md`` lists them. This module has those of reports. The others are defined in their packages:
 ``explorer/deprecated.py``, ``models/language/``, ``told`` in ``proofs/language/``, and a few in
@@ -18,7 +18,7 @@ _REPORT_FIELDS = (
     *("system", "verdicts", "statistics", "limits", "search", "is_complete"),
     *("stopped", "stopped_by", "findings", "growth", "timing"),
 )
-"""The fields of a report in 0c5600c, in their order."""
+"""The fields of a report in 0.1, in their order."""
 
 
 class OldReportAttributes:
@@ -66,7 +66,7 @@ def _report_arguments(report: Any, /, *args: Any, **kwargs: Any) -> Call:
 
 
 def accept_old_report_arguments(kind: type[Any]) -> None:
-    """Let a class of reports be constructed as in 0c5600c."""
+    """Let a class of reports be constructed as in 0.1."""
     kind.__init__ = with_old_arguments(
         kind.__init__, dict.fromkeys(("system", "limits", "timing")), _report_arguments, optional="check"
     )

@@ -1,4 +1,4 @@
-"""The explorer's names from release 0c5600c. Each still works, with a ``DeprecationWarning``."""
+"""The explorer's names from release 0.1. Each still works, with a ``DeprecationWarning``."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Stored schedules: how regression tests write the steps of a counterexample, and how these are replayed on a model.
 
-The text of a step is a storage format, that of release ed677c3. It must not change when the wording of reports does.
+The text of a step is a storage format, that of release 0.2. It must not change when the wording of reports does.
 """
 
 from __future__ import annotations
