@@ -8,13 +8,12 @@ from collections.abc import Iterator, Sequence
 from fractions import Fraction
 
 from everyway.counterexamples.trace import Cause, Kind, Lifeline, Tone, Trace, TraceStep
-from everyway.support.naming import counted
+from everyway.support.naming import counted, truncate
 
 from .events import LiveEvent, ScheduleFailure
 from .scenario import Scenario
 from .search.schedule import CLOCK, FAULTS, TICK, Move
 from .shim import SECOND
-from .text import shorten
 
 MAX_REQUEST_CHARACTERS, MAX_ANSWER_CHARACTERS = 600, 300
 MAX_CHIP_CHARACTERS = 22
@@ -48,13 +47,13 @@ def describe_failure(failure: ScheduleFailure) -> str:
 
 def _action(event: LiveEvent) -> str:
     phrase = _PHRASES.get(event.option.move)
-    return phrase.format(event.request) if phrase else shorten(event.request, MAX_REQUEST_CHARACTERS)
+    return phrase.format(event.request) if phrase else truncate(event.request, MAX_REQUEST_CHARACTERS)
 
 
 def _consequences(event: LiveEvent) -> list[str]:
-    answer = shorten(event.answer, MAX_ANSWER_CHARACTERS)
+    answer = truncate(event.answer, MAX_ANSWER_CHARACTERS)
     lost = "the answer is lost" if event.option.move is Move.LOSS else ""
-    return [part for part in (answer, lost, shorten(event.ending, MAX_ANSWER_CHARACTERS)) if part]
+    return [part for part in (answer, lost, truncate(event.ending, MAX_ANSWER_CHARACTERS)) if part]
 
 
 def format_listing(events: Sequence[LiveEvent], width: int = 76) -> Iterator[str]:
@@ -81,7 +80,7 @@ def make_trace(scenario: Scenario, events: Sequence[LiveEvent], failure: Schedul
         story = (
             detail if node is None else f"{node} {detail}" if move in _PHRASES else f"{node}{place}: {detail}"
         )
-        summary = shorten(_HASH.sub(r"\1…", event.summary), MAX_CHIP_CHARACTERS)
+        summary = truncate(_HASH.sub(r"\1…", event.summary), MAX_CHIP_CHARACTERS)
         chip = "started" if move is Move.RESTART else summary or None
         if chip:
             tones.setdefault(chip, _tone(chip))

@@ -33,7 +33,7 @@ from .redis.expiry import Expiry, expire, list_expiries
 from .redis.link import RedisLink
 from .scenario import CHECK, Scenario
 from .search.footprint import Access
-from .search.schedule import Move
+from .search.schedule import Move, Option
 from .shim import MILLISECOND
 from .stores import Stores
 
@@ -200,7 +200,7 @@ class Execution:
                 reaction.sent, key=lambda one: one[0] == CONTROL
             ):  # the end comes last
                 link = actor.connections[number]
-                link.source = process.source_line(number)
+                link.call_site = process.call_site(number)
                 link.receive(sent)
             for number in reaction.closed:
                 actor.connections[number].close(drop_requests=False)
@@ -231,8 +231,8 @@ class Execution:
         actor.links.append(link)
         self.links.append(link)
 
-    def run_check(self) -> Ending | None:
-        """Stop the actors, and run the check against what they have committed."""
+    def run_check(self, requests: list[LiveEvent] | None) -> Ending | None:
+        """Stop the actors, and run the check against what they have committed. Its ``requests`` may be recorded."""
         self.event = None
         self._stop(self.actors.values())
         if self.scenario.check is None:
@@ -247,11 +247,11 @@ class Execution:
         for _ in range(100 * self.scenario.max_steps):
             if checker.ending is not None:
                 return checker.ending
-            if not self._advance_checker():
+            if not self._advance_checker(requests):
                 if (deadline := _next_deadline([checker])) is None:
                     break
                 self.set_clock(deadline + OVERSLEEP)
-                if not self._advance_checker():
+                if not self._advance_checker(requests):
                     self.wake(checker)
         raise UsageError(
             "the check never ends. It runs after the actors have stopped, so it cannot wait for them."
@@ -282,11 +282,16 @@ class Execution:
         self.settle()
         return control
 
-    def _advance_checker(self) -> bool:
+    def _advance_checker(self, requests: list[LiveEvent] | None = None) -> bool:
         """Take the next step of the fakes or the check, and return whether there was one."""
-        for link, _ in self._checker.enabled_steps():
+        for link, label in self._checker.enabled_steps():
             self.check_has_requested = True
+            if requests is not None and link.step is not None:
+                self.event = LiveEvent(Option(CHECK, Move.STEP, label), 0, label, server=link.server)
+                self.note(request=link.step.describe)
+                requests.append(self.event)
             link.advance()
+            self.event = None
             self.settle()
             return True
         return False

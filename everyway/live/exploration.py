@@ -14,7 +14,7 @@ from attrs import evolve
 from everyway.api.signals import interruptible
 from everyway.explorer.executors.local import processes
 from everyway.explorer.executors.pool import Job, Workers
-from everyway.support.naming import counted
+from everyway.support.naming import counted, truncate
 
 from .audits.divergence import explain_divergence
 from .audits.reduction import is_unpredicted, run_random_schedules
@@ -27,7 +27,6 @@ from .search.dpor import Search, Ticket
 from .search.schedule import Branch, FollowLoosely, FollowSaved, Option
 from .search.shrink import shrink
 from .tally import Tally
-from .text import shorten
 
 SOLO_SECONDS = 2.0
 """How long the search stays in this process. Copies of the servers are not worth starting for less."""
@@ -236,7 +235,7 @@ class Exploration:
                 "diverged", f"an actor is not deterministic: {difference or first.divergence}"
             )
         if self._unpredicted is not None:
-            steps = shorten("; ".join(map(str, self._unpredicted.choices)), MAX_SCHEDULE_CHARACTERS)
+            steps = truncate("; ".join(map(str, self._unpredicted.choices)), MAX_SCHEDULE_CHARACTERS)
             return self._report(
                 "audit",
                 f"a random schedule ({steps}) had an outcome that the search did not see, so the reduction or the "
@@ -260,6 +259,7 @@ class Exploration:
             why=why,
             failure=counterexample.failure if counterexample else None,
             steps=tuple(counterexample.events) if counterexample else (),
+            check_requests=tuple(counterexample.check_requests) if counterexample else (),
             audited=tally.audited,
             moves=frozenset(tally.moves),
             has_timers=tally.has_timers,

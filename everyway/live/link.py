@@ -9,6 +9,7 @@ from typing import Protocol
 
 from attrs import field, frozen
 
+from .events import CallSite, LiveEvent
 from .search.footprint import Access
 from .stores import Stores
 
@@ -65,6 +66,7 @@ class Context(Protocol):
     now: int
     step_number: int
     footprint: set[Access]
+    event: LiveEvent | None
     give_up: float
     is_broken: bool
 
@@ -98,8 +100,8 @@ class Link:
         self.step: LinkStep | None = None
         self.ticket = 0
         """Orders the pending steps of one actor by age."""
-        self.source = ""
-        """The line of the user's code that sent the latest request."""
+        self.call_site = CallSite()
+        """The code that sent the latest request."""
         self.blocked_since: int | None = None
         """Set if the server is known to hold the pending request, and will answer it before any other once it can."""
         self._jobs: deque[Job] = deque()

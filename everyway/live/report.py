@@ -61,6 +61,7 @@ class LiveReport:
     _has_concurrency: bool
     _used_cache: bool
     _packed_outcomes: tuple[bytes, ...]
+    _check_requests: tuple[LiveEvent, ...] = ()
     audited: int = 0
     """How many random schedules were run after the search, without the reduction and the cache."""
     _uses_time: bool = False

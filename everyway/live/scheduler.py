@@ -14,7 +14,7 @@ from everyway.support.naming import counted, enumerated
 from .actors.messages import Exit
 from .audits.timestamps import mentions_time
 from .errors import EndlessError, OutOfTimeError
-from .events import LiveEvent, ScheduleFailure
+from .events import CallSite, LiveEvent, ScheduleFailure, UnsentRequest
 from .execution import OVERSLEEP, Execution
 from .link import Link
 from .postgres.link import PostgresLink
@@ -46,6 +46,7 @@ class ScheduleResult:
     """The steps, plus a number of steps for each process."""
     ticks: bool = False
     events: list[LiveEvent] = field(factory=list)
+    check_requests: list[LiveEvent] = field(factory=list)
     mentions_time: bool = False
     """Whether a request may have contained a timestamp."""
     uses_postgres: bool = False
@@ -70,6 +71,14 @@ class ScheduleResult:
 @lru_cache(maxsize=4096)
 def _intern(footprint: Footprint) -> Footprint:
     return footprint
+
+
+def _pending_request(link: Link) -> UnsentRequest | None:
+    step = link.step
+    if step is None or not link.is_open or not step.is_request:
+        return None
+    request = step.describe() if step.describe else step.label
+    return UnsentRequest(link.server, request, link.call_site)
 
 
 class Scheduler:
@@ -213,6 +222,8 @@ class Scheduler:
         actor = execution.actors[choice.actor]
         execution.touch(actor.waits_for())
         if choice.move is Move.CRASH:
+            if execution.event:
+                execution.event.unsent = next(filter(None, map(_pending_request, actor.links)), None)
             actor.is_down = True
             actor.stop(drop_requests=True)
             execution.crashed = sorted([*execution.crashed, actor.name])
@@ -223,7 +234,7 @@ class Scheduler:
             assert link.step is not None
             if event := execution.event:
                 event.summary, event.server = link.step.summary, link.server
-                event.source = link.source if link.is_open else ""
+                event.call_site = link.call_site if link.is_open else CallSite()
                 execution.note(request=link.step.describe)
             self._result.mentions_time = self._result.mentions_time or mentions_time(
                 link.step.content, execution.now
@@ -286,7 +297,8 @@ class Scheduler:
                 "stuck", "; ".join(map(self._describe_wait, stuck)), tuple(stuck)
             )
             return
-        if (ending := execution.run_check()) is not None and ending.exit in (Exit.RETURNED, Exit.REJECTED):
+        ending = execution.run_check(self._result.check_requests if self._is_recording else None)
+        if ending is not None and ending.exit in (Exit.RETURNED, Exit.REJECTED):
             self._result.returned = ending.value
             if ending.exit is Exit.REJECTED:
                 execution.failure = ScheduleFailure("check", f"it returned {ending.text}")

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
+from everyway.support.naming import truncate
+
 MAX_VALUE_CHARACTERS = 120
-
-
-def shorten(text: str, limit: int) -> str:
-    """Return at most ``limit`` characters of a text."""
-    return text if len(text) <= limit else f"{text[: limit - 3]}..."
 
 
 def common_length(first: str, second: str) -> int:
@@ -25,5 +22,5 @@ def format_bytes(data: bytes, *, quote: bool = False) -> str:
     line = " ".join(text.split())
     if not line.isprintable():
         return f"<{len(data)} bytes>"
-    line = shorten(line, MAX_VALUE_CHARACTERS)
-    return f"'{line}'" if quote or not line else line
+    line = truncate(line, MAX_VALUE_CHARACTERS)
+    return "'" + line.replace("'", "''") + "'" if quote or not line else line

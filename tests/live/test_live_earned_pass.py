@@ -196,7 +196,7 @@ def test_actors_that_cannot_race_get_a_notice(live):
         (
             lambda: connect_redis().set("id", read_client_id()),
             r'answer to "CLIENT INFO" at \S+ was first ".*id=\d+ .*" and then ".*id=\d+ .*", after which a first '
-            r'sent "SET id \d+" and then "SET id \d+" at test_live_earned_pass.py:\d+',
+            r'sent "SET id \d+" and then "SET id \d+" at \S*test_live_earned_pass.py:\d+',
         ),
     ],
 )

@@ -18,6 +18,7 @@ from live_support import ACCOUNTS, balance, connect_redis, deposit, outcomes, ps
 
 from everyway import Outcome, UsageError
 from everyway.live import UnsupportedError, exploration
+from everyway.live.actors.source_lines import short_path
 from everyway.testing import CounterexampleFound
 
 
@@ -52,14 +53,16 @@ def test_a_counterexample_shows_lines_values_and_answers(live, tmp_path):
     with pytest.raises(CounterexampleFound) as caught:
         live.verify({"a": deposit, "b": deposit}, check_both_deposits, on=1)
     first = deposit.__code__.co_firstlineno
+    folder = short_path(__file__).removesuffix(Path(__file__).name)
+    assertion = check_both_deposits.__code__.co_firstlineno + 1
     assert str(caught.value).splitlines()[:2] == [
-        f"the check fails at test_live_verdicts.py:{check_both_deposits.__code__.co_firstlineno + 1}: assert 1 == 2",
+        f"the check fails at {folder}test_live_verdicts.py:{assertion}: assert 1 == 2",
         " +  where 1 = balance()",
     ]
     report = live.reports[-1]
-    read = (f"live_support.py:{first + 2}", "SELECT cents FROM account WHERE id = 1", "(0)")
-    write = (f"live_support.py:{first + 3}", "UPDATE account SET cents = 1 WHERE id = 1", "UPDATE 1")
-    commit = (f"live_support.py:{first + 1}", "COMMIT", "COMMIT")
+    read = (f"{folder}live_support.py:{first + 2}", "SELECT cents FROM account WHERE id = 1", "(0)")
+    write = (f"{folder}live_support.py:{first + 3}", "UPDATE account SET cents = 1 WHERE id = 1", "UPDATE 1")
+    commit = (f"{folder}live_support.py:{first + 1}", "COMMIT", "COMMIT")
     assert [(step.source, step.request, step.answer) for step in report.steps] == [
         read,
         read,
@@ -104,7 +107,7 @@ def test_a_saved_schedule_is_a_regression_test(live, tmp_path):
 def test_an_exception_fails_unless_it_is_declared(live):
     sql("CREATE TABLE tag (name text UNIQUE)")
     actors = dict.fromkeys("ab", lambda: sql("INSERT INTO tag VALUES ('python')"))
-    with pytest.raises(CounterexampleFound, match=r"b fails at live_support.py:\d+: UniqueViolation"):
+    with pytest.raises(CounterexampleFound, match=r"b fails at \S*live_support.py:\d+: UniqueViolation"):
         live.verify(actors)
     assert outcomes(live, actors, lambda run: list(run.errors), raises=psycopg.IntegrityError) == [
         ["a"],
@@ -231,7 +234,9 @@ async def fail_in_a_task():
 
 @pytest.mark.parametrize("actor", [fail_in_a_thread, fail_in_a_task])
 def test_an_exception_in_the_background_fails_unless_it_is_declared(live, actor):
-    with pytest.raises(CounterexampleFound, match=r"a fails at test_live_verdicts.py:\d+: ZeroDivisionError"):
+    with pytest.raises(
+        CounterexampleFound, match=r"a fails at \S*test_live_verdicts.py:\d+: ZeroDivisionError"
+    ):
         live.verify({"a": actor})
     with pytest.raises(CounterexampleFound, match=r"the check fails at .*: ZeroDivisionError"):
         live.verify({"a": increment}, actor)

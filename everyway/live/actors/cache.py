@@ -13,8 +13,11 @@ import re
 
 from attrs import define, field
 
+from everyway.support.naming import truncate
+
 from ..errors import DivergedError
-from ..text import common_length, shorten
+from ..events import CallSite
+from ..text import common_length
 from .process import ActorProcess, ActorReaction, Launcher, Stimulus
 
 MAX_CACHE_BYTES = 16 << 20
@@ -114,9 +117,9 @@ class CachedProcess:
             )
         return reaction
 
-    def source_line(self, connection: int) -> str:
+    def call_site(self, connection: int) -> CallSite:
         """See ``ActorProcess``."""
-        return self._process.source_line(connection) if self._process else ""
+        return self._process.call_site(connection) if self._process else CallSite()
 
     def kill(self) -> None:
         """Kill the process, if there is one."""
@@ -141,4 +144,4 @@ def _words(data: bytes) -> str:
 
 
 def _excerpt(text: str) -> str:
-    return f"'{shorten(text, 100)}'" if text else "nothing"
+    return f"'{truncate(text, 100)}'" if text else "nothing"

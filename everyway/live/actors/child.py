@@ -151,7 +151,8 @@ class Child:
 
     def _note_request(self, descriptor: int) -> None:
         if self._sources >= 0:
-            os.write(self._sources, f"{os.fstat(descriptor).st_ino} {source_lines.current_line()}\n".encode())
+            site = source_lines.current_call_site().encode()
+            os.write(self._sources, f"{os.fstat(descriptor).st_ino} {site}\n".encode())
         if misuse := self._shared_memory_misuse():
             self._end(misuse)
 

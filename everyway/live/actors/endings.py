@@ -10,16 +10,16 @@ from collections.abc import Callable
 from typing import Any
 
 from everyway.language import UsageError
+from everyway.support.naming import truncate
 
 from ..run import pack
-from ..text import shorten
 from . import source_lines
 from .messages import Ending, Exit
 
 
 def describe_result(result: Any, exit: Exit = Exit.RETURNED) -> Ending:
     """Return the ending of a function that has returned."""
-    return Ending(exit, shorten(reprlib.repr(result), 80), pack(result))
+    return Ending(exit, truncate(reprlib.repr(result), 80), pack(result))
 
 
 def run_to_end(
@@ -59,5 +59,8 @@ def format_traceback(error: BaseException) -> str:
     shown = [one for one in entries[:-1] if source_lines.is_user_code(one[0].f_code.co_filename)] + entries[
         -1:
     ]
-    lines = traceback.StackSummary.extract(iter(shown)).format()
+    lines = [
+        f'  File "{source_lines.short_path(one.filename)}", line {one.lineno}, in {one.name}\n    {one.line}\n'
+        for one in traceback.StackSummary.extract(iter(shown))
+    ]
     return "".join([*lines, *traceback.format_exception_only(error)]).rstrip()

@@ -185,7 +185,7 @@ class FileObserver:
         ):
             return
         self._noted.add((path, aspect))
-        line = source_lines.current_line()
+        line = source_lines.current_call_site().line
         reader = f"{self._reader}, at {line}, uses" if line else f"{self._reader} uses"
         entry = json.dumps(Observation(path, aspect, _version(path, aspect), reader))
         descriptor = os.open(self.log, os.O_WRONLY | os.O_APPEND)  # a daemon closes what it inherits

@@ -18,6 +18,7 @@ from attrs import frozen
 
 from .. import routes
 from ..errors import OutOfTimeError, UnsupportedError
+from ..events import CallSite
 from ..refusals import explain_refusal
 from ..shim import TGKILL, Page, map_page
 from ..sockets import connect
@@ -204,12 +205,12 @@ class ActorProcess:
             ((at, slot, pid, tid) for slot, (pid, tid, at) in slots if (pid, tid) in threads), default=None
         )
 
-    def source_line(self, connection: int) -> str:
-        """Return the user's line that last sent something on a connection, if source lines are being noted."""
+    def call_site(self, connection: int) -> CallSite:
+        """Return the code that last sent something on a connection, if source lines are being noted."""
         if not self._finds_sources:
-            return ""
+            return CallSite()
         lines = dict(line.split(" ", 1) for line in self._sources_path.read_text().splitlines())
-        return lines.get(str(self._inodes.get(connection)), "")
+        return CallSite.decode(lines.get(str(self._inodes.get(connection)), ""))
 
     def kill(self) -> None:
         """Kill the process and its descendants, and remove their files."""

@@ -1,23 +1,29 @@
-"""Finds the line of the user's own code that is responsible for what a child is doing."""
+"""Finds the source line that is responsible for what a child is doing, and its stack."""
 
 from __future__ import annotations
 
 import itertools
 import os
+import re
 import sys
 import threading
 import traceback
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextvars import ContextVar
 from functools import cache
 from types import FrameType
 from typing import Any
 
-from everyway.inspection.ownership import (
-    Owner,
-    owner_of_file,
-)
+from everyway.inspection.ownership import Owner, owner_of_file
 
+from ..events import CallSite
+
+_PROJECT = os.getcwd()
+_CLIENTS = re.compile(
+    r"(psycopg\w*|asyncpg|pg8000|aiopg|redis|valkey|sqlalchemy|sqlmodel|django/(db|utils)|peewee|tortoise|requests"
+    r"|urllib3|httpx|httpcore|aiohttp|anyio|asgiref|async_timeout)\b"
+)
+"""Drivers, ORMs and what they run on. Their lines say nothing about why a request was sent."""
 _latest_line: ContextVar[str] = ContextVar("latest_line", default="")
 """A task or greenlet that a library starts has no frame of the user's, but it inherits this variable."""
 
@@ -28,23 +34,64 @@ def is_user_code(path: str) -> bool:
     return not path.startswith("<") and owner_of_file(path) is Owner.USER
 
 
+@cache
+def short_path(path: str) -> str:
+    """Return a file's path from the project's folder, or else from the folder that its package is in."""
+    roots = [_PROJECT] if is_user_code(path) and os.sep != _PROJECT else []
+    for root in [*roots, *sorted(map(str, filter(None, sys.path)), key=len, reverse=True)]:
+        if path.startswith(prefix := os.path.join(root, "")):
+            return path.removeprefix(prefix)
+    return os.path.basename(path)
+
+
+def _place(frame: FrameType, line: int) -> str:
+    return f"{short_path(frame.f_code.co_filename)}:{line}"
+
+
 def innermost_user_line(frames: Iterable[tuple[FrameType, int]]) -> str:
-    """Return the first frame of the user's code as ``file.py:line``, or ""."""
-    for frame, line in frames:
-        if is_user_code(frame.f_code.co_filename):
-            return f"{os.path.basename(frame.f_code.co_filename)}:{line}"
-    return ""
+    """Return the first frame of the user's code as ``shop/orders.py:12``, or ""."""
+    return next((_place(*one) for one in frames if is_user_code(one[0].f_code.co_filename)), "")
 
 
-def current_line() -> str:
-    """Return the user's line that is running in this thread or task."""
-    frames = itertools.takewhile(_is_inside_actor, traceback.walk_stack(sys._getframe()))
-    return innermost_user_line(frames) or _latest_line.get()
+def current_call_site() -> CallSite:
+    """Return the code that is running in this thread or task."""
+    frames = [
+        one
+        for one in itertools.takewhile(_is_inside_task, _walk_stack())
+        if not (path := one[0].f_code.co_filename).startswith("<")
+        and owner_of_file(path) is not Owner.RUNTIME
+    ]
+    callers = [one for one in frames if not _is_client(one[0])]
+    own = innermost_user_line(callers)
+    caller = _place(*callers[0]) if callers else ""
+    line = own or caller or _latest_line.get() or (_place(*frames[-1]) if frames else "")
+    stack = [
+        f"{_place(frame, number)} in {frame.f_code.co_name}"
+        for is_client, group in itertools.groupby(reversed(frames), lambda one: _is_client(one[0]))
+        for frame, number in itertools.islice(group, 1 if is_client else None)
+    ]
+    if not callers and _latest_line.get():
+        stack.insert(0, f"{line}, which started the task")
+    return CallSite(line, caller if caller != line else "", tuple(stack))
 
 
-def _is_inside_actor(entry: tuple[FrameType, int]) -> bool:
-    """Return false from where the stack is the test's, as it was at the fork."""
-    return entry[0].f_globals.get("__name__") != f"{__package__}.zygote"
+def _is_client(frame: FrameType) -> bool:
+    path = frame.f_code.co_filename
+    return not is_user_code(path) and _CLIENTS.match(short_path(path)) is not None
+
+
+def _walk_stack() -> Iterator[tuple[FrameType, int]]:
+    """Yield the frames from the innermost outwards, through the greenlets in which SQLAlchemy runs async code."""
+    yield from traceback.walk_stack(sys._getframe())
+    greenlet = sys.modules["greenlet"].getcurrent() if "greenlet" in sys.modules else None
+    while greenlet is not None and (greenlet := greenlet.parent) is not None:
+        if greenlet.gr_frame is not None:
+            yield from traceback.walk_stack(greenlet.gr_frame)
+
+
+def _is_inside_task(entry: tuple[FrameType, int]) -> bool:
+    """Return false from where the stack is the event loop's, or the test's as it was at the fork."""
+    return entry[0].f_globals.get("__name__") not in ("asyncio.events", f"{__package__}.zygote")
 
 
 def start_tracing() -> None:

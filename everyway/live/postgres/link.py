@@ -229,6 +229,8 @@ class PostgresLink(Link):
         if self._in_block and can_ask:
             level = backend.query_aside("SHOW transaction_isolation")[0][0]
             self.execution.touch([] if level.startswith("read") else [READ_ALL_TABLES])
+            if self.execution.event:
+                self.execution.event.takes_snapshot = not level.startswith("read")
             self._locks.held.update([ALL_TABLES] if level == "serializable" else [])
         elif not is_last:
             self.execution.touch([READ_ALL_TABLES])
@@ -345,6 +347,8 @@ class PostgresLink(Link):
             self.execution.touch(self._locks.after_statement())
         if category not in _NO_STEP:
             self.execution.note(answer=lambda: portal.describe_answer(answers))
+            if self.execution.event:
+                self.execution.event.result = portal.result(answers)
         self._is_listening |= message(b"C", b"LISTEN\0") in answers
 
     def _note_error(self, answers: list[bytes]) -> None:

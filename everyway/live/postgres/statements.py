@@ -8,12 +8,14 @@ from collections.abc import Sequence
 
 from attrs import Factory, define
 
+from everyway.postgres import lexer
 from everyway.support.naming import counted
 
+from ..events import QueryResult
 from .values import format_value
 from .wire import Row, error_text, read_values
 
-MAX_ROWS_SHOWN = 3
+MAX_ROWS_SHOWN, MAX_ROWS_RECORDED = 3, 100
 
 
 @define
@@ -23,6 +25,7 @@ class Statement:
     sql: str
     parameter_types: Sequence[int] = ()
     column_types: Sequence[int] = ()
+    column_names: Sequence[str] = ()
 
 
 @define
@@ -38,8 +41,23 @@ class Portal:
         """Return the SQL on one line, with the parameters in place."""
         values = _format_row(self.parameters, self.statement.parameter_types, self.parameter_formats)
         numbered = {f"${number}": value for number, value in enumerate(values, 1)}
-        return re.sub(
-            r"\$\d+", lambda name: numbered.get(name[0], name[0]), " ".join(self.statement.sql.split())
+        sql, parts, position = self.statement.sql, [], 0
+        for _, start, end in lexer.tokens(sql):  # on one line, a comment would hide the rest
+            parts += [" " * (start > position), sql[start:end]]
+            position = end
+        return re.sub(r"\$\d+", lambda name: numbered.get(name[0], name[0]), " ".join("".join(parts).split()))
+
+    def result(self, answers: Sequence[bytes]) -> QueryResult | None:
+        """Return the rows and the count in an answer; None for an error."""
+        if error_text(answers):
+            return None
+        rows = [read_values(one, 5)[0] for one in answers if one[:1] == b"D"]
+        counts = [one[5:-1].rpartition(b" ")[2] for one in answers if one[:1] == b"C"]
+        types = self.statement.column_types
+        return QueryResult(
+            tuple(self.statement.column_names),
+            tuple(tuple(_format_row(row, types, self.result_formats)) for row in rows[:MAX_ROWS_RECORDED]),
+            int(counts[0]) if counts and counts[0].isdigit() else len(rows),
         )
 
     def describe_answer(self, answers: Sequence[bytes]) -> str:
@@ -62,11 +80,13 @@ class Portal:
             if one[:1] == b"t":
                 self.statement.parameter_types = _read_numbers(one, 5, "I")[0]
             elif one[:1] == b"T":
-                types, position = [], 7
+                types, names, position = [], [], 7
                 while position < len(one):
-                    position = one.index(b"\0", position) + 19
+                    end = one.index(b"\0", position)
+                    names.append(one[position:end].decode(errors="replace"))
+                    position = end + 19
                     types.append(int.from_bytes(one[position - 12 : position - 8]))
-                self.statement.column_types = types
+                self.statement.column_types, self.statement.column_names = types, names
 
 
 class Statements:

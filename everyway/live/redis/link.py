@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import Any
 
 from ..errors import UnsupportedError
+from ..events import RedisCall
 from ..link import Client, Context, Job, Link, LinkStep
 from ..search.footprint import Access, Mode
 from ..text import format_bytes
@@ -148,7 +149,30 @@ class RedisLink(Link):
             self._watched |= footprint
         elif name == "EXEC":
             footprint, self._watched = footprint | self._watched, frozenset()
+        if name != "EXEC":
+            self._record([(command, reply.value)], observed)
+        elif isinstance(reply.value, list):
+            self._record(zip(commands[1:-1], reply.value, strict=False), observed)
         self._finish(reply, footprint)
+
+    def _record(self, replies: Iterable[tuple[Command, Any]], scripted: Iterable[Command] = ()) -> None:
+        """Note for a counterexample the commands of a step with their replies, and those that its scripts ran."""
+
+        def call(command: Command, reply: tuple[str, ...] | None) -> RedisCall:
+            accesses = self._footprint(command)
+            keys = [word for word in command[1:] if {key_access(word, mode) for mode in Mode} & accesses]
+            may_write = any(access.mode is not Mode.READ for access in accesses)
+            words = (_name(command), *map(format_bytes, command[1:]))
+            return RedisCall(words, tuple(map(format_bytes, dict.fromkeys(keys))), may_write, reply)
+
+        if event := self.execution.event:
+            event.calls = (
+                *(
+                    call(command, tuple(map(format_reply, value if isinstance(value, list) else [value])))
+                    for command, value in replies
+                ),
+                *(call(command, None) for command in scripted),
+            )
 
     def _footprint(self, command: Command) -> frozenset[Access]:
         name = _name(command)
@@ -206,6 +230,7 @@ class RedisLink(Link):
             self._call(blocking.command)
             result = self._call((b"EXEC",))
             reply = Frame(result.value[0], result.raw[4:]) if result.raw.startswith(b"*1\r\n") else result
+            self._record([(blocking.command, reply.value)])
             self._finish(reply, self._footprint(blocking.command))
 
     def note_arrival(self) -> None:
