@@ -19,9 +19,9 @@ from everyway.invariants.quantified import Quantified
 from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.world import World
-from everyway.support.naming import enumerated
+from everyway.support.naming import enumerated, truncate
 
-from .expressions import MAX_SOURCE_CHARS, contrast, format_source, format_value, truncate
+from .expressions import MAX_SOURCE_CHARS, contrast, format_source, format_value, shorten_value
 from .invocation import decide
 from .scope import Origin, Scope, same_state
 
@@ -50,7 +50,7 @@ class Operand:
     """For a slice: the sequence that it is taken from."""
 
     def __str__(self) -> str:
-        return f"{self.source} = {truncate(self.value)}" + (f" ({self.items})" if self.items else "")
+        return f"{self.source} = {shorten_value(self.value)}" + (f" ({self.items})" if self.items else "")
 
     @property
     def brief(self) -> str:
@@ -261,7 +261,7 @@ def _with_values(expression: ast.expr, scope: Scope) -> ast.expr:
         return ast.BinOp(
             _with_values(expression.left, scope), expression.op, _with_values(expression.right, scope)
         )
-    return ast.Name(truncate(format_value(scope.evaluate(expression))))
+    return ast.Name(shorten_value(format_value(scope.evaluate(expression))))
 
 
 def _operands(expression: ast.expr, scope: Scope) -> Iterator[Operand]:

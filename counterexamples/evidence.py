@@ -17,7 +17,7 @@ from everyway.language.world import World
 
 from .causes.dataflow import locations_read
 from .comparison import Comparison, Condition, Operand, compare
-from .expressions import format_value, truncate
+from .expressions import format_value, shorten_value
 from .invocation import Query, invoke
 from .parts import Location
 from .scope import UnknownValue
@@ -152,7 +152,7 @@ def _last_write(operand: Operand, states: Sequence[Any], steps: Sequence[TraceSt
             and has_value(evolve(states[number - 1], cells=states[number].cells))
         ):
             node = None  # a shared variable
-        return Cause(number, node or "", operand.source, truncate(operand.value), is_compared=True)
+        return Cause(number, node or "", operand.source, shorten_value(operand.value), is_compared=True)
     return None
 
 
@@ -195,7 +195,7 @@ def _moment_of(query: Query, arguments: Sequence[Any]) -> str:
 
 
 def _describe_query(query: Query, moment: str) -> str:
-    rows = [truncate(format_value(tuple(row))) for row in query.rows[:MAX_ROWS]]
+    rows = [shorten_value(format_value(tuple(row))) for row in query.rows[:MAX_ROWS]]
     more = f" and {len(query.rows) - MAX_ROWS} more" if len(query.rows) > MAX_ROWS else ""
     parameters = f" with {format_value(query.parameters)}" if query.parameters else ""
     return f"{query.node}{moment}: {' '.join(query.sql.split())}{parameters} → {', '.join(rows) or 'no rows'}{more}."

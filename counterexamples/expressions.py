@@ -13,7 +13,7 @@ import attrs
 from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.world import World
-from everyway.support.naming import order_key, shown
+from everyway.support.naming import order_key, shown, truncate
 
 from .scope import Scope, stored_names
 
@@ -49,9 +49,9 @@ def format_value(value: Any) -> str:
     return value.__name__ if isinstance(value, type) else shown(value) or "''"
 
 
-def truncate(text: str, length: int = MAX_VALUE_CHARS) -> str:
-    """Shorten text to ``length`` characters."""
-    return text if len(text) <= length else f"{text[: length - 1]}…"
+def shorten_value(text: str) -> str:
+    """Shorten the text of a value for a headline."""
+    return truncate(text, MAX_VALUE_CHARS)
 
 
 def contrast(left: Any, right: Any) -> tuple[str, str] | None:
@@ -61,7 +61,7 @@ def contrast(left: Any, right: Any) -> tuple[str, str] | None:
     (("'1'", '1'), ('[1]', '(1,)'), None)
     """
     one, other = format_value(left), format_value(right)
-    if left == right or truncate(one) != truncate(other):
+    if left == right or shorten_value(one) != shorten_value(other):
         return None
     if one == other:
         one, other = _format_exactly(left), _format_exactly(right)
@@ -70,7 +70,7 @@ def contrast(left: Any, right: Any) -> tuple[str, str] | None:
         start = next(differences, min(len(one), len(other))) - CONTEXT_CHARS
         if start > 0:
             one, other = f"…{one[start:]}", f"…{other[start:]}"
-    return (truncate(one), truncate(other)) if one != other else None
+    return (shorten_value(one), shorten_value(other)) if one != other else None
 
 
 def _format_exactly(value: Any) -> str:

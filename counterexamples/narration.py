@@ -13,7 +13,7 @@ from everyway.language.faults import FAULTS
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.world import World
-from everyway.support.naming import counted, enumerated
+from everyway.support.naming import counted, enumerated, truncate
 
 from .parts import variables_of
 from .recording import Recording
@@ -150,8 +150,7 @@ def _describe(state: Any) -> str:
                 words = " ".join([node.id, *filter(None, [label, "(down)" if is_down else ""])])
                 nodes.append(calm(words, state.roster.names))
         return ", ".join([*nodes, *(f"{name} = {value}" for name, value in variables_of(state))])
-    text = str(state)
-    return text if len(text) <= 120 else text[:117] + "..."
+    return truncate(str(state), 120)
 
 
 def _names(state: Any) -> Collection[str]:

@@ -1,4 +1,4 @@
-"""Draws state graphs: the neighbourhood of a counterexample, or all states of a small system.
+"""Draws the state graph around a counterexample.
 
 Graphviz does the layout. Its WebAssembly build does not support HTML-like labels, so labels are plain text, and a
 changed component is marked with a dot instead of bold type.
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections import deque
 from collections.abc import Callable, Container, Hashable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -16,8 +15,7 @@ from typing import TYPE_CHECKING, Any
 import attrs
 from attrs import define, field, frozen
 
-from everyway.support.errors import UsageError
-from everyway.support.naming import counted
+from everyway.support.naming import counted, truncate
 from everyway.support.printable import printable
 
 from .engines import graphviz_svg, svg_to_pdf, svg_to_png
@@ -28,8 +26,6 @@ from .theme import THEMES, Theme, ThemeName
 if TYPE_CHECKING:
     import graphviz
 
-MAX_GRAPH_STATES = 200
-"""The maximum number of states in a full graph; a larger one is unreadable."""
 _MAX_HORIZONTAL_STATES = 8
 """A path of up to this many states runs from left to right, a longer one from top to bottom."""
 _LABEL_CHARS, _PART_CHARS, _TITLE_CHARS = 32, 40, 90
@@ -40,10 +36,6 @@ _ENTITY = re.compile(r"&(?=#?\w+;)")
 
 Trapped = Container[Hashable] | Callable[[Any], bool] | None
 """The states from which the goal is unreachable, as a container or a predicate; None if there is no goal."""
-
-
-class TooManyStates(UsageError, ValueError):
-    """A system has too many states to draw its full graph."""
 
 
 @frozen
@@ -129,42 +121,6 @@ def around(
         if state not in spine:
             drawing.omit_steps(state, sum(after != state for _, after in system.steps(state)))
     return drawing.graph(title, is_violation)
-
-
-def full_graph(
-    system: Any,
-    parts: Callable[[Any], Parts] = parts_of,
-    label: Callable[[Any], str] = str,
-    at_most: int = MAX_GRAPH_STATES,
-    *,
-    trapped: Trapped = None,
-    title: str = "",
-) -> StateGraph:
-    """Return the whole state graph of a small system.
-
-    The arguments are those of ``around``; the system's ``initial()`` yields the states it may start in.
-    Raises ``TooManyStates``, a ``ValueError``, if it has more than ``at_most`` states.
-    """
-    drawing = _GraphBuilder(parts, label, trapped)
-    waiting: deque[Any] = deque()
-
-    def visit(state: Any, is_initial: bool) -> None:
-        if drawing.add_state(state, is_initial=is_initial):
-            waiting.append(state)
-        if len(drawing.keys) > at_most:
-            raise TooManyStates(
-                f"the state graph has more than {at_most} states, which is too many to draw.\n"
-                f"Draw it around a counterexample instead, or make the model smaller."
-            )
-
-    for state in system.initial():
-        visit(state, is_initial=True)
-    while waiting:
-        state = waiting.popleft()
-        for action, after in system.steps(state):
-            visit(after, is_initial=False)
-            drawing.add_edge(state, action, after)
-    return drawing.graph(title or str(system), is_violation=False)
 
 
 @define
@@ -299,8 +255,7 @@ def _label(state: GraphState, more: Mapping[int, int]) -> str:
 
 
 def _cut(line: str) -> str:
-    line = printable(line)
-    return line if len(line) <= _PART_CHARS else f"{line[: _PART_CHARS - 1].rstrip()}…"
+    return truncate(printable(line), _PART_CHARS)
 
 
 def _edge_label(labels: Sequence[str], step: int | None, runs_right: bool) -> str:

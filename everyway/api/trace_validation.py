@@ -21,7 +21,7 @@ from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.plain import plain
-from everyway.support.naming import counted, enumerated, hyphenated, spaced
+from everyway.support.naming import counted, enumerated, hyphenated, spaced, truncate
 from everyway.support.quantity import Duration, parse_duration
 
 from .logs.fields import apply_fields
@@ -121,9 +121,7 @@ class LogReport:
             headline = "Some lines could not be read"
         if self.obstacle is not None:
             line = self.obstacle.line
-            text = (
-                line.text if len(line.text) <= MAX_QUOTED_CHARS else f"{line.text[: MAX_QUOTED_CHARS - 1]}…"
-            )
+            text = truncate(line.text, MAX_QUOTED_CHARS)
             headline = f"Nothing explains {line.place}"
             if self.outcome is Outcome.UNKNOWN:
                 headline = f"Unknown: the best explanation ends before {line.place}"

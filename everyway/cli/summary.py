@@ -22,7 +22,7 @@ from everyway.reports.wording import (
     subject,
     violations,
 )
-from everyway.support.naming import counted
+from everyway.support.naming import counted, truncate
 from everyway.support.printable import printable
 
 from .options import ReportOptions
@@ -150,8 +150,7 @@ def _print_verdicts(report: Report, console: Console, ascii_only: bool) -> None:
     for verdict in report.verdicts:
         words, name = printable(describe_verdict(report, verdict)), printable(verdict.property.name)
         style = STYLES[verdict.outcome]
-        if len(name) > width:
-            name = f"{name[: width - 1]}…"
+        name = truncate(name, width)
         if ascii_only:
             words, name = words.translate(TO_ASCII), name.translate(TO_ASCII)
         lines = textwrap.wrap(words, room, break_on_hyphens=False)

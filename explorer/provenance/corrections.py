@@ -11,6 +11,7 @@ from typing import Any
 
 from attrs import frozen
 
+from everyway.inspection.references import names_in
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.faults import Faults
@@ -135,10 +136,7 @@ def _may_cache_shared_states(subject: Subject) -> bool:
 
 
 def _reads_entries(subject: Subject) -> bool:
-    codes = [function.__code__ for function in _code_on_shared_state(subject).functions]
-    for code in codes:
-        codes += [one for one in code.co_consts if isinstance(one, type(code))]
-    return any("entries" in code.co_names for code in codes)
+    return any("entries" in names_in(one.__code__) for one in _code_on_shared_state(subject).functions)
 
 
 CORRECTIONS = (

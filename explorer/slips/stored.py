@@ -7,7 +7,6 @@ import builtins
 import inspect
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from enum import Enum
 from functools import cache, cached_property
 from types import FunctionType
@@ -15,6 +14,7 @@ from typing import Any
 
 import attrs
 
+from everyway.inspection.references import closure_of
 from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.system import System
@@ -141,9 +141,7 @@ class StoredValues:
             for node in _functions_by_line(source_of(code.co_filename)).get(code.co_firstlineno, ()):
                 if node not in promises and code.co_name not in _DECLARATIONS:
                     found += _constants_in(node, function.__globals__)
-                    for cell in function.__closure__ or ():
-                        with suppress(ValueError):  # not assigned yet
-                            found.append(cell.cell_contents)
+                    found += closure_of(function).values()
         return [one for one in _parts(found) if one is not UNRESOLVED]
 
 

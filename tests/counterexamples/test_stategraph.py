@@ -8,12 +8,10 @@ import pytest
 from attrs import evolve
 
 from everyway.counterexamples.stategraph import (
-    MAX_GRAPH_STATES,
     GraphEdge,
     GraphState,
     StateGraph,
     around,
-    full_graph,
     save_graph,
     to_graphviz,
 )
@@ -106,46 +104,6 @@ def test_the_end_of_a_witness_is_not_broken():
     assert not any(state.is_broken for state in drawn.states)
 
 
-def test_a_whole_graph():
-    drawn = full_graph(Door(), parts, str.upper, trapped=TRAPS, title="A door")
-    assert drawn.states == (
-        state(0, "open", is_initial=True),
-        state(1, "closed"),
-        state(2, "locked"),
-        state(3, "key lost", is_trapped=True),
-        state(4, "rusty", is_trapped=True),
-    )
-    assert [(edge.source, edge.target, edge.label) for edge in drawn.edges] == [
-        (0, 1, "CLOSE"),
-        (1, 0, "OPEN"),
-        (1, 2, "LOCK"),
-        (2, 1, "UNLOCK"),
-        (2, 3, "LOSE THE KEY"),
-        (2, 2, "LOOK"),
-        (3, 4, "WAIT"),
-        (3, 4, "RAIN"),
-    ]
-
-
-@pytest.mark.parametrize("at_most", [1, 4])
-def test_a_graph_too_large_to_be_read_is_refused(at_most):
-    with pytest.raises(ValueError, match=f"more than {at_most} states.*\n.*around a counterexample instead"):
-        full_graph(Door(), parts, at_most=at_most)
-    assert len(full_graph(Door(), parts, at_most=5).states) == 5
-
-
-def test_more_initial_states_than_can_be_read_are_refused_too():
-    class Many:
-        def initial(self):
-            return range(MAX_GRAPH_STATES + 1)
-
-        def steps(self, state):
-            return []
-
-    with pytest.raises(ValueError, match=f"more than {MAX_GRAPH_STATES} states"):
-        full_graph(Many())
-
-
 def test_the_path_has_thick_numbered_edges():
     source = to_graphviz(door()).source
     assert "rankdir=LR" in source
@@ -174,7 +132,6 @@ def test_changes_and_trapped_states_are_marked_in_the_labels():
     assert 's4 [label="● door rusty\\nkey lost\\ngoal unreachable"' in source
     assert 's0 [label="(0)\\ndoor open\\nkey here"' in source
     assert "violated here" in to_graphviz(around(Door(), PATH, parts)).source
-    assert "(start)" in to_graphviz(full_graph(Door(), parts)).source
 
 
 def test_the_step_that_breaks_the_promise_is_red():

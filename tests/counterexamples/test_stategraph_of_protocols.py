@@ -2,8 +2,8 @@
 
 import pytest
 
-from everyway import Faults, System, UsageError
-from everyway.counterexamples.stategraph import around, full_graph, save_graph, to_graphviz
+from everyway import Faults, System
+from everyway.counterexamples.stategraph import around, save_graph, to_graphviz
 from everyway.explorer import Exploration
 from everyway.invariants.atomic_commit import non_blocking
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -65,17 +65,6 @@ def test_a_component_that_changed_is_marked():
     source = to_graphviz(drawn).source
     assert "● P1 PREPARED" in source
     assert "C WAITING (down)" in source
-
-
-def test_the_full_graph_of_a_small_system():
-    drawn = full_graph(Counter())
-    assert len(drawn.states) == 6
-    assert len(drawn.edges) == 5 + 2 + 6
-
-
-def test_the_full_graph_of_a_large_system_is_refused():
-    with pytest.raises(UsageError, match="more than 50 states"):
-        full_graph(Counter(bound=100), at_most=50)
 
 
 @pytest.mark.parametrize("suffix", [".svg", ".png", ".pdf", ".gv"])
