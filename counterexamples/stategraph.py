@@ -52,7 +52,6 @@ class GraphState:
     """Whether the counterexample ends here."""
     is_trapped: bool = False
     """Whether the goal is unreachable from here."""
-    is_initial: bool = False
     """Whether it is an initial state."""
 
 
@@ -142,7 +141,6 @@ class _GraphBuilder:
         position: int | None = None,
         *,
         is_broken: bool = False,
-        is_initial: bool = False,
     ) -> bool:
         """Add a state if it is new; return whether it was."""
         if state in self.keys:
@@ -154,9 +152,7 @@ class _GraphBuilder:
         parts = self.parts(state)
         old = parts if before is None else self.parts(before)
         changed = frozenset(name for name, value in parts if dict(old).get(name) != value)
-        self.states.append(
-            GraphState(key, parts, changed, position, is_broken, self._is_trapped(state), is_initial)
-        )
+        self.states.append(GraphState(key, parts, changed, position, is_broken, self._is_trapped(state)))
         return True
 
     def add_edge(self, before: Any, action: Any, after: Any, step: int | None = None) -> None:
@@ -239,8 +235,6 @@ def _title(title: str) -> str:
 def _label(state: GraphState, more: Mapping[int, int]) -> str:
     """Return a state's label: its index on the path, its components, its status, and the number of omitted steps."""
     number = [] if state.position is None else [f"({state.position})"]
-    if state.is_initial:
-        number.append("(start)")
     # Do not mark changes if there is only one component.
     changed = state.changed if len(state.parts) > 1 else frozenset()
     lines = [f"{'● ' if name in changed else ''}{name} {value}".strip() for name, value in state.parts]
@@ -287,7 +281,7 @@ def _node_style(state: GraphState, colours: Theme, is_beside: bool) -> dict[str,
             "fontsize": "9.5",
             "style": "rounded,filled,dashed" if state.is_trapped else "rounded,filled",
         }
-    style = {"fontcolor": colours.ink, "penwidth": "2.4" if state.is_broken or state.is_initial else "1.6"}
+    style = {"fontcolor": colours.ink, "penwidth": "2.4" if state.is_broken else "1.6"}
     if state.position is not None:
         style["group"] = "path"
     if state.is_broken or state.is_trapped:
