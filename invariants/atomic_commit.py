@@ -4,7 +4,7 @@ In that book's numbering, ``agreement`` is AC1, ``decision_stability`` AC2 and `
 and ``recovery`` are forms of AC5.
 
 They apply to all nodes with a field ``decision`` (a ``Decision`` or None); nodes with a field ``vote`` (a ``Vote`` or
-None) are participants. Crashed nodes count too.
+None) are participants. Crashed nodes count too. ``commit_validity`` reads the stored votes, so it assumes no wipes.
 """
 
 from __future__ import annotations
@@ -67,7 +67,6 @@ def decision_stability(before: World, action: Action, after: World) -> Any:
 @always
 def commit_validity(world: World) -> Any:
     """Nobody commits unless every participant voted yes."""
-    # A wipe erases the evidence of a vote, so protocols list this promise in assume(..., wipes=0).
     committed = deciders(world, Decision.COMMIT)
     unwilling = [node for node in participants(world) if node.vote is not Vote.YES]
     if not committed or not unwilling:

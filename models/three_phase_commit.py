@@ -355,7 +355,6 @@ class ThreePhaseCommit(Protocol):
     coordinator_class: ClassVar[type[Coordinator]] = Coordinator
     assumes = (
         assume(losses=0, partitions=0, premature=0),
-        assume("commit validity", wipes=0),
         assume("non-blocking", crashes=2),  # after a total failure, restarted nodes wait for the others
     )
     may_be_unused = (Inquire, StateRequest, StateReport, "learn_decision", "count_ack", "timeouts")

@@ -192,7 +192,7 @@ class TwoPhaseCommit(WithRetryLimit):
     }
     coordinator_class: ClassVar[type[Coordinator]] = Coordinator
     participant_class: ClassVar[type[Participant]] = Participant
-    assumes = (assume("non-blocking", crashes=0, partitions=0), assume("commit validity", wipes=0))
+    assumes = (assume("non-blocking", crashes=0, partitions=0),)
     may_be_unused = (Inquire, "timeouts")
     _retry_limit = retry_limit("inquiries", 1)
 

@@ -24,6 +24,7 @@ from everyway import (
 from everyway.code import client, service
 from everyway.models.paxos import Paxos, ReuseNumber
 from everyway.models.raft import Raft
+from everyway.models.two_phase_commit import TwoPhaseCommit
 
 WIPE = "A restarts with an empty disk: greet"
 
@@ -133,3 +134,8 @@ def test_a_service_loses_its_state_and_code_has_no_disk():
 def test_a_proposal_stays_valid_when_its_proposer_forgets_it():
     for model, faults in ((Paxos, Faults(wipes=1)), (ReuseNumber, Faults(crashes=1))):
         assert check(model(acceptors=1, learners=0), "validity", faults=faults).outcome is Outcome.HOLDS
+
+
+def test_commit_validity_does_not_deny_a_vote_that_may_have_been_wiped():
+    report = check(TwoPhaseCommit(), "commit validity", faults=Faults(wipes=1))
+    assert "did not vote yes, or lost the vote" in " ".join(str(report).split())

@@ -49,7 +49,6 @@ def test_without_faults_every_promise_holds_and_there_is_no_notice(name):
     ("name", "parameters", "promise", "faults"),
     [
         ("3pc", {}, "non-blocking", {"crashes": 3, "restarts": 1}),
-        ("2pc", {}, "commit validity", {"wipes": 1}),
         ("cap", {"reads": 1}, "available", {"losses": 2}),
         ("election", {}, "election possible", {"duplicates": 1, "crashes": 1}),
         ("paxos-commit", {"managers": 1, "acceptors": 2}, "non blocking", {"crashes": 2}),
