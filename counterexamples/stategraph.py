@@ -52,7 +52,6 @@ class GraphState:
     """Whether the counterexample ends here."""
     is_trapped: bool = False
     """Whether the goal is unreachable from here."""
-    """Whether it is an initial state."""
 
 
 @frozen
