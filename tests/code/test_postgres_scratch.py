@@ -9,7 +9,8 @@ from database_cases import PostgresSql, after, call, last_result
 
 from everyway import ModelError, UsageError
 from everyway.code import postgres
-from everyway.code.databases.postgres.server import _programs, own_server
+from everyway.code.databases.postgres.server import own_server
+from everyway.postgres.programs import find_programs
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("installed_postgres")]
 psycopg = pytest.importorskip("psycopg")
@@ -139,7 +140,7 @@ def test_a_schema_from_pg_dump_works_and_sees_one_clock():
         with psycopg.connect(url) as connection:
             connection.execute(CLOCKS)
         dump = subprocess.run(
-            [_programs() / "pg_dump", url], capture_output=True, text=True, check=True
+            [find_programs() / "pg_dump", url], capture_output=True, text=True, check=True
         ).stdout
         server.execute("DROP DATABASE dumped WITH (FORCE)")
         server.execute("DROP ROLE dumped_app")
