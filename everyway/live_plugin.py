@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 VERDICT_PROPERTY = "everyway_live_verdict"
 """The name under which a verdict travels with a test's report."""
+REFUSAL_PROPERTY = "everyway_live_refusal"
+"""The same for the message about a subprocess that the guard has stopped."""
 PROGRESS_AFTER_SECONDS = 2.0
 _sessions: dict[pytest.Config, Session] = {}
 _platform_errors: dict[pytest.Item, str] = {}
@@ -177,7 +179,7 @@ def _report_refusal(session: Session, report: pytest.TestReport) -> None:
     if not message:
         return
     if is_subprocess and not report.failed:  # it may have been a probe, which the test expects to fail
-        report.user_properties.append((VERDICT_PROPERTY, message))
+        report.user_properties.append((REFUSAL_PROPERTY, message))
         return
     report.outcome = "failed"
     vars(report).pop("wasxfail", None)
@@ -193,7 +195,9 @@ def _report_refusal(session: Session, report: pytest.TestReport) -> None:
 def _attach_results(item: pytest.Item, report: pytest.TestReport) -> None:
     results = _fixtures[item].reports
     if report.passed:
-        report.user_properties += [(VERDICT_PROPERTY, str(one)) for one in results if one.failure is None]
+        verdicts = [str(one) for one in results if one.failure is None]
+        report.user_properties += [(VERDICT_PROPERTY, one) for one in verdicts]
+        report.sections += [("everyway.live", textwrap.fill(one, 79)) for one in verdicts]  # for -rP
     diagram = dict(report.user_properties).get(DIAGRAM_PROPERTY)
     if diagram and results and results[-1].failure is not None:
         try:
@@ -208,15 +212,15 @@ def _attach_results(item: pytest.Item, report: pytest.TestReport) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """State what the passing tests have explored."""
+    """State what the passing tests have explored; with ``-q``, only which of their subprocesses were stopped."""
     verdicts = [
         (report.nodeid, value)
         for category in ("passed", "")  # the latter has the setups and teardowns
         for report in terminalreporter.getreports(category)
         for name, value in getattr(report, "user_properties", ())
-        if name == VERDICT_PROPERTY
+        if name == REFUSAL_PROPERTY or (name == VERDICT_PROPERTY and terminalreporter.verbosity >= 0)
     ]
-    if verdicts and terminalreporter.verbosity >= 0:
+    if verdicts:
         terminalreporter.section("everyway.live")
         for test, verdict in verdicts:
             terminalreporter.line(test)

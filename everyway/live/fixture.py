@@ -201,6 +201,22 @@ class Live:
         return report
 
 
+def _reject_hidden_failure(value: Any) -> None:
+    """Object to a container of conditions, which is true even if they are false."""
+    __tracebackhide__ = True
+    if type(value) not in (tuple, list) or not all(type(one) in (bool, str) for one in value):
+        return
+    if False in value:
+        message = (
+            f"the check returned {reprlib.repr(value)}, which counts as true because it is not empty. Use assert "
+            f"or all(). To collect such values, use live.explore()."
+        )
+        if type(value) is tuple:
+            raise UsageError(message)
+        if len(value) > 1:  # a list of one value is the way to collect it
+            warnings.warn(NoticeWarning(message), stacklevel=4)
+
+
 def _assert_passes(report: LiveReport, *, hunt: bool) -> LiveReport:
     __tracebackhide__ = True
     if report.stopped_by == "interrupt":
@@ -213,6 +229,8 @@ def _assert_passes(report: LiveReport, *, hunt: bool) -> LiveReport:
     ):
         advice = " Pass hunt=True to accept an incomplete search." if may_be_accepted else ""
         raise CounterexampleFound(f"{report}{advice}", report.trace)
+    for value in report.returned:
+        _reject_hidden_failure(value)
     for notice in report.notices:
         warnings.warn(NoticeWarning(notice), stacklevel=3)
     return report

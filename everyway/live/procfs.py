@@ -42,8 +42,10 @@ def threads(pid: int) -> list[int]:
 
 def activity(pid: int, tid: int) -> bytes | None:
     """Return a value that changes whenever a thread has run; None unless the thread is asleep or dead."""
-    if state(pid, tid) not in (b"S", b"Z", b""):
-        return None
     folder = f"/proc/{pid}/task/{tid}"
+    # A thread has the state S before it sleeps, and in wait4() even while it reaps a child. It can be preempted there.
+    # Reading "syscall" waits until the thread has really left the run queue, or reports that it went on.
+    if state(pid, tid) not in (b"S", b"Z", b"") or read(f"{folder}/syscall").startswith(b"running"):
+        return None
     # Kernels without scheduler statistics still count context switches, at the end of "status".
     return read(f"{folder}/schedstat") or read(f"{folder}/status").partition(b"voluntary_ctxt_switches")[2]

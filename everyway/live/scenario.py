@@ -66,6 +66,10 @@ class LiveOptions(TypedDict, total=False):
     """Whether an actor's requests are reused when it gets the same answers again; by default true."""
     ignore_files: Collection[str | os.PathLike[str]]
     """Files, folders or patterns that may change during the search although they are read, such as a cache."""
+    ignore_memory: Collection[str]
+    """Variables or attributes, such as ``app.templates``, that actors may change although the check reads them."""
+    ignore_threads: Collection[str]
+    """Names or patterns of the test's threads whose work may be lost, such as an exporter of metrics."""
     on_progress: Callable[[Any], None]
     """Called with a ``Progress`` several times a second."""
 
@@ -91,6 +95,8 @@ class Scenario:
     cache: bool
     check_takes_run: bool
     ignore_files: tuple[str, ...]
+    ignore_memory: tuple[str, ...] = ()
+    ignore_threads: tuple[str, ...] = ()
 
     @classmethod
     def of(
@@ -139,6 +145,8 @@ class Scenario:
             options.get("cache", True),
             check is not None and not _accepts(check, 0),
             _parse_paths(options.get("ignore_files", ())),
+            _parse_names(options.get("ignore_memory", ()), "ignore_memory"),
+            _parse_names(options.get("ignore_threads", ()), "ignore_threads"),
         )
 
     def may_strike(self, move: Move, actor: str) -> bool:
@@ -198,6 +206,13 @@ def _parse_paths(paths: Any) -> tuple[str, ...]:
         return tuple(map(os.fsdecode, [paths] if isinstance(paths, (str, os.PathLike)) else paths))
     except TypeError:
         raise UsageError(f"ignore_files must be a list of paths or patterns, not {paths!r}.") from None
+
+
+def _parse_names(names: Any, option: str) -> tuple[str, ...]:
+    names = [names] if isinstance(names, str) else names
+    if not isinstance(names, (list, tuple, set, frozenset)) or not all(isinstance(one, str) for one in names):
+        raise UsageError(f"{option} must be a list of names, as the error message shows them, not {names!r}.")
+    return tuple(names)
 
 
 def _parse_budgets(options: Mapping[str, Any], actors: Collection[str]) -> dict[Move, Budget]:

@@ -75,6 +75,7 @@ static volatile struct page {
   int32_t test_pid;
   int32_t refusal;      /* enum refusal: why `refused` was refused */
   int32_t refused_role; /* the role of the process that was refused */
+  int32_t refused_tid;  /* and its thread */
   int32_t first_pid, pid_count;
   int32_t pids[MAX_PIDS]; /* the real ids of an actor's processes; the virtual ones count up from first_pid */
   char refused[256];    /* the first address or program that was refused */
@@ -97,7 +98,7 @@ void everyway_patch(void);
 
 static int refuse(enum refusal why, const char *what) {
   if (!page->refused[0]) {
-    page->refusal = why, page->refused_role = role;
+    page->refusal = why, page->refused_role = role, page->refused_tid = syscall(SYS_gettid);
     snprintf((char *)page->refused, sizeof page->refused, "%.255s", *what ? what : "a socket");
   }
   return errno = EACCES, -1;

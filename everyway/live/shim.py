@@ -78,6 +78,7 @@ class Page(ctypes.Structure):
         ("test_pid", ctypes.c_int32),
         ("refusal", ctypes.c_int32),
         ("refused_role", ctypes.c_int32),
+        ("refused_tid", ctypes.c_int32),
         ("first_pid", ctypes.c_int32),
         ("pid_count", ctypes.c_int32),
         ("pids", ctypes.c_int32 * 1024),

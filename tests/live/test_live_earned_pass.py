@@ -214,3 +214,24 @@ def test_waking_without_a_request_is_no_step(live):
 
     actors = {"holder": hold, "waiter": lambda: sql("SELECT pg_advisory_xact_lock(1)")}
     assert live.verify(actors, max_steps=20, on=1).outcome is Outcome.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("answer", "message"),
+    [
+        (lambda ok: (ok, "sent twice"), r"returned \(False, 'sent twice'\), which counts as true"),
+        (lambda ok: (True, ok), r"returned \(True, False\), which counts as true"),
+        (lambda ok: map(bool, [ok]), r"returned an iterator \(map\)"),
+        (lambda ok: AssertionError("sent twice"), "Raise it instead"),
+        (lambda ok: ok.__bool__, "returned the function __bool__"),
+    ],
+    ids=["message", "conditions", "map", "exception", "method"],
+)
+def test_an_answer_that_is_true_whatever_happened_is_an_error(live, answer, message):
+    with pytest.raises(UsageError, match=message):
+        live.verify({"a": increment}, lambda run: answer(not run.results), on=1)
+
+
+def test_a_list_of_conditions_gets_a_warning(live):
+    with pytest.warns(NoticeWarning, match=r"returned \[True, False\], which counts as true"):
+        live.verify({"a": increment}, lambda run: [True, not run.results], on=1)

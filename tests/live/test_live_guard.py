@@ -7,6 +7,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
 import urllib.parse
 from contextlib import suppress
 from pathlib import Path
@@ -248,3 +249,19 @@ def test_only_tests_that_use_live_and_their_fixtures_are_stopped(tmp_path, devel
     assert output.count("\n    everyway_live = postgres redis\n") == 6, output
     assert postgres.admin().query("TABLE public.precious") == [["before"], ["after"], ["unrelated teardown"]]
     assert store.admin.call("GET", "precious") == b"data"
+
+
+def test_a_refusal_in_another_thread_names_it(live, listener):
+    tried, done = threading.Event(), threading.Event()
+
+    def reconnect():
+        with suppress(psycopg.OperationalError):
+            use_psycopg(*host_and_port(listener))
+        tried.set()
+        done.wait()
+
+    threading.Thread(target=reconnect, name="pool-1").start()
+    tried.wait()
+    message, _ = live._session.take_refusal()
+    done.set()
+    assert message.startswith("While the test ran, the thread 'pool-1' tried to use")

@@ -18,7 +18,8 @@ from everyway.support.naming import truncate
 from ..errors import DivergedError
 from ..events import CallSite
 from ..text import common_length
-from .process import ActorProcess, ActorReaction, Launcher, Stimulus
+from . import messages
+from .process import CONTROL, ActorProcess, ActorReaction, Launcher, Stimulus
 
 MAX_CACHE_BYTES = 16 << 20
 _NODE_BYTES = 800
@@ -130,16 +131,31 @@ class CachedProcess:
 
 def _difference(first: ActorReaction, second: ActorReaction) -> str:
     """Return the difference in the raw bytes, for one that the steps do not show, as in a header."""
-    before, after = (_words(b"".join(data for _, data in one.sent)) for one in (first, second))
+    endings = [_ending(one) for one in (first, second)]
+    if endings[0] != endings[1]:
+        return "first {} and then {}".format(*endings)
+    before, after = (
+        _words(b"".join(data for number, data in one.sent if number != CONTROL)) for one in (first, second)
+    )
     if first.sent == second.sent:
         return "opened or closed other connections, or set another timer"
     if before == after:
-        return f"sent other binary values in {_excerpt(before)}"
+        return f"sent other binary values in {_excerpt(before)}" if before else "answered with another value"
     start = max(0, common_length(before, after) - 40)
     return f"first sent {_excerpt(before[start:])} and then {_excerpt(after[start:])}"
 
 
+def _ending(reaction: ActorReaction) -> str:
+    for message in messages.decode(dict(reaction.sent).get(CONTROL, b""))[0]:
+        if isinstance(message, messages.Ending):
+            verb = "returned" if message.exit is messages.Exit.RETURNED else "ended with"
+            return f"{verb} {truncate(message.text, 100)}"
+    return "went on"
+
+
 def _words(data: bytes) -> str:
+    """Return the text in some requests, without the framing of PostgreSQL's and Redis's protocols."""
+    data = re.sub(rb"(?s)[A-Zp]\0\0..", b" ", data.replace(b"X\0\0\0\4", b" (disconnect)"))
     return " ".join(re.sub(rb"[*$]\d+\r\n|[^ -~]", b" ", data).decode().split())
 
 

@@ -124,6 +124,15 @@ def _describe_answer(answer: Any) -> Ending:
         raise UsageError(
             "the check returned a generator, so its code never ran. Use assert instead of yield."
         )
+    if isinstance(answer, Iterator) and type(answer).__module__ in ("builtins", "itertools"):
+        raise UsageError(
+            f"the check returned an iterator ({type(answer).__name__}), which is true whatever it would yield. "
+            f"Pass it to all(), or use assert."
+        )
+    if inspect.isroutine(answer):
+        raise UsageError(f"the check returned the function {answer.__name__}, which counts as true. Call it.")
+    if isinstance(answer, BaseException):
+        raise UsageError(f"the check returned {answer!r}, which counts as true. Raise it instead.")
     return describe_result(answer, Exit.RETURNED if answer is None or answer else Exit.REJECTED)
 
 

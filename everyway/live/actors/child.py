@@ -23,7 +23,9 @@ from . import checker, messages, source_lines
 from .endings import describe_error, run_to_end
 from .files import FileObserver
 from .messages import Ending, Exit, Launch
+from .probes import OUTPUT_NAME
 from .shared_memory import SharedMemoryGuard
+from .threads import MissingThread
 
 _EFFECTS = frozenset(
     {"subprocess.Popen", "os.posix_spawn", "os.system", "os.exec", "sqlite3.connect"}
@@ -47,8 +49,7 @@ class Child:
         scenario: the actors, the fakes and the check.
         adopted: the test's open connections, each as descriptor, route and inode.
         foreign: the descriptors of the test's other sockets.
-        guard: watches the variables that the check reads.
-        null: a descriptor of ``/dev/null``.
+        threads: the test's other threads.
     """
 
     _control: socket.socket
@@ -61,10 +62,11 @@ class Child:
         scenario: Scenario,
         adopted: Sequence[tuple[int, int, int]],
         foreign: Sequence[int],
-        guard: SharedMemoryGuard,
-        null: int,
+        threads: Sequence[MissingThread],
     ) -> None:
-        self._scenario, self._adopted, self._guard, self._null = scenario, adopted, guard, null
+        self._scenario, self._adopted, self._threads = scenario, adopted, threads
+        readers = [(CHECK, scenario.check), *((one.name, one.function) for one in threads)]
+        self._guard = SharedMemoryGuard(readers, scenario.ignore_memory)
         self._pools = find_open_pools()
         self._on_send = Callback(self._note_request)
         self._foreign, self._sources, self._has_ended = foreign, -1, False
@@ -82,6 +84,8 @@ class Child:
             self._watch_background_errors()
             for pool in self._pools:
                 restart_pool(pool)
+            for thread in self._threads:
+                thread.watch(partial(self._refuse_handover, thread.name))
             self._end(self._act() if is_actor else checker.serve(self._scenario, receive, self._send))
             receive()
         os._exit(0)
@@ -99,11 +103,14 @@ class Child:
             for descriptor in self._foreign[1:]:
                 os.dup2(self._foreign[0], descriptor, inheritable=False)
         if launch.sources is None:  # only the schedule that is shown may print
-            os.dup2(self._null, 1)
-            os.dup2(self._null, 2)
+            output = (
+                os.memfd_create(OUTPUT_NAME) if self._guard.watches_output else os.open(os.devnull, os.O_RDWR)
+            )
+            os.dup2(output, 1)
+            os.dup2(output, 2)
             for stream in (sys.stdout, sys.stderr):  # pytest's capture has descriptors of its own
                 with suppress(OSError, ValueError, AttributeError):
-                    os.dup2(self._null, stream.fileno())
+                    os.dup2(output, stream.fileno())
         else:
             self._sources = os.open(launch.sources, os.O_WRONLY | os.O_APPEND)
             source_lines.start_tracing()
@@ -157,12 +164,34 @@ class Child:
             self._end(misuse)
 
     def _shared_memory_misuse(self) -> Ending | None:
-        if (memory := self._guard.changed()) is None:
+        if (change := self._guard.find_change()) is None:
             return None
+        if change.reader not in (CHECK, ""):
+            return self._describe_handover(change.reader, f" through '{change.place}'")
+        memory, exemption = "a SQLite database that the test has opened", ""
+        if change.place:
+            variable = change.place.partition(".")[0]
+            memory = f"'{variable}', which the check reads" + f" ({change.place})" * (
+                change.place != variable
+            )
+            exemption = f" If it cannot affect the verdict, pass ignore_memory=['{change.place}']."
         return Ending(
             Exit.MISUSED,
             f"{self._launch.name} changes {memory}. Each actor is a process of its own, so the "
-            f"check cannot see that. Return the value or pass it to live.record(), and read it in check(run).",
+            f"check cannot see that. Return the value or pass it to live.record(), and read it in check(run)."
+            f"{exemption}",
+        )
+
+    def _refuse_handover(self, thread: str) -> None:
+        self._send(self._describe_handover(thread))  # also after the ending, which may have been faster
+
+    def _describe_handover(self, thread: str, place: str = "") -> Ending:
+        return Ending(
+            Exit.MISUSED,
+            f"{self._launch.name if is_actor else 'the check or a fake'} hands work to the thread '{thread}'{place}. "
+            f"That thread was started before verify() and does not exist in an actor's process, so the work would "
+            f"never run. Start the thread inside the actor, or use a ThreadPoolExecutor. If the work cannot affect "
+            f"the verdict, pass ignore_threads=['{thread}'].",
         )
 
     def _end(self, ending: Ending) -> None:

@@ -1,151 +1,170 @@
-"""Detects an actor that changes memory which the check reads.
+"""Detects an actor that changes memory which the check, or another thread of the test, reads.
 
-Each actor is a process of its own, so the check would never see the change, and could pass for that reason alone.
-All that the check reaches is watched, except for clients of the servers, which change with every request.
+Each actor is a process of its own, so the reader would never see the change, and a test could pass for that reason.
+A reader reads what its code names: its variables, the attributes that it mentions, and all of a value that it uses as a
+whole. That memory is compared before each request of an actor, except for what ``safe_memory.py`` knows to be safe.
 """
 
 from __future__ import annotations
 
+import dis
 import functools
-import gc
 import inspect
-import io
 import itertools
-import logging
-import os
-import pickle
-import random
 import sys
-import zlib
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
-from types import BuiltinMethodType, FunctionType, MethodType, ModuleType, SimpleNamespace
-from typing import Any
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextvars import ContextVar
+from enum import Enum, auto
+from types import BuiltinMethodType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
+from typing import Any, NamedTuple
 
-from everyway.inspection.attributes import (
-    ATOMS,
-    UNSET,
-    attributes_of,
-    instance_dict,
-    is_immutable,
-    native_base,
-)
+from everyway.inspection.attributes import UNSET, CachedFunction, attributes_of, is_immutable
 from everyway.inspection.ownership import Owner, namespace_of, owner_of, owner_of_class, owner_of_file
 from everyway.inspection.references import cells_of, defaults_of, names_in, read_cell, references_of
+
+from . import probes
+from .probes import CONTAINERS, Probe, elements_of, recorder_probe
+from .safe_memory import is_client_class, is_computed_on_first_use, is_harmless_class
 
 MAX_OBJECTS = 5000
 MAX_OBJECTS_IN_A_LIBRARY_VALUE = 300
 """A larger one is taken for an application or a client."""
-_CONTAINERS = (dict, list, tuple, set, frozenset, deque)
-_HARMLESS = (logging.Logger, logging.LoggerAdapter, random.Random, type(os.environ))
-_DRIVERS = frozenset(
-    {"psycopg", "psycopg2", "asyncpg", "pg8000", "redis", "valkey", "sqlalchemy", "django", "peewee"}
-)
-_NETWORKING = frozenset({"socket", "ssl", "asyncio", "http", "urllib3", "httpcore"})
 _READS_CALLS = ("assert_", "call", "await", "mock_calls", "method_calls")
 _IMPLICIT_METHODS = ("__call__", "__len__", "__iter__", "__getitem__", "__contains__", "__bool__")
+_NO_USE = ("LOAD_CONST", "LOAD_CLOSURE")
+_PYTEST_FORMATTERS = ("_saferepr", "_should_repr_global_name")
 
-_Names = set[tuple[str, bool]]
-"""Names that code mentions, each with whether that code is watched strictly."""
-Probe = Callable[[], Iterable[Any]]
-"""Reads some memory. It has changed if the values are other objects, and not equal numbers or strings."""
+
+class _Use(Enum):
+    """How a name is used."""
+
+    LOOSE = auto()
+    """Code mentions it that is not watched strictly."""
+    STRICT = auto()
+    OWN = auto()
+    """Code in the reader's own file mentions it."""
+    WHOLE = auto()
+    """Its value is compared, printed or passed on."""
+
+
+_Names = set[tuple[str, _Use]]
+
+
+class Change(NamedTuple):
+    """Memory that has changed."""
+
+    reader: str
+    place: str
+    """A variable and attributes, such as ``app.state.sent``; empty for a SQLite connection."""
 
 
 class SharedMemoryGuard:
-    """Remembers the memory that a check reaches."""
+    """Remembers the memory that some functions read.
 
-    def __init__(self, check: Callable[..., Any] | None) -> None:
-        names: _Names = set()
-        while (
-            walk := _Walk(check, names)
-        ).names != names:  # an object may be met before the code that reads it
-            names = walk.names
-        probes = [*walk.probes, *_database_probes()]
-        self._watched = [(label, probe, list(probe())) for label, probe in probes]
+    Args:
+        readers: the functions, each under a description.
+        ignored: the places that are not watched, with all that they hold.
+    """
+
+    def __init__(
+        self, readers: Iterable[tuple[str, Callable[..., Any] | None]], ignored: Collection[str]
+    ) -> None:
+        found = [("", "", probe) for probe in probes.database_probes()]
+        for reader, function in readers:
+            names: _Names = set()
+            # An object may be met before the code that reads it.
+            while (walk := _Walk(function, names, ignored)).names != names:
+                names = walk.names
+            found += [(reader, place, probe) for place, probe in walk.probes]
+        self._watched = [(reader, place, probe, probe()) for reader, place, probe in found]
 
     @property
     def is_needed(self) -> bool:
         """Whether anything is watched."""
         return bool(self._watched)
 
-    def changed(self) -> str | None:
-        """Return what has changed, in words."""
-        return next((label for label, probe, old in self._watched if not _is_same(old, list(probe()))), None)
+    @property
+    def watches_output(self) -> bool:
+        """Whether something reads what is printed."""
+        return any(probe is probes.read_output for _, _, probe, _ in self._watched)
 
-
-def _is_same(before: list[Any], after: list[Any]) -> bool:
-    return len(before) == len(after) and all(
-        old is new or (type(old) in ATOMS and type(new) in ATOMS and old == new)
-        for old, new in zip(before, after, strict=True)
-    )
-
-
-def _database_probes() -> Iterator[tuple[str, Probe]]:
-    """Yield a probe for each SQLite connection. An ORM hides them too well to tell whether the check uses one."""
-    if (sqlite := sys.modules.get("sqlite3")) is None:
-        return
-
-    def count_changes(connection: Any) -> Iterator[int]:
-        with suppress(sqlite.ProgrammingError):  # closed
-            yield connection.total_changes
-
-    for one in gc.get_objects():
-        if issubclass(type(one), sqlite.Connection) and list(count_changes(one)):
-            yield "a SQLite database that the test has opened", functools.partial(count_changes, one)
+    def find_change(self) -> Change | None:
+        """Return the first difference from the memory at the start."""
+        for reader, place, probe, before in self._watched:
+            if (attribute := probes.find_change(before, probe())) is not None:
+                return Change(reader, place + attribute)
+        return None
 
 
 class _Walk:
-    """Collects the probes for a check. Of the user's objects, only the attributes in ``names`` are read.
+    """Collects the probes for a reader. Of the user's objects, only the attributes in ``names`` are read.
 
     Application code that uses a library may have caches and counters of its own. What it reaches is not watched
     strictly, which means that only mocks count.
     """
 
-    def __init__(self, check: Callable[..., Any] | None, names: _Names) -> None:
-        self.names = set(names)
+    def __init__(self, check: Callable[..., Any] | None, names: _Names, ignored: Collection[str]) -> None:
+        self.names, self._ignored = set(names), ignored
         self.probes: list[tuple[str, Probe]] = []
         self._file = ""
         self._seen: dict[tuple[int, bool], Any] = {}
-        self._pending: deque[tuple[str, Any, bool]] = deque([("its own object", check, True)])
+        self._pending: deque[tuple[str, Any, bool]] = deque([("self", check, True)])
         while self._pending and len(self._seen) < MAX_OBJECTS:
             name, value, is_strict = self._pending.popleft()
             if (id(value), is_strict) not in self._seen:
                 self._seen[id(value), is_strict] = value
                 self._visit(name, value, is_strict=is_strict)
+        own = {name for name, use in self.names if use is _Use.STRICT}
+        if own & {"environ", "getenv"} and not self._is_ignored("os.environ"):
+            variables = {one for one in own if not self._is_ignored(f"os.environ.{one}")}
+            self._watch("os.environ", probes.environment_probe(variables))
+
+    def _is_ignored(self, name: str) -> bool:
+        return any(f"{name}.".startswith(f"{one}.") for one in self._ignored)
 
     def _watch(self, name: str, probe: Probe) -> None:
-        self.probes.append(
-            (f"'{name}', which the check reads" if name.isidentifier() else "what the check reads", probe)
-        )
+        if not self._is_ignored(name):
+            self.probes.append((name, probe))
 
     def _follow(self, name: str, values: Iterable[Any], *, is_strict: bool) -> None:
-        for value in itertools.islice(values, MAX_OBJECTS):
-            if issubclass(type(value), type) or not (
-                issubclass(type(value), _HARMLESS) or is_immutable(value)
-            ):
+        for value in () if self._is_ignored(name) else itertools.islice(values, MAX_OBJECTS):
+            if issubclass(type(value), type) or not (is_harmless_class(type(value)) or is_immutable(value)):
                 self._pending.append((name, value, is_strict))
 
     def _visit(self, name: str, value: Any, *, is_strict: bool) -> None:
         kind = type(value)
-        if recorder := _recorder_probe(value):
+        if recorder := recorder_probe(value):
             if is_strict or any(one.startswith(_READS_CALLS) for one, _ in self.names):
                 self._watch(name, recorder)
+        elif cache := probes.django_cache_probe(value):
+            if is_strict:
+                self._watch(name, cache)
         elif kind is FunctionType:
-            self._visit_function(value, is_strict=is_strict)
+            self._visit_function(name, value, is_strict=is_strict)
+        elif kind is CachedFunction:
+            if is_strict and ("cache_info", _Use.STRICT) in self.names:
+                self._watch(name, lambda: list(value.cache_info()))
+            self._follow(name, [value.__wrapped__], is_strict=is_strict)
+        elif kind is ContextVar:
+            if is_strict:
+                self._watch(name, lambda: [value.get(None)])
+            self._follow(name, [value.get(None)], is_strict=is_strict)
         elif kind in (MethodType, BuiltinMethodType):
             self._follow(name, [getattr(value, "__func__", None)], is_strict=is_strict)
             if not issubclass(type(value.__self__), ModuleType):
-                self.names.add((value.__name__, is_strict))
+                self.names.add((value.__name__, _strictness(is_strict)))
                 self._follow("self", [value.__self__], is_strict=is_strict)
         elif kind is functools.partial:
             self._follow(name, [value.func, *value.args, *value.keywords.values()], is_strict=is_strict)
+        elif kind is functools.cached_property:
+            self._follow(name, [value.func], is_strict=is_strict)
         elif kind in (property, staticmethod, classmethod):
             self._follow(name, [value.fget if kind is property else value.__func__], is_strict=is_strict)
-        elif issubclass(kind, _CONTAINERS):
+        elif issubclass(kind, CONTAINERS):
             if is_strict:
-                self._watch(name, functools.partial(_elements, value))
-            self._follow(name, _elements(value), is_strict=is_strict)
+                self._watch(name, functools.partial(elements_of, value))
+            self._follow(name, elements_of(value), is_strict=is_strict)
         elif issubclass(kind, ModuleType):
             self._visit_attributes(
                 name, value, is_strict=is_strict and owner_of(vars(value)) is not Owner.RUNTIME
@@ -157,9 +176,9 @@ class _Walk:
         else:
             self._visit_instance(name, value, is_strict=is_strict)
 
-    def _visit_function(self, function: FunctionType, *, is_strict: bool) -> None:
+    def _visit_function(self, place: str, function: FunctionType, *, is_strict: bool) -> None:
         if owner_of(function.__globals__) is not Owner.USER:
-            self._follow("", [vars(function).get("__wrapped__")], is_strict=is_strict)
+            self._follow(place, [vars(function).get("__wrapped__")], is_strict=is_strict)
             return
         is_check = not self._file
         self._file = self._file or inspect.unwrap(function).__code__.co_filename
@@ -173,7 +192,12 @@ class _Walk:
             is_strict &= not any(
                 owner is Owner.LIBRARY or _may_connect(read()) for _, read, owner in variables
             )
-        self.names.update((name, is_strict) for name in names_in(function.__code__, strings=True))
+        mentioned = names_in(function.__code__, strings=True)
+        self.names.update((name, _strictness(is_strict)) for name in mentioned)
+        if is_strict:
+            self.names.update((name, _Use.WHOLE) for name in _used_as_a_whole(function.__code__))
+        if is_strict and function.__code__.co_filename == self._file:
+            self.names.update((name, _Use.OWN) for name in mentioned)
         for name, read, owner in variables:
             value = read()
             # A helper may fill a private or unset variable on its first call, as a cache.
@@ -190,38 +214,54 @@ class _Walk:
         self._follow(name, [kind], is_strict=is_strict)
         if owner_of_class(kind) is Owner.USER or kind is SimpleNamespace:
             is_local = kind is SimpleNamespace or namespace_of(kind).get("__file__") == self._file
-            if not any(map(_is_client_class, kind.__mro__)) and (is_local or not _may_connect(value)):
-                if is_local and is_strict and name != "self":  # the check may compare or print it as a whole
-                    self.names.update((one, True) for one, _ in attributes_of(value) if one[:1] != "_")
+            if not any(map(is_client_class, kind.__mro__)) and (is_local or not _may_connect(value)):
+                is_whole = name != "self" and (name.rpartition(".")[2], _Use.WHOLE) in self.names
+                if is_local and is_strict and is_whole:
+                    public = [one for one, _ in attributes_of(value) if one[:1] != "_"]
+                    self.names.update(itertools.product(public, (_Use.STRICT, _Use.WHOLE)))
                 self._visit_attributes(name, value, is_strict=is_strict)
                 return
         elif is_strict and (parts := _parts_in_memory(value)) is not None:
             for part in parts:
-                self._watch(name, _part_probe(part))
+                self._watch(name, probes.part_probe(part))
             return
+        if not any(map(is_client_class, kind.__mro__)):  # it only holds a client, or is large
+            self._visit_attributes(name, value, is_strict=is_strict, use=_Use.OWN)
         # Of a client not the numbers and strings: the check may reload those, as Django's refresh_from_db() does.
         for attribute, held in attributes_of(value):
             is_list = attribute[:1] != "_" and issubclass(type(held), (list, set, deque))
             self._follow_attribute(name, attribute, held, is_strict=is_strict and is_list)
 
-    def _follow_attribute(self, name: str, attribute: str, value: Any, *, is_strict: bool) -> None:
-        is_named = (attribute, True) in self.names or attribute in _IMPLICIT_METHODS
-        if is_named or (attribute, False) in self.names:
-            self._follow(name, [value], is_strict=is_strict and is_named)
+    def _follow_attribute(
+        self, name: str, attribute: str, value: Any, *, is_strict: bool, use: _Use = _Use.STRICT
+    ) -> None:
+        is_named = (attribute, use) in self.names or attribute in _IMPLICIT_METHODS
+        if is_named or (attribute, _Use.LOOSE) in self.names:
+            self._follow(f"{name}.{attribute}", [value], is_strict=is_strict and is_named)
 
-    def _visit_attributes(self, name: str, owner: Any, *, is_strict: bool) -> None:
-        def read() -> dict[str, Any]:
-            return dict(vars(owner) if issubclass(type(owner), type) else attributes_of(owner))
+    def _visit_attributes(self, name: str, owner: Any, *, is_strict: bool, use: _Use = _Use.STRICT) -> None:
+        def probe() -> dict[str, Any]:
+            return {
+                attribute: value
+                for attribute, value in _visible_attributes(owner).items()
+                if attribute in watched and (attribute in present or not is_first_use(attribute, value))
+            }
 
-        def probe() -> list[Any]:  # an attribute may be set to a client on first use
-            values = (value for attribute, value in read().items() if attribute in watched)
-            return [value for value in values if value is not None and not _is_client_class(type(value))]
+        def is_first_use(attribute: str, value: Any) -> bool:
+            if is_computed_on_first_use(type(owner), attribute):  # a container may since have been filled
+                return not issubclass(type(value), (list, set, deque, dict)) and not recorder_probe(value)
+            return (
+                value is None or (attribute[:1] == "_" and attribute in start) or is_client_class(type(value))
+            )
 
-        watched = {attribute for attribute, is_named in self.names if is_named and attribute[:2] != "__"}
-        for attribute, value in read().items():
-            self._follow_attribute(name, attribute, value, is_strict=is_strict)
-            if attribute[:1] == "_" and value is None:  # a cache
-                watched.discard(attribute)
+        start = _visible_attributes(owner)
+        present = {
+            one for one, value in start.items() if value is not None and not is_client_class(type(value))
+        }
+        watched = {one for one, how in self.names if how is use and one[:2] != "__"}
+        watched -= {one for one in watched if self._is_ignored(f"{name}.{one}")}
+        for attribute, value in start.items():
+            self._follow_attribute(name, attribute, value, is_strict=is_strict, use=use)
         if is_strict:
             self._watch(name, probe)
 
@@ -230,51 +270,39 @@ def _is_loaded_user_module(name: str, file: str) -> bool:
     return name in sys.modules and owner_of_file(file, name) is Owner.USER
 
 
-def _elements(container: Any) -> list[Any]:
-    if issubclass(type(container), dict):
-        return [one for item in list(dict.items(container)) for one in item]
-    return list(next(base for base in _CONTAINERS if issubclass(type(container), base)).__iter__(container))
+def _strictness(is_strict: bool) -> _Use:
+    return _Use.STRICT if is_strict else _Use.LOOSE
 
 
-def _recorder_probe(value: Any) -> Probe | None:
-    """Return a probe for a mock, or for a fixture of pytest that captures output."""
-    kind = type(value)
-    if kind is FunctionType:  # autospec=True
-        return _recorder_probe(vars(value)["mock"]) if "mock" in vars(value) else None
-    if any(
-        base.__module__ == "unittest.mock" and base.__name__ == "NonCallableMock" for base in kind.__mro__
-    ):
-        return lambda: [len(value.mock_calls)]
-    if kind.__name__ == "LogCaptureFixture":
-        return lambda: [len(value.records)]
-    if kind.__name__ == "CaptureFixture":  # capsys
-        return _part_probe(getattr(sys.stdout, "buffer", sys.stdout))
-    return None
+def _used_as_a_whole(code: CodeType) -> Iterator[str]:
+    """Yield the variables and attributes that code loads for another purpose than to get an attribute of theirs."""
+    temporaries: dict[
+        str, str
+    ] = {}  # pytest stores each part of an assertion, and formats it after a failure
+    steps = [one for one in dis.get_instructions(code) if one.opname not in ("EXTENDED_ARG", "PUSH_NULL")]
+    for previous, step, following in zip(steps, steps[1:], steps[2:], strict=False):
+        name = step.argval[-1] if "FAST_LOAD_FAST" in step.opname else step.argval
+        if "LOAD" not in step.opname or not isinstance(name, str) or previous.argval in _PYTEST_FORMATTERS:
+            continue
+        name = temporaries.get(name, name)
+        if following.opname == "STORE_FAST" and following.argval.startswith("@"):
+            temporaries[following.argval] = name
+        elif following.opname not in ("LOAD_ATTR", "LOAD_METHOD") and step.opname not in _NO_USE:
+            yield name
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _used_as_a_whole(constant)
 
 
-def _part_probe(part: Any) -> Probe:
-    """Return a probe for one object inside a library's value, without the attributes that are set on first use."""
-    if issubclass(type(part), _CONTAINERS):
-        return functools.partial(_elements, part)
-    names = {name for name, value in attributes_of(part) if value is not None}
-    return lambda: [*(value for name, value in attributes_of(part) if name in names), _native_state(part)]
-
-
-def _native_state(value: Any) -> Any:
-    """Return what a type that is implemented in C holds, as far as it tells."""
-    base = native_base(type(value))
-    with suppress(Exception):
-        if issubclass(base, (io.StringIO, io.BytesIO)):
-            return value.getvalue()
-        if issubclass(base, io.IOBase):
-            return os.fstat(value.fileno()).st_size
-        if base.__name__ == "SimpleQueue":
-            return value.qsize()
-        with suppress(TypeError):  # shared memory, an array
-            return zlib.crc32(memoryview(value))
-        if base is type(value) and instance_dict(value) is None:
-            return pickle.dumps(value)
-    return None
+def _visible_attributes(owner: Any) -> dict[str, Any]:
+    """Return the attributes of an object, with those that its ``__getattr__`` may take from a dict."""
+    if issubclass(type(owner), type):
+        return dict(vars(owner))
+    found = dict(attributes_of(owner))
+    if hasattr(type(owner), "__getattr__"):
+        for table in [one for one in found.values() if type(one) is dict]:
+            found = {name: one for name, one in table.items() if isinstance(name, str)} | found
+    return found
 
 
 def _parts_in_memory(value: Any) -> list[Any] | None:
@@ -283,16 +311,16 @@ def _parts_in_memory(value: Any) -> list[Any] | None:
     pending = [value]
     while pending:
         kind = type(one := pending.pop())
-        if id(one) in parts or issubclass(kind, _HARMLESS) or is_immutable(one):
+        if id(one) in parts or is_harmless_class(kind) or is_immutable(one):
             continue
         if kind is FunctionType and owner_of(one.__globals__) is Owner.USER:
             return None
-        if _is_client_class(kind) or len(parts) > MAX_OBJECTS_IN_A_LIBRARY_VALUE:
+        if is_client_class(kind) or len(parts) > MAX_OBJECTS_IN_A_LIBRARY_VALUE:
             return None
         if kind not in (FunctionType, MethodType, BuiltinMethodType, ModuleType):
             parts[id(one)] = one
             pending += (
-                _elements(one) if issubclass(kind, _CONTAINERS) else [held for _, held in attributes_of(one)]
+                elements_of(one) if issubclass(kind, CONTAINERS) else [held for _, held in attributes_of(one)]
             )
     return list(parts.values())
 
@@ -302,30 +330,6 @@ def _may_connect(value: Any) -> bool:
     kind = type(value)
     if kind is FunctionType or issubclass(kind, type):
         return owner_of(namespace_of(value)) is Owner.LIBRARY or (
-            kind is not FunctionType and any(map(_is_client_class, value.__mro__))
+            kind is not FunctionType and any(map(is_client_class, value.__mro__))
         )
-    return not _recorder_probe(value) and _parts_in_memory(value) is None
-
-
-def _is_client_class(kind: type) -> bool:
-    owner = owner_of_class(kind)
-    package = str(kind.__module__).partition(".")[0]
-    return package in _DRIVERS | _NETWORKING or (owner is Owner.LIBRARY and _imports_driver(package))
-
-
-@functools.cache
-def _imports_driver(package: str) -> bool:
-    for name, module in list(sys.modules.items()):
-        if name.partition(".")[0] == package:
-            for value in list((instance_dict(module) or {}).values()):
-                kind = type(value)
-                origin = (
-                    value.__module__
-                    if issubclass(kind, type)
-                    else value.__name__
-                    if kind is ModuleType
-                    else ""
-                )
-                if str(origin).partition(".")[0] in _DRIVERS:
-                    return True
-    return False
+    return not recorder_probe(value) and _parts_in_memory(value) is None

@@ -19,7 +19,7 @@ from ..shim import load_shim
 from .child import Child
 from .event_loops import find_background_loops
 from .identifiers import replace_libuuid
-from .shared_memory import SharedMemoryGuard
+from .threads import MissingThread, find_missing_threads, reset_executors
 
 
 class Zygote:
@@ -35,13 +35,14 @@ class Zygote:
             listener.listen(128)
             sys.stdout.flush()
             sys.stderr.flush()
-            loops = find_background_loops()
+            loops, threads = find_background_loops(), find_missing_threads(scenario.ignore_threads)
             self._pid = os.fork()
             if not self._pid:
                 try:
                     for loop in loops:
                         loop.resume_on_demand()
-                    _serve(listener, scenario, inherited, acceptors)
+                    reset_executors()
+                    _serve(listener, scenario, inherited, threads, acceptors)
                 except BaseException:
                     traceback.print_exc()
                 finally:
@@ -55,7 +56,11 @@ class Zygote:
 
 
 def _serve(
-    listener: socket.socket, scenario: Scenario, inherited: Mapping[int, Inherited], acceptors: int
+    listener: socket.socket,
+    scenario: Scenario,
+    inherited: Mapping[int, Inherited],
+    threads: list[MissingThread],
+    acceptors: int,
 ) -> None:
     os.setsid()  # Ctrl-C is for the scheduler
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -73,7 +78,7 @@ def _serve(
         elif descriptor > 2 and descriptor != listener.fileno():
             os.dup2(null, descriptor)  # it would bypass the proxy
             foreign.append(descriptor)
-    child = Child(scenario, adopted, foreign, SharedMemoryGuard(scenario.check), null)
+    child = Child(scenario, adopted, foreign, threads)
     shim = load_shim()
     shim.everyway_patch()
     shim.everyway_forbid_direct_connections()

@@ -9,6 +9,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -122,7 +123,11 @@ class Session:
     def take_refusal(self) -> tuple[str, bool]:
         """Return and forget the message about a refusal by the guard, and whether it concerned a subprocess."""
         is_helper = self.page.refused_role == Role.HELPER
-        message = explain_refusal(self.page, "A program that the test started" if is_helper else "The test")
+        who = "A program that the test started" if is_helper else "The test"
+        for thread in threading.enumerate():
+            if thread.native_id == self.page.refused_tid and thread is not threading.current_thread():
+                who = f"While the test ran, the thread '{thread.name}'"
+        message = explain_refusal(self.page, who)
         self.page.refused = b""
         return message, is_helper
 
