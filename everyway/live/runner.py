@@ -60,6 +60,7 @@ class Runner:
             self._files = FileLedger(actors, self.scenario.ignore_files, session.folder)
             zygote = Zygote(actors / "zygote", self.scenario, self._inherited, self.workers)
             stack.callback(zygote.stop)
+            self._threads, session.page.sender_tid = zygote.missing_threads, 0
             uptime = (int(time.monotonic()) // UPTIME_SECONDS + 2) * UPTIME_SECONDS
             addresses = [route.address for route in session.page.routes[: session.page.route_count]]
             self._launcher = Launcher(zygote.address, actors, addresses, start.now - uptime * SECOND)
@@ -109,10 +110,22 @@ class Runner:
         while (result := self._execute(copy(policy), fork, give_up, is_recording, merges_steps)) is None:
             self.stores.switch_to_postgres_copy()
         self._files.verify()
+        self._refuse_requests_of_threads()
         result.may_have_read_ids = self.stores.may_have_read_ids
         result.work = len(result.steps) + STEPS_PER_FORK * (self._cache.forks - forks)
         result.has_effects, result.used_cache = self._cache.saw_effects, self._cache.was_used
         return result
+
+    def _refuse_requests_of_threads(self) -> None:
+        """Refuse a thread of the test that uses the servers during the search, since nothing schedules it."""
+        for thread in self._threads:
+            if thread.tid == self._session.page.sender_tid:
+                raise UnsupportedError(
+                    f"the thread '{thread.name}', which was started before verify(), uses PostgreSQL or Redis "
+                    f"during the search, at moments that cannot be controlled. Run its work as an actor, listed in "
+                    f"forever= if it is a loop. If it cannot affect the verdict, pass "
+                    f"ignore_threads=['{thread.name}']."
+                )
 
     def _execute(
         self,

@@ -76,6 +76,7 @@ static volatile struct page {
   int32_t refusal;      /* enum refusal: why `refused` was refused */
   int32_t refused_role; /* the role of the process that was refused */
   int32_t refused_tid;  /* and its thread */
+  int32_t sender_tid;   /* the latest of the test's other threads that sent something to a server */
   int32_t first_pid, pid_count;
   int32_t pids[MAX_PIDS]; /* the real ids of an actor's processes; the virtual ones count up from first_pid */
   char refused[256];    /* the first address or program that was refused */
@@ -571,6 +572,7 @@ static ssize_t hook_writev(int fd, const struct iovec *parts, int count) {
 /* In the test, appends what was sent to the log that connection_log.py reads. In an actor, reports the call. */
 static ssize_t note_sent(int fd, const struct iovec *parts, size_t count, ssize_t sent) {
   if (sent <= 0 || !is_routed(fd)) return sent;
+  if (role == TEST && syscall(SYS_gettid) != real_pid()) page->sender_tid = syscall(SYS_gettid);
   ssize_t left = sent;
   for (size_t i = 0; role == TEST && i < count && left; i++) {
     int64_t size = (ssize_t)parts[i].iov_len < left ? (ssize_t)parts[i].iov_len : left;

@@ -79,6 +79,7 @@ class Page(ctypes.Structure):
         ("refusal", ctypes.c_int32),
         ("refused_role", ctypes.c_int32),
         ("refused_tid", ctypes.c_int32),
+        ("sender_tid", ctypes.c_int32),
         ("first_pid", ctypes.c_int32),
         ("pid_count", ctypes.c_int32),
         ("pids", ctypes.c_int32 * 1024),

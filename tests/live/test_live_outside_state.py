@@ -131,6 +131,17 @@ def read():
     CACHE["reads"] = CACHE.get("reads", 0) + 1
     return redis.Redis.from_url(os.environ["REDIS_URL"]).get("n")
 
+def summarize():
+    return len(SENT) if redis.Redis.from_url(os.environ["REDIS_URL"]).get("n") else 0
+
+class Shop:
+    def __init__(self):
+        self.store, self.sent = redis.Redis.from_url(os.environ["REDIS_URL"]), 0
+    def send(self):
+        self.sent += 1
+    def summarize(self):
+        return self.sent if redis.Redis(connection_pool=self.store.connection_pool).get("n") else 0
+
 def count_mails():
     return read() and mailer.call_count
 """
@@ -155,6 +166,8 @@ def application(tmp_path, monkeypatch):
         "helper",
         "object",
         "hidden mock",
+        "application",
+        "service",
         "sqlite",
         "shared",
     ],
@@ -162,6 +175,7 @@ def application(tmp_path, monkeypatch):
 def test_memory_that_the_check_reads_beside_a_server_is_refused(live, caplog, capsys, application, kind):
     send, buffer, numbers = mock.create_autospec(append), io.StringIO(), itertools.count()
     counter, application.mailer, count_sent = application.Counter(), mock.Mock(), application.count_sent
+    shop = application.Shop()
     db, shared = sqlite3.connect(":memory:"), multiprocessing.Value("i")
     db.execute("CREATE TABLE mail (x)")
     effect, check = {
@@ -173,6 +187,8 @@ def test_memory_that_the_check_reads_beside_a_server_is_refused(live, caplog, ca
         "helper": (lambda: application.SENT.append(1), lambda: count() and count_sent() <= 1),
         "object": (counter.add, lambda: count() and counter.total() <= 1),
         "hidden mock": (application.mailer, lambda: application.count_mails() <= 1),
+        "application": (lambda: application.SENT.append(1), lambda: application.summarize() <= 1),
+        "service": (shop.send, lambda: shop.summarize() <= 1),
         "shared": (lambda: setattr(shared, "value", 1), lambda: count() and shared.value <= 1),
         "sqlite": (lambda: db.execute("INSERT INTO mail VALUES (1)"), count),
     }[kind]

@@ -108,3 +108,25 @@ def test_a_thread_that_only_writes_logs_is_accepted(live):
     finally:
         listener.stop()
     assert report.outcome is Outcome.HOLDS
+
+
+def test_a_thread_of_the_test_that_uses_a_server_during_the_search_is_refused(live):
+    messages = connect_redis().pubsub(ignore_subscribe_messages=True)
+    messages.subscribe("jobs")
+
+    def listen():
+        for message in messages.listen():
+            if message["data"] == b"stop":
+                return
+            send()
+
+    def publish(job):
+        connect_redis().publish("jobs", "mail")
+
+    with (
+        running(listen, lambda: connect_redis().publish("jobs", "stop")),
+        pytest.raises(
+            UsageError, match=r"the thread 'mailer', .* uses PostgreSQL or Redis during the search"
+        ),
+    ):
+        live.verify(send_once(publish), lambda: mails() >= 0, on=1)

@@ -33,6 +33,10 @@ MAX_OBJECTS_IN_A_LIBRARY_VALUE = 300
 _READS_CALLS = ("assert_", "call", "await", "mock_calls", "method_calls")
 _IMPLICIT_METHODS = ("__call__", "__len__", "__iter__", "__getitem__", "__contains__", "__bool__")
 _NO_USE = ("LOAD_CONST", "LOAD_CLOSURE")
+_STORES = ("STORE_ATTR", "STORE_SUBSCR", "STORE_GLOBAL", "DELETE_SUBSCR")
+_MUTATORS = frozenset(
+    {"add", "append", "appendleft", "extend", "insert", "setdefault", "update", "pop", "popleft"}
+)
 _PYTEST_FORMATTERS = ("_saferepr", "_should_repr_global_name")
 
 
@@ -41,6 +45,8 @@ class _Use(Enum):
 
     LOOSE = auto()
     """Code mentions it that is not watched strictly."""
+    READ = auto()
+    """The same, but that code writes nothing, so it keeps no cache or counter there."""
     STRICT = auto()
     OWN = auto()
     """Code in the reader's own file mentions it."""
@@ -101,7 +107,7 @@ class _Walk:
     """Collects the probes for a reader. Of the user's objects, only the attributes in ``names`` are read.
 
     Application code that uses a library may have caches and counters of its own. What it reaches is not watched
-    strictly, which means that only mocks count.
+    strictly: only mocks count, and plain data that no such function writes, which therefore is no cache.
     """
 
     def __init__(self, check: Callable[..., Any] | None, names: _Names, ignored: Collection[str]) -> None:
@@ -188,12 +194,14 @@ class _Walk:
         ]
         for name, cell in cells_of(function).items():
             variables.append((name, functools.partial(read_cell, cell), Owner.USER))
+        was_strict = is_strict
         if function.__code__.co_filename != self._file and not is_check:
             is_strict &= not any(
                 owner is Owner.LIBRARY or _may_connect(read()) for _, read, owner in variables
             )
         mentioned = names_in(function.__code__, strings=True)
-        self.names.update((name, _strictness(is_strict)) for name in mentioned)
+        only_reads = was_strict and not is_strict and not _may_write(function.__code__)
+        self.names.update((name, _Use.READ if only_reads else _strictness(is_strict)) for name in mentioned)
         if is_strict:
             self.names.update((name, _Use.WHOLE) for name in _used_as_a_whole(function.__code__))
         if is_strict and function.__code__.co_filename == self._file:
@@ -203,15 +211,31 @@ class _Walk:
             # A helper may fill a private or unset variable on its first call, as a cache.
             is_cache = not is_check and (value is None or value is UNSET or name.startswith("_"))
             is_watched = is_strict and owner is not Owner.RUNTIME and not name.startswith("@")
+            if only_reads and owner is Owner.USER and self._is_read_only(name, value):
+                self._watch_data(name, read)
             if is_watched and not is_cache:
                 self._watch(name, lambda read=read: [read()])  # type: ignore[misc]
             self._follow(name, [value], is_strict=is_watched and not (is_cache and type(value) is dict))
         for name, value in defaults_of(function).items():
             self._follow(name, [value], is_strict=is_strict)
 
+    def _is_read_only(self, name: str, value: Any) -> bool:
+        """Return whether a public variable or attribute holds plain data that application code only reads."""
+        is_data = type(value) in (int, float, bool, *CONTAINERS) and not name.startswith("_")
+        return is_data and (name, _Use.READ) in self.names and (name, _Use.LOOSE) not in self.names
+
+    def _watch_data(self, name: str, read: Callable[[], Any]) -> None:
+        self._watch(name, lambda: elements_of(value) if type(value := read()) in CONTAINERS else [value])
+
     def _visit_instance(self, name: str, value: Any, *, is_strict: bool) -> None:
         kind = type(value)
         self._follow(name, [kind], is_strict=is_strict)
+        if is_strict and owner_of_class(kind) is Owner.USER and not any(map(is_client_class, kind.__mro__)):
+            for attribute, held in attributes_of(value):
+                if self._is_read_only(attribute, held):
+                    self._watch_data(
+                        f"{name}.{attribute}", functools.partial(_read_attribute, value, attribute)
+                    )
         if owner_of_class(kind) is Owner.USER or kind is SimpleNamespace:
             is_local = kind is SimpleNamespace or namespace_of(kind).get("__file__") == self._file
             if not any(map(is_client_class, kind.__mro__)) and (is_local or not _may_connect(value)):
@@ -236,7 +260,7 @@ class _Walk:
         self, name: str, attribute: str, value: Any, *, is_strict: bool, use: _Use = _Use.STRICT
     ) -> None:
         is_named = (attribute, use) in self.names or attribute in _IMPLICIT_METHODS
-        if is_named or (attribute, _Use.LOOSE) in self.names:
+        if is_named or not self.names.isdisjoint([(attribute, _Use.LOOSE), (attribute, _Use.READ)]):
             self._follow(f"{name}.{attribute}", [value], is_strict=is_strict and is_named)
 
     def _visit_attributes(self, name: str, owner: Any, *, is_strict: bool, use: _Use = _Use.STRICT) -> None:
@@ -272,6 +296,17 @@ def _is_loaded_user_module(name: str, file: str) -> bool:
 
 def _strictness(is_strict: bool) -> _Use:
     return _Use.STRICT if is_strict else _Use.LOOSE
+
+
+def _may_write(code: CodeType) -> bool:
+    return not _MUTATORS.isdisjoint(code.co_names) or any(
+        one.opname in _STORES or (isinstance(one.argval, CodeType) and _may_write(one.argval))
+        for one in dis.get_instructions(code)
+    )
+
+
+def _read_attribute(owner: Any, attribute: str) -> Any:
+    return dict(attributes_of(owner)).get(attribute, UNSET)
 
 
 def _used_as_a_whole(code: CodeType) -> Iterator[str]:

@@ -35,6 +35,7 @@ class MissingThread:
     """A thread that is not replaced in a fork."""
 
     name: str
+    tid: int | None
     signals: list[Any]
     """The conditions and simple queues that it may wait for. Queues, events and semaphores consist of conditions."""
     function: Callable[[], Any] | None
@@ -65,14 +66,18 @@ def find_missing_threads(ignored: Collection[str]) -> list[MissingThread]:
         frames = [frame for frame, _ in traceback.walk_stack(innermost)]
         if not any(map(_needs_no_watching, frames)):
             signals = {id(one): one for frame in frames for one in _signals_in(frame)}
-            found.append(MissingThread(name, list(signals.values()), _user_function(threads.get(ident))))
+            thread = threads.get(ident)
+            tid = getattr(thread, "native_id", None)
+            found.append(MissingThread(name, tid, list(signals.values()), _user_function(thread)))
     return found
 
 
 def _needs_no_watching(frame: FrameType) -> bool:
-    """Return whether a frame shows that its thread is a loop that will be resumed, or only writes logs."""
+    """Return whether a frame shows that its thread will be replaced in a fork, or only writes logs."""
     if frame.f_code is asyncio.BaseEventLoop.run_forever.__code__:
         return True
+    if str(frame.f_globals.get("__name__")).startswith("psycopg_pool."):
+        return frame.f_code.co_name in ("worker", "run")
     is_target = frame.f_back is not None and frame.f_back.f_code is threading.Thread.run.__code__
     return is_target and is_harmless_module(str(frame.f_globals.get("__name__")))
 

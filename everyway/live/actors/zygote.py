@@ -28,21 +28,21 @@ class Zygote:
     def __init__(
         self, address: Path, scenario: Scenario, inherited: Mapping[int, Inherited], acceptors: int
     ) -> None:
-        self.address = address
+        self.address, self.missing_threads = address, find_missing_threads(scenario.ignore_threads)
         with socket.socket(socket.AF_UNIX) as listener, warnings.catch_warnings():
             warnings.simplefilter("ignore", DeprecationWarning)  # about the threads of pytest-xdist
             listener.bind(str(address))
             listener.listen(128)
             sys.stdout.flush()
             sys.stderr.flush()
-            loops, threads = find_background_loops(), find_missing_threads(scenario.ignore_threads)
+            loops = find_background_loops()
             self._pid = os.fork()
             if not self._pid:
                 try:
                     for loop in loops:
                         loop.resume_on_demand()
                     reset_executors()
-                    _serve(listener, scenario, inherited, threads, acceptors)
+                    _serve(listener, scenario, inherited, self.missing_threads, acceptors)
                 except BaseException:
                     traceback.print_exc()
                 finally:
