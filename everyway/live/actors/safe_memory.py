@@ -14,6 +14,8 @@ from everyway.inspection.ownership import Owner, owner_of_class
 
 _HARMLESS = frozenset({"logging", "loguru", "structlog", "random", "jinja2", "mako"})
 """Packages whose objects only write logs, draw random numbers or cache compiled templates."""
+SERVER_VARIABLES = frozenset({"DATABASE_URL", "REDIS_URL", "PGHOST", "PGPORT", "PGUSER", "PGDATABASE"})
+"""Environment variables that only lead to the servers."""
 _DRIVERS = frozenset(
     {"psycopg", "psycopg2", "asyncpg", "pg8000", "redis", "valkey", "sqlalchemy", "django", "peewee"}
 )

@@ -25,7 +25,7 @@ from everyway.inspection.references import cells_of, defaults_of, names_in, read
 
 from . import probes
 from .probes import CONTAINERS, Probe, elements_of, recorder_probe
-from .safe_memory import is_client_class, is_computed_on_first_use, is_harmless_class
+from .safe_memory import SERVER_VARIABLES, is_client_class, is_computed_on_first_use, is_harmless_class
 
 MAX_OBJECTS = 5000
 MAX_OBJECTS_IN_A_LIBRARY_VALUE = 300
@@ -123,7 +123,7 @@ class _Walk:
                 self._visit(name, value, is_strict=is_strict)
         own = {name for name, use in self.names if use is _Use.STRICT}
         if own & {"environ", "getenv"} and not self._is_ignored("os.environ"):
-            variables = {one for one in own if not self._is_ignored(f"os.environ.{one}")}
+            variables = {one for one in own - SERVER_VARIABLES if not self._is_ignored(f"os.environ.{one}")}
             self._watch("os.environ", probes.environment_probe(variables))
 
     def _is_ignored(self, name: str) -> bool:
