@@ -214,12 +214,21 @@ static void follow_further(const Tables *tables, Steps *steps, const Origin *fro
 /* Take every move of a list, following further lookups until each step is complete. `row` is scratch space. */
 INLINE void follow(const Tables *restrict tables, Steps *restrict steps, Origin from, const int64_t *before,
                    int32_t list, int64_t *restrict row, int64_t words) {
+  _Bool is_busy = 0;
   for (int32_t number = list, end = list + tables->moves[list].run; number < end; number++) {
     const Move *move = tables->moves + number;
     if (!make(tables, number, before, from.at, row, words)) continue;
     if (move->then) {
       int32_t next = list_of(tables, tables->lookups + move->then, row, from.at, words);
-      if (next) follow_further(tables, steps, &from, row, next);
+      if (!next) continue;
+      /* As in `take`. On a set network, most deliveries end here. */
+      const _Bool *is_skipped = tables->moves[next].is_skipped, is_same = is_equal(row, from.row, words);
+      if (steps->skipped && is_skipped[from.sleeps] && (is_same | from.sleeps)) {
+        steps->skipped[next] += from.counts;
+        is_busy |= !(is_same & is_skipped[0]);
+      } else {
+        follow_further(tables, steps, &from, row, next);
+      }
       continue;
     }
     int is_same = is_equal(row, from.row, words);
@@ -232,6 +241,7 @@ INLINE void follow(const Tables *restrict tables, Steps *restrict steps, Origin 
       steps->at[at] = from.at, steps->moves[at] = number, steps->sources[at] = from.source;
     }
   }
+  if (is_busy) steps->busy[from.at] = 1;
 }
 
 static void follow_further(const Tables *tables, Steps *steps, const Origin *from, const int64_t *before,
