@@ -10,8 +10,6 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cache, partial
 from typing import Any
 
-from attrs import evolve
-
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.action import Action, Kind
 from everyway.language.behaviour import NOTHING, Answer, NeedsCell, Seen
@@ -34,6 +32,8 @@ from .transitions import TableMove, continue_with
 
 Unheard = frozenset[str]
 """The nodes whose messages cannot reach a certain node, because of a partition or a cut link."""
+_Step = tuple[TableMove, Callable[[int], int] | None]
+"""The move of a step, and the function that computes the entry of its interrupted variants from the fault budgets."""
 
 
 class ProtocolTables(ProtocolParts):
@@ -50,6 +50,7 @@ class ProtocolTables(ProtocolParts):
         """The symmetry reduction in use, if any."""
         self.encodings = 0
         self._memo: dict[Hashable, int] = {}
+        self._contents: dict[tuple[int, int], tuple[Envelope, ...]] = {}
         self.awaited: list[tuple[frozenset[int], frozenset[int], frozenset[int]]] = [(frozenset(),) * 3]
         """What timeouts wait for, as triples: the reachable awaited nodes; the nodes whose messages and writes delay
         the timeout (all, if it names none); and the cells whose writes count."""
@@ -509,8 +510,6 @@ class ProtocolTables(ProtocolParts):
         is_due: bool = False,
     ) -> int:
         """Return the entry for a node's steps. Each is followed by the variants in which a crash interrupts it."""
-        part = self.nodes[i]
-        held: NodeValue = self.model.parts[part].values[value]
         made = []
         for outcome in outcomes:
             if outcome.timers is not None and outcome.timers.can_be_early and not is_due:
@@ -524,19 +523,38 @@ class ProtocolTables(ProtocolParts):
                 ]
                 made.append(TableMove(then=said(may_be_there, [])))
                 continue
-            awaits = self._awaits(i, outcome, unheard) if outcome.action.kind is Kind.TIMEOUT else 0
-            after = self.model.number(part, NodeValue(outcome.state, True, held.initial))
-            puts = [
-                *self._written(outcome.action),
-                *self._sent(outcome, outcome.action, outcome.state),
-                *self._timers(i, outcome.timers),
-                *spends,
-            ]
-            made.append(TableMove(outcome.action, [(part, value, after)], puts, awaits=awaits))
-            if outcome.interrupted and self._strikes("crashes", i):
-                cut = partial(self._cuts, i, value, outcome, spends, awaits)
-                made.append(TableMove(then=self.model.add_lookup(self.left, cut)))
+            made += self._with_cuts(*self._step(i, value, outcome, spends, unheard))
         return self.model.add_moves(*made)
+
+    def _step(
+        self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], unheard: Unheard
+    ) -> _Step:
+        """Return the move of a node's step, and a function for its interrupted variants if it has any."""
+        part = self.nodes[i]
+        held: NodeValue = self.model.parts[part].values[value]
+        awaits = self._awaits(i, outcome, unheard) if outcome.action.kind is Kind.TIMEOUT else 0
+        after = self.model.number(part, NodeValue(outcome.state, True, held.initial))
+        puts = [
+            *self._written(outcome.action),
+            *self._sent(outcome, outcome.action, outcome.state),
+            *self._timers(i, outcome.timers),
+            *spends,
+        ]
+        move = TableMove(outcome.action, [(part, value, after)], puts, awaits=awaits)
+        if not (outcome.interrupted and self._strikes("crashes", i)):
+            return move, None
+        variants: list[TableMove] = []
+
+        def cuts(left: int) -> int:
+            if not self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")]:
+                return 0
+            variants[:] = variants or self._cuts(i, value, outcome, spends, awaits)
+            return self.model.add_moves(*variants)
+
+        return move, cuts
+
+    def _with_cuts(self, move: TableMove, cuts: Callable[[int], int] | None) -> list[TableMove]:
+        return [move] if cuts is None else [move, TableMove(then=self.model.add_lookup(self.left, cuts))]
 
     def _resend(
         self,
@@ -555,24 +573,31 @@ class ProtocolTables(ProtocolParts):
         envelope, *others = left
         part = self._channel_of(envelope)
 
+        steps: dict[bool, _Step | None] = {}
+
         def evaluate(content: int) -> int:
-            known = list(in_flight)
-            if envelope in self.model.parts[part].values[content].content():
-                known.append(envelope)
+            is_there = envelope in self._messages_in(part, content)
+            known = [*in_flight, envelope] if is_there else in_flight
             if others:
                 return continue_with(self._resend(i, value, outcome, spends, unheard, others, known))
-            fresh = outcome.without(known)
-            return self._moves(i, value, [evolve(fresh, only_resends=False)], spends, unheard) if fresh else 0
+            if is_there not in steps:
+                fresh = outcome.without(known)
+                steps[is_there] = fresh and self._step(i, value, fresh, spends, unheard)
+            # Each entry gets moves and lookups of its own, because checkpoints refer to their numbers.
+            return self.model.add_moves(*self._with_cuts(*step)) if (step := steps[is_there]) else 0
 
         key = ("again", i, value, outcome, tuple(spends), unheard, tuple(left), tuple(in_flight))
         return self._cached_lookup(key, part, evaluate)
 
+    def _messages_in(self, part: int, content: int) -> tuple[Envelope, ...]:
+        if (found := self._contents.get((part, content))) is None:
+            found = self._contents[part, content] = self.model.parts[part].values[content].content()
+        return found
+
     def _cuts(
-        self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], awaits: int, left: int
-    ) -> int:
-        """Return the entry for the variants of a step that a crash interrupts, if the crash budget allows one."""
-        if not self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")]:
-            return 0
+        self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], awaits: int
+    ) -> list[TableMove]:
+        """Return the variants of a step that a crash interrupts."""
         held: NodeValue = self.model.parts[self.nodes[i]].values[value]
         unwritten: Any = held.initial if outcome.action.kind is Kind.WIPE else held.state
         made = []
@@ -582,7 +607,7 @@ class ProtocolTables(ProtocolParts):
             timers = [*self._timers(i, outcome.timers), *self._timers(i, TimerUpdate())]
             puts = [*self._written(cut), *sent, *timers, *spends, self._spend("crashes")]
             made.append(TableMove(cut, [(self.nodes[i], value, down)], puts, awaits=awaits, is_cut=True))
-        return self.model.add_moves(*made)
+        return made
 
     def _down(self, i: int, state: Node, held: NodeValue) -> int:
         assert held.initial is not None
