@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Hashable, Mapping
+from typing import Any, NamedTuple, cast
 
+from everyway.explorer.renaming import RenamingCache
 from everyway.language.behaviour import NeedsCell
-from everyway.language.shared import Act, Shared, outcomes
+from everyway.language.shared import Act, ActionRunner
 from everyway.language.variables import MissingCell
 
 Steps = list[tuple[Act, dict[int, Any]]]
@@ -24,25 +25,28 @@ class ActionCache:
     """A decision tree for each action and its arguments, over the cells in the order in which it reads them.
 
     Args:
-        system: the model.
-        intern: returns one object for all values that are indistinguishable, unlike 1 and True.
+        runner: runs the model's actions.
     """
 
-    def __init__(self, system: Shared, intern: Callable[[Any], Any]) -> None:
-        self._system, self._intern = system, intern
+    def __init__(self, runner: ActionRunner) -> None:
+        self._runner = runner
         self._trees: dict[Hashable, _Branch | Steps] = {}
-        self._kept: dict[int, Any] = {}
-        """The values whose ``id()`` is a key, so that it is not reused."""
+        self.values = RenamingCache(is_exact=True)
+        """Interns values and arguments. The trees know them by ``id()``."""
 
-    def run(self, act: Act, values: Mapping[int, Any]) -> Steps | NeedsCell:
-        """Return an action's steps, given the values of some cells; or the next cell that it reads."""
-        root = act.name, self._key(act.arguments)
+    def run(self, name: str, arguments: tuple[Any, ...], values: Mapping[int, Any]) -> Steps | NeedsCell:
+        """Return an action's steps, given the values of some cells; or the next cell that it reads.
+
+        The arguments and the values must be interned.
+        """
+        root = name, id(arguments)
         node = self._trees.get(root)
-        while isinstance(node, _Branch):
-            if node.cell not in values:
-                return NeedsCell(node.cell)
-            node = node.subtrees.get(self._key(values[node.cell]))
-        return self._call(act, values, root) if node is None else node
+        while type(node) is _Branch:
+            cell, subtrees = node
+            if cell not in values:
+                return NeedsCell(cell)
+            node = subtrees.get(id(values[cell]))
+        return self._call(Act(name, arguments), values, root) if node is None else cast("Steps", node)
 
     def _call(self, act: Act, values: Mapping[int, Any], key: Hashable) -> Steps | NeedsCell:
         """Call an action, and add the path of its reads to its tree."""
@@ -56,21 +60,17 @@ class ActionCache:
 
         result: Steps | NeedsCell
         try:
-            result = list(outcomes(self._system, act, read))
+            result = self._runner.outcomes(act, read)
         except MissingCell as missing:
             result = NeedsCell(missing.place)
         subtrees = self._trees
         for cell in reads:
-            node = subtrees.setdefault(key, _Branch(cell, {}))
+            if (node := subtrees.get(key)) is None:
+                node = subtrees[key] = _Branch(cell, {})
             # An action that iterates over a set may read in another order; that call is not cached.
             if not isinstance(node, _Branch) or node.cell != cell or cell not in values:
                 return result
-            subtrees, key = node.subtrees, self._key(values[cell])
+            subtrees, key = node.subtrees, id(values[cell])
         if not isinstance(result, NeedsCell):
             subtrees.setdefault(key, result)
         return result
-
-    def _key(self, value: Any) -> int:
-        value = self._intern(value)
-        self._kept[id(value)] = value
-        return id(value)

@@ -12,7 +12,7 @@ import math
 import random
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any
 
 import numpy as np
@@ -73,7 +73,8 @@ class Symmetry(Permutations):
         self.is_large = self._order > MAX_FULL_PROPERTY_GROUP
         """Whether there are too many permutations to evaluate properties under each."""
         self.generators = generators_of([[tables.names[i] for i in group] for group in self.groups])
-        self._has_call_budget = self._order > MAX_LISTED_GROUP
+        self.has_call_budget = self._order > MAX_LISTED_GROUP
+        """Whether the group is so large that some calls may be tested on a sample of their orbit only."""
         self._calls_left = [MAX_RENAMED_CALLS] * 2
         """The remaining budgets of handlers and of observers."""
         self._closed: set[tuple[Hashable, Arguments]] = set()
@@ -201,9 +202,23 @@ class Symmetry(Permutations):
                 lambda ways, names: frozenset(
                     Counter(id(self.aliases.of(way, names)) for way in ways).items()
                 ),
-                lambda some: f"{spaced(name)} does something else when {some} swap names",
+                partial(_asymmetric_act, name),
                 rename_need=rename_need,
             )
+        except _MoreToReadError as error:
+            return NeedsCell(error.place)
+        return None
+
+    def compare_acts(
+        self,
+        name: str,
+        orbit: Orbit[Any],
+        results: Mapping[Hashable, Any],
+        summary: Callable[[Any, Mapping[str, str]], Hashable],
+    ) -> NeedsCell | None:
+        """Like ``check_act``, given a whole orbit and the result of each member; ``summary`` renames a result."""
+        try:
+            self._compare(orbit, results, summary, partial(_asymmetric_act, name))
         except _MoreToReadError as error:
             return NeedsCell(error.place)
         return None
@@ -267,26 +282,37 @@ class Symmetry(Permutations):
         first = rename(arguments, IDENTITY)
         if (kind, *map(id, first)) in self._checked or (self._closed and (kind, first) in self._closed):
             return False
-        (calls, swaps), is_whole = self._orbit_of(first, rename, is_observer=bool(rename_observation))
-        results = {key: call(*one) for key, one in calls.items()}
+        orbit, is_whole = self._orbit_of(first, rename, is_observer=bool(rename_observation))
+        results = {key: call(*one) for key, one in orbit.members.items()}
+        self._compare(orbit, results, summary, describe, rename_need)
+        # After a whole orbit, none of its members needs another check.
+        tried = list(orbit.members.values()) if is_whole else [first]
+        self._checked.update((kind, *map(id, one)) for one in tried)
+        if is_whole and self.has_call_budget:
+            self._closed.update((kind, one) for one in tried)
+        return True
+
+    def _compare(
+        self,
+        orbit: Orbit[Any],
+        results: Mapping[Hashable, Any],
+        summary: Callable[[Any, Mapping[str, str]], Hashable],
+        describe: Callable[[str], str],
+        rename_need: Callable[[Any, Mapping[str, str]], Any] | None = None,
+    ) -> None:
+        """Check that along each edge of an orbit, the permuted result of one call is the result of the other."""
         for key, answer in results.items():
             if isinstance(answer, NeedsCell):
-                orders: dict[Hashable, Mapping[str, str]] = {_identities(first): IDENTITY}
-                for before, names, there in swaps:
+                orders: dict[Hashable, Mapping[str, str]] = {next(iter(orbit.members)): IDENTITY}
+                for before, names, there in orbit.edges:
                     if there not in orders:
                         orders[there] = self.compose(orders[before], names)
                 back = {new: old for old, new in orders[key].items()}
                 raise _MoreToReadError((rename_need or self.renamed_cell)(answer.place, back))
         summaries = {key: summary(answer, IDENTITY) for key, answer in results.items()}
-        for key, names, there in swaps:
+        for key, names, there in orbit.edges:
             if summaries[there] != summary(results[key], names):
                 raise NotSymmetricError(describe(enumerated(list(names))))
-        # After a whole orbit, none of its members needs another check.
-        tried = list(calls.values()) if is_whole else [first]
-        self._checked.update((kind, *map(id, one)) for one in tried)
-        if is_whole and self._has_call_budget:
-            self._closed.update((kind, one) for one in tried)
-        return True
 
     def _renamed_arguments(self, arguments: Arguments, names: Mapping[str, str]) -> Arguments:
         of = self.aliases.of
@@ -301,7 +327,7 @@ class Symmetry(Permutations):
             return [renamed(arguments, names)]
 
         whole: Orbit[Arguments] | None
-        if not self._has_call_budget:
+        if not self.has_call_budget:
             whole = find_orbit_by_swaps(first, self._neighbours_swapped, renamed, _identities)
         elif budget := self._calls_left[is_observer]:
             whole = find_orbit(first, self.generators, rename, _identities, budget)
@@ -355,6 +381,10 @@ class Symmetry(Permutations):
             else:
                 others.append(under(envelope))
         return frozenset(queues.values()), tuple(sorted(others))
+
+
+def _asymmetric_act(name: str, swapped: str) -> str:
+    return f"{spaced(name)} does something else when {swapped} swap names"
 
 
 def _identities(arguments: Arguments) -> Hashable:

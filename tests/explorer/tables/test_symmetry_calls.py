@@ -8,7 +8,7 @@ from everyway import Shared, System, action, each
 from everyway.explorer.recording import Recorder
 from everyway.explorer.tables.search import TableSearch
 from everyway.invariants.property import PropertyKind
-from everyway.language.variables import Now
+from everyway.language.shared import ActionRunner
 from everyway.models.paxos import Paxos
 from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -70,12 +70,12 @@ def test_the_model_is_called_no_more_often_than_without_symmetry(monkeypatch, mo
 
 
 def test_an_action_on_shared_variables_is_called_no_more_often_than_without_symmetry(monkeypatch):
-    calls, create = [], Now.__init__
-    monkeypatch.setattr(Now, "__init__", lambda *arguments: calls.append(create(*arguments)))
+    calls, run = [], ActionRunner.outcomes
+    monkeypatch.setattr(ActionRunner, "outcomes", lambda *arguments: calls.append(None) or run(*arguments))
     counts = []
     for symmetry in (True, False):
         calls.clear()
         counts.append((TableSearch(Lock(), symmetry=symmetry).run().statistics.states, len(calls)))
     (reduced_states, reduced_calls), (states, all_calls) = counts
     assert (reduced_states, states) == (7, 20)
-    assert reduced_calls <= all_calls
+    assert 0 < reduced_calls <= all_calls
