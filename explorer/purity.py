@@ -11,13 +11,16 @@ import gc
 import itertools
 from collections import Counter
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Any
+
+from attrs import define, field
 
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
 from everyway.language.purity.model_code import ModelCode
-from everyway.language.shared import State
+from everyway.language.shared import ActionRunner, Shared, State, acts
 from everyway.language.system import System
 from everyway.language.watchable import Watchable
 from everyway.language.world import World
@@ -32,6 +35,17 @@ from .vacuity import Finding
 
 MAX_LISTED = 3
 MAX_INSPECTED_KEYS = 20
+
+
+@define
+class _Case:
+    """A state of the sample, with its steps and the results of the properties."""
+
+    state: Any
+    steps: list[Step]
+    answers: list[bool]
+    order_free: dict[int, Sequence[Step]] = field(factory=dict)
+    """The repeated steps of each action, by position, that iterates over no set in this state."""
 
 
 class Purity:
@@ -93,10 +107,11 @@ class Purity:
         if isinstance(self._system, System):
             self._system.confirm()
         if self.needs_sample:
-            answers = [self._evaluate(before, steps) for before, steps in sample]
+            cases = [_Case(state, steps, self._evaluate(state, steps)) for state, steps in sample]
             for order in SetOrder:
-                self._evaluate_again(sample, answers, order)
-                if not set_order_was_used():
+                with self._system_code.instrumented(order), self._code.instrumented(order):
+                    cases = [case for case in cases if self._evaluate_again(case)]
+                if not cases:
                     break
             functions = self._system_code.functions | self._code.functions
             self.clear_cached_states()  # or cached helpers would not run
@@ -133,29 +148,53 @@ class Purity:
                 results.append(prop.is_premise_met(*arguments) and prop.judge(*arguments) is None)
         return results
 
-    def _evaluate_again(
-        self, sample: list[tuple[Any, list[Step]]], answers: list[list[bool]], order: SetOrder
-    ) -> None:
-        with self._system_code.instrumented(order), self._code.instrumented(order):
-            for (state, steps), before in zip(sample, answers, strict=True):
-                # Rebuild both states, so that they share no objects.
-                copy = rebuild(state)
-                others = (
-                    [(action, rebuild(after)) for action, after in steps] if self._has_step_properties else []
-                )
-                again = self._evaluate(copy, others)
-                if again != before:
-                    raise self._nondeterminism(state, steps, before, again)
-                if (
-                    self._confirms_steps
-                    and steps
-                    and not _are_same_steps(steps, list(self._system.steps(copy)))
-                ):
-                    raise ModelError(
-                        f"{self._steps_source()} returned something else when called again, in the state: {state}\n"
-                        f"{PURITY_RULE}",
-                        code="impure",
-                    )
+    def _evaluate_again(self, case: _Case) -> bool:
+        """Repeat the evaluations on a state; return whether any iterated over a set, so that other orders matter."""
+        state, steps = case.state, case.steps
+        # Rebuild both states, so that they share no objects.
+        copy = rebuild(state)
+        is_copy_ordered = set_order_was_used()  # a converter of a field may iterate over a set
+        others = [(action, rebuild(after)) for action, after in steps] if self._has_step_properties else []
+        again = self._evaluate(copy, others)
+        if again != case.answers:
+            raise self._nondeterminism(state, steps, case.answers, again)
+        was_used = set_order_was_used() or is_copy_ordered
+        if not (self._confirms_steps and steps):
+            return was_used
+        if self._runner is None or is_copy_ordered:
+            repeated = list(self._system.steps(copy))
+        else:
+            repeated = self._repeat_actions(self._runner, copy, case.order_free)
+            was_used |= len(case.order_free) < len(acts(self._system))
+        if not _are_same_steps(steps, repeated):
+            raise ModelError(
+                f"{self._steps_source()} returned something else when called again, in the state: {state}\n"
+                f"{PURITY_RULE}",
+                code="impure",
+            )
+        return set_order_was_used() or was_used
+
+    def _repeat_actions(
+        self, runner: ActionRunner, state: State, order_free: dict[int, Sequence[Step]]
+    ) -> list[Step]:
+        """Like ``Shared.steps``. An action that iterates over no set is added to ``order_free``, and not run again."""
+        steps: list[Step] = []
+        read = state._read
+        for position, act in enumerate(acts(self._system)):
+            if (own := order_free.get(position)) is None:
+                outcomes = runner.outcomes(act, read)
+                own = [(taken, state.after(writes)) for taken, writes in outcomes] if outcomes else ()
+                if not set_order_was_used():
+                    order_free[position] = own
+            steps += own
+        return steps
+
+    @cached_property
+    def _runner(self) -> ActionRunner | None:
+        """Runs single actions; None unless the system's steps are those of actions on shared variables."""
+        return (
+            ActionRunner(self._system) if getattr(type(self._system), "steps", None) is Shared.steps else None
+        )
 
     def _steps_source(self) -> str:
         """Return the name of the code that computes steps."""

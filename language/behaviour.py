@@ -32,7 +32,7 @@ from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope, NodeId
 from .node import Node, Process, Server
 from .purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
-from .purity.equality import SeenValues
+from .purity.equality import SeenValues, field_names
 from .purity.model_code import ModelCode
 from .step import LATER, Step
 from .variables import Entry, MissingCell, Now, Read, VariableLayout, run_with_each_pick
@@ -271,9 +271,10 @@ class Behaviour:
         arguments = _arguments(invocation)
         if not self._code.functions:
             return self._run_handler(invocation, handler, invocation.state, arguments, invocation.seen)
-        before = [_snapshot(value) for value in (invocation.state, *arguments)]
+        given = [value for value in (invocation.state, *arguments) if type(value) is not str]
+        before = list(map(_snapshot, given))
         result = self._run_handler(invocation, handler, invocation.state, arguments, invocation.seen)
-        for value, content in zip((invocation.state, *arguments), before, strict=True):
+        for value, content in zip(given, before, strict=True):
             changed = _describe_change(value, content)
             if changed is None:
                 continue
@@ -303,10 +304,10 @@ class Behaviour:
 
     def _repeat(self, invocation: Invocation, handler: Handler) -> Any:
         """Run a handler on copies of its arguments, whose sets iterate in the current ``SetOrder``."""
-        state, *arguments = (rebuild(value) for value in (invocation.state, *_arguments(invocation)))
-        seen = frozenset(rebuild(entry) for entry in invocation.seen)
+        state, arguments = rebuild(invocation.state), rebuild(_arguments(invocation))
+        seen = frozenset(map(rebuild, invocation.seen))
         try:
-            return self._run_handler(invocation, handler, state, tuple(arguments), seen)
+            return self._run_handler(invocation, handler, state, arguments, seen)
         except MissingCell as unseen:
             name = self._layout.names[unseen.place]
             raise _nondeterminism(invocation, handler, f"it also reads {name}") from None
@@ -362,19 +363,33 @@ class Behaviour:
         calls, self._unconfirmed = self._unconfirmed, []
         for order in SetOrder if calls else ():
             with self._code.instrumented(order):
-                for invocation, handler, result, awaited in calls:
-                    repeated = self._repeat(invocation, handler)
-                    if (
-                        order is not SetOrder.FORWARDS
-                    ):  # the steps are alternatives, so their order is irrelevant
-                        repeated = _reordered_like(repeated, result)
-                    if result != repeated:
-                        raise _nondeterminism(invocation, handler, _first_difference(result, repeated))
-                    if awaited and self._awaited(invocation, handler) != awaited:
-                        raise _nondeterminism(invocation, handler, "it awaits other nodes")
-            if not set_order_was_used():
+                used = [self._confirm_call(order, *call) for call in calls]
+            if not any(used):
                 break
+            # Only a call that iterated over a set can differ in another order. Production code may continue a run in
+            # which an earlier call did.
+            calls = [
+                call for call, was_used in zip(calls, used, strict=True) if was_used or call[0].state._runs()
+            ]
         self._code.check_unchanged()
+
+    def _confirm_call(
+        self,
+        order: SetOrder,
+        invocation: Invocation,
+        handler: Handler,
+        result: Any,
+        awaited: tuple[NodeId, ...],
+    ) -> bool:
+        """Repeat a call and compare the results; return whether it iterated over a set."""
+        repeated = self._repeat(invocation, handler)
+        if order is not SetOrder.FORWARDS:  # the steps are alternatives, so their order is irrelevant
+            repeated = _reordered_like(repeated, result)
+        if result != repeated:
+            raise _nondeterminism(invocation, handler, _first_difference(result, repeated))
+        if awaited and self._awaited(invocation, handler) != awaited:
+            raise _nondeterminism(invocation, handler, "it awaits other nodes")
+        return set_order_was_used()
 
     def _awaited(self, invocation: Invocation, handler: Handler) -> tuple[NodeId, ...]:
         if handler.ends_calls and invocation.about:
@@ -485,7 +500,8 @@ class Behaviour:
         if isinstance(send.message, type):
             name, fields = send.message.__name__, "..." if getattr(send.message, "__match_args__", ()) else ""
             raise ModelError(f"{place()} sends the class {name}; send a message of it: {name}({fields}).")
-        if attrs.has(type(send.message)):
+        kind: Any = type(send.message)
+        if field_names(kind) is not None:
             check_declared(send.message)
         message = self._intern(send.message, place)
         for name in send.to:
@@ -707,8 +723,8 @@ def _permuted(steps: Any, wanted: Any) -> Any:
 
 def _snapshot(value: Any) -> tuple[int, dict[str, Any]]:
     """Return a value's hash and fields, to detect changes in place."""
-    fields = attrs.fields(type(value)) if attrs.has(type(value)) else ()
-    return hash(value), {declared.name: getattr(value, declared.name) for declared in fields}
+    kind: Any = type(value)
+    return hash(value), {name: getattr(value, name) for name in field_names(kind) or ()}
 
 
 def _describe_change(value: Any, before: tuple[int, dict[str, Any]]) -> str | None:

@@ -13,6 +13,7 @@ changes:
 from __future__ import annotations
 
 import ast
+import builtins
 import datetime
 import linecache
 import random
@@ -23,7 +24,7 @@ from contextlib import contextmanager
 from enum import Enum
 from functools import cache, lru_cache, partial
 from pathlib import Path
-from types import BuiltinFunctionType, CodeType, FunctionType
+from types import BuiltinFunctionType, CodeType, FunctionType, MethodType
 from typing import Any, NoReturn
 
 import attrs
@@ -64,35 +65,49 @@ class SetOrder(Enum):
     """First every second item, then the rest."""
 
 
-class _Current:
+class _Repetition:
     """The current set order, whether any set was iterated in it, and whether instrumented code is running."""
 
-    order = SetOrder.FORWARDS
-    was_used = False
-    is_repeating = False
-    before_call: BeforeCall | None = None
+    def __init__(self) -> None:
+        self.order = SetOrder.FORWARDS
+        self.was_used = False
+        self.is_repeating = False
+        self.before_call: BeforeCall | None = None
+        self.admitted: dict[int, Any] = {}
+        """The callees by ``id()`` that need no further check in this context, whatever their arguments."""
+
+
+_current = _Repetition()
 
 
 @contextmanager
 def using_order(order: SetOrder, before_call: BeforeCall | None = None) -> Iterator[None]:
-    """Make instrumented functions iterate over sets in this order, and pass each call to ``before_call``."""
-    before = _Current.order, _Current.is_repeating, _Current.before_call
-    _Current.order, _Current.is_repeating, _Current.before_call = order, True, before_call
+    """Make instrumented functions iterate over sets in this order, and pass calls to ``before_call``.
+
+    Of a plain function, a method or a class, it may get only the first call.
+    """
+    before = _current.order, _current.is_repeating, _current.before_call, _current.admitted
+    _current.order, _current.is_repeating, _current.before_call, _current.admitted = (
+        order,
+        True,
+        before_call,
+        {},
+    )
     try:
         yield
     finally:
-        _Current.order, _Current.is_repeating, _Current.before_call = before
+        _current.order, _current.is_repeating, _current.before_call, _current.admitted = before
 
 
 def is_repeating() -> bool:
     """Return whether the current call is a repetition with instrumented code, made to check purity."""
-    return _Current.is_repeating
+    return _current.is_repeating
 
 
 def set_order_was_used(*, keep: bool = False) -> bool:
     """Return whether instrumented code iterated over a set since the last call without ``keep``."""
-    was_used = _Current.was_used
-    _Current.was_used &= keep
+    was_used = _current.was_used
+    _current.was_used &= keep
     return was_used
 
 
@@ -105,16 +120,16 @@ def confirming(confirmed: set[Any], key: Hashable) -> Iterator[None]:
     outer = set_order_was_used()
     try:
         yield
-        if not _Current.was_used:
+        if not _current.was_used:
             confirmed.add(key)
     finally:
-        _Current.was_used |= outer
+        _current.was_used |= outer
 
 
 def _reordered_items(items: Iterable[Any]) -> Iterator[Any]:
-    _Current.was_used = True
+    _current.was_used = True
     forwards: list[Any] = sorted(items, key=element_order_key)
-    match _Current.order:
+    match _current.order:
         case SetOrder.FORWARDS:
             return iter(forwards)
         case SetOrder.BACKWARDS:
@@ -147,12 +162,16 @@ def rebuild(value: Any) -> Any:
     """Return an equal value that shares no container with the original, with its sets reordered."""
     kind: Any = type(value)
     if kind is tuple:
-        return tuple([rebuild(item) for item in value])
+        return tuple([item if type(item) in _LEAF_TYPES else rebuild(item) for item in value])
     if kind is frozenset:
         return reordered(value)
     if kind in _LEAF_TYPES or (fields := _fields_to_rebuild(kind)) is None:
         return value
-    return kind(**{alias: rebuild(getattr(value, name)) for name, alias in fields})
+    values = {}
+    for name, alias in fields:
+        item = getattr(value, name)
+        values[alias] = item if type(item) in _LEAF_TYPES else rebuild(item)
+    return kind(**values)
 
 
 _LEAF_TYPES = frozenset({int, str, bool, type(None)})
@@ -194,14 +213,36 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
     """
     if function is type and len(arguments) == 1:
         return _PLAIN.get(type(arguments[0]), type(arguments[0]))
-    if (found := _nondeterministic_callee(function, arguments, named)) is not None:
-        _refuse(*found)
-    if _Current.before_call is not None:
-        _Current.before_call(function, arguments, named)
-    if HOOKS in getattr(function, "__globals__", ()) or _may_store_arguments(function):
+    callee = function
+    if type(function) is MethodType and not isinstance(function.__self__, (random.Random, type)):
+        callee = function.__func__
+    if id(callee) not in _current.admitted:
+        if (found := _nondeterministic_callee(function, arguments, named)) is not None:
+            _refuse(*found)
+        if _current.before_call is not None:
+            _current.before_call(function, arguments, named)
+        if _needs_one_check(callee):
+            _current.admitted[id(callee)] = callee
+    if type(callee) is FunctionType:
+        if HOOKS in callee.__globals__:
+            return function(*arguments, **named)
+    elif HOOKS in getattr(function, "__globals__", ()) or _may_store_arguments(function):
         return function(*arguments, **named)
-    function = _REPLACEMENTS.get(function, function) if function in (id, hash) else function
-    return function(*map(_argument, arguments), **{name: _argument(value) for name, value in named.items()})
+    if function is id or function is hash:
+        function = _REPLACEMENTS[function]
+    if named:
+        named = {name: _argument(value) for name, value in named.items()}
+    return function(*map(_argument, arguments), **named)
+
+
+def _needs_one_check(callee: Any) -> bool:
+    """Return whether the checks of a call depend on neither the arguments nor the object of a method."""
+    kind = type(callee)
+    if kind is FunctionType:
+        return "<locals>" not in callee.__qualname__  # a nested function may be new in each call
+    if kind is BuiltinFunctionType:
+        return callee.__self__ is builtins
+    return kind is type and callee is not random.Random and not _has_nondeterministic_factory(callee)
 
 
 def _nondeterministic_callee(
@@ -228,7 +269,9 @@ def _has_nondeterministic_factory(kind: type) -> bool:
 
 
 def _argument(value: Any) -> Any:
-    return _REPLACEMENTS[value] if value is id or value is hash else reordered(value)
+    if type(value) in _REORDERED:
+        return reordered(value)
+    return _REPLACEMENTS[value] if value is id or value is hash else value
 
 
 def _may_store_arguments(function: Any) -> bool:

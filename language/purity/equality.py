@@ -47,11 +47,11 @@ class SeenValues:
             of: its owner, if instances of different owners may differ in fields excluded from comparison.
         """
         kind: Any = type(state)
-        if _declared(kind) is None:
+        if field_names(kind) is None:
             kind = object  # a message may be any value, so it may equal a value of another class
         if (of, kind) not in self._values:
             # Some classes compare exactly (True differs from 1), so their fields may hold both.
-            declared = () if getattr(kind, "_is_compared_exactly", False) else _declared(kind) or ()
+            declared = () if getattr(kind, "_is_compared_exactly", False) else field_names(kind) or ()
             self._values[of, kind] = [(name, {}) for name in ("", *declared)]
         (_, instances), *fields = self._values[of, kind]
         first = instances.setdefault(state, state)
@@ -123,8 +123,11 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
         if set(map(id, one)).issuperset(map(id, other)):
             return None
         counterparts = {item: item for item in other}
-        return next((found for item in one if (found := difference_of(item, counterparts[item]))), None)
-    kind = type(one)
+        for item in one:
+            if (twin := counterparts[item]) is not item and (found := difference_of(item, twin)):
+                return found
+        return None
+    kind: Any = type(one)
     if kind is not type(other):
         return "", one, other
     if kind is str or kind is int or getattr(kind, "_is_compared_exactly", False):
@@ -136,7 +139,7 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
         return None
     if isinstance(one, _COMPARED_BY_REPR):
         return None if repr(one) == repr(other) else ("", one, other)
-    if isinstance(one, Mapping) and not attrs.has(kind):
+    if field_names(kind) is None and isinstance(one, Mapping):
         values = (
             difference_of(one[key], other[key]) for key in one if key in other and one[key] == other[key]
         )
@@ -154,7 +157,7 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
 def _attributes(value: Any) -> Iterable[str]:
     """Return the names of an object's attributes, without attrs' cached hash."""
     kind: Any = type(value)
-    declared = _declared(kind)
+    declared = field_names(kind)
     if declared is not None:
         return declared
     if dataclasses.is_dataclass(kind) and not hasattr(value, "__dict__"):
@@ -163,7 +166,8 @@ def _attributes(value: Any) -> Iterable[str]:
 
 
 @cache
-def _declared(kind: Any) -> tuple[str, ...] | None:
+def field_names(kind: Any) -> tuple[str, ...] | None:
+    """Return the names of the fields of an attrs class; None for another class."""
     return tuple(declared.name for declared in attrs.fields(kind)) if attrs.has(kind) else None
 
 
@@ -187,7 +191,7 @@ def _refuse_mutable(value: Any, place: str, depth: int = 0) -> None:
         for item in value:
             _refuse_mutable(item, place, depth + 1)
         return
-    for name in _declared(kind) or ():
+    for name in field_names(kind) or ():
         _refuse_mutable(getattr(value, name), place, depth + 1)
     is_compared_by_identity = vars(object)["__eq__"] is kind.__eq__ and not isinstance(value, _STATELESS)
     if is_compared_by_identity and (getattr(value, "__dict__", None) or _has_slots(kind)):
