@@ -1,4 +1,4 @@
-"""Compares this version with another commit, on library models with their usual promises and faults.
+"""Compares this version with another commit, on library models and on two models of the kinds that users write.
 
     python benchmarks/suite.py --against 0c5600c
 
@@ -27,6 +27,7 @@ from rich.console import Console
 from rich.table import Table
 
 ROOT = Path(__file__).resolve().parent.parent
+USER_MODELS = shlex.quote(str(ROOT / "benchmarks" / "user_models.py"))
 SUITE: Mapping[str, str] = {
     "2pc": "2pc --participants 3 --crashes 2 --losses 1",
     "3pc": "3pc --participants 3 --crashes 1",
@@ -45,6 +46,8 @@ SUITE: Mapping[str, str] = {
     "base-store": "base-store --crashes 0",
     "outbox": "outbox --crashes 1 --restarts 1",
     "gray-lamport": "gray-lamport --managers 8 --no-symmetry",
+    "user's protocol": f"{USER_MODELS}:Polling --crashes 1",
+    "user's shared variables": f"{USER_MODELS}:ViewChange",
 }
 """The arguments of ``everyway check`` for each check. Each sets a bound, to avoid the automatic search."""
 WITHOUT_SKIPS = (
